@@ -30,9 +30,12 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Send all lines or none", "seq 100 | ottla produce orders --transactional-id importer"),
     (
         "Copy a topic with keys, headers and times",
-        "ottla consume orders --end --output json | ottla produce copy --json",
+        "ottla consume orders --end --output json | ottla produce copy --json --keep-timestamps",
     ),
 ];
+
+/// The most notes about ignored fields. Every line could have a field of another name.
+const NOTES_MAX: usize = 20;
 
 /// The size of one read, and the number of reads that may be queued during a send: 4 MiB, enough for several batches.
 const CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -56,9 +59,12 @@ pub(crate) struct Arguments {
     /// A key or value that is exactly this text is sent as null.
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
-    /// Each line is JSON with `key`, `value`, `headers` and `timestamp`, as `ottla consume --output json` prints it.
+    /// Each line is JSON with `key`, `value` and `headers`, as `ottla consume --output json` prints it.
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json: bool,
+    /// Give each record the `timestamp` in its JSON. Retention counts from it, so old records may be deleted at once.
+    #[arg(long, requires = "json", conflicts_with = "timestamp")]
+    keep_timestamps: bool,
     /// Keep a byte order mark and the carriage returns at the ends of lines, and do not convert UTF-16.
     #[arg(long, conflicts_with = "json")]
     raw: bool,
@@ -68,8 +74,7 @@ pub(crate) struct Arguments {
     /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
-    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: that in
-    /// the JSON, or now].
+    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: now].
     #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
     timestamp: Option<Timestamp>,
     #[command(flatten)]
@@ -115,7 +120,7 @@ async fn send_all(sender: &mut Sender, admin: Option<Admin>, arguments: &Argumen
         progress(None, Unit::Items("records"))
     };
     let lines = if arguments.raw { Lines::raw(LINE_BYTES_MAX) } else { Lines::new(LINE_BYTES_MAX) };
-    let mut reader = Reader { arguments, lines, has_noted_placement: false };
+    let mut reader = Reader { arguments, lines, noted: Vec::new() };
     let (mut input, mut chunks) = (chunks(std::io::stdin()), Vec::new());
     let mut batch = Batch::new(sender, admin).await;
     loop {
@@ -138,7 +143,8 @@ async fn send_all(sender: &mut Sender, admin: Option<Admin>, arguments: &Argumen
 struct Reader<'a> {
     arguments: &'a Arguments,
     lines: Lines,
-    has_noted_placement: bool,
+    /// The notes about ignored fields that were printed.
+    noted: Vec<String>,
 }
 
 impl Reader<'_> {
@@ -159,12 +165,16 @@ impl Reader<'_> {
     /// Returns the record for the line with this number.
     fn record(&mut self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
         let Arguments { json, key_separator, key, null_marker, header, partition, timestamp, .. } = self.arguments;
-        let (mut record, has_placement) = match json {
-            true => json::record(&line).with_context(|| format!("line {number} is not a record in JSON"))?,
-            false => (record(line, key_separator.as_deref(), number)?, false),
+        let (mut record, notes) = match json {
+            true => json::record(&line, self.arguments.keep_timestamps)
+                .with_context(|| format!("line {number} is not a record in JSON"))?,
+            false => (record(line, key_separator.as_deref(), number)?, Vec::new()),
         };
-        if has_placement && !std::mem::replace(&mut self.has_noted_placement, true) {
-            print_error(&format!("line {number}: `topic` and `partition` are ignored; the command line chooses them"));
+        for note in notes {
+            if self.noted.len() < NOTES_MAX && !self.noted.contains(&note) {
+                print_error(&format!("line {number}: {note}"));
+                self.noted.push(note);
+            }
         }
         record.key = key.clone().map(String::into_bytes).or(record.key);
         if let Some(marker) = null_marker {

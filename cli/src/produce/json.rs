@@ -1,4 +1,4 @@
-//! Reads a line of `ottla produce --json`. A field that would be lost is an error.
+//! Reads a line of `ottla produce --json`. A field that is ignored gets a note.
 //!
 //! The registry's parser is used, because `serde_json` would sort the members of a value and round its numbers.
 
@@ -13,26 +13,34 @@ use crate::values;
 /// The fields in which `ottla consume` says where a record was. They do not apply to its copy.
 const ORIGIN: [&str; 3] = ["topic", "partition", "offset"];
 
-/// Returns the record in a line, and whether the line seems to choose a topic or a partition, which it cannot.
-pub(super) fn record(line: &[u8]) -> Result<(NewRecord, bool)> {
+/// Returns the record in a line, and notes about the fields that it leaves out.
+pub(super) fn record(line: &[u8], keeps_timestamp: bool) -> Result<(NewRecord, Vec<String>)> {
     let line = str::from_utf8(line).ok().context("it is not UTF-8; save the file as UTF-8")?;
     let mut fields = object(Value::parse(line.trim_start_matches('\u{feff}'))?)?;
     let [key, value, headers, time] = ["key", "value", "headers", "timestamp"].map(|name| fields.shift_remove(name));
     let [topic, partition, offset] = ORIGIN.map(|name| fields.shift_remove(name).is_some());
-    ensure_empty(&fields, "key, value, headers and timestamp")?;
+    let mut notes = Vec::from_iter(unknown(&fields, "key, value, headers and timestamp"));
+    if (topic || partition) && !offset {
+        notes.push("`topic` and `partition` are ignored; the command line chooses them".to_owned());
+    }
+    if time.is_some() && !keeps_timestamp {
+        notes.push("`timestamp` is ignored; --keep-timestamps uses it".to_owned());
+    }
     let headers = match headers.unwrap_or(Value::Null) {
         Value::Null => Vec::new(),
-        Value::Array(headers) => headers.into_iter().map(header).collect::<Result<_>>().context("`headers`")?,
+        Value::Array(headers) => {
+            headers.into_iter().map(|one| header(one, &mut notes)).collect::<Result<_>>().context("`headers`")?
+        }
         _ => bail!("`headers` must be a list"),
     };
     let record = NewRecord {
         key: bytes(key).context("`key`")?,
         value: bytes(Some(value.context("`value` is missing")?)).context("`value`")?,
         headers,
-        timestamp: timestamp(time.as_ref()).context("`timestamp`")?,
+        timestamp: timestamp(time.as_ref().filter(|_| keeps_timestamp)).context("`timestamp`")?,
         partition: None,
     };
-    Ok((record, (topic || partition) && !offset))
+    Ok((record, notes))
 }
 
 fn object(value: Value) -> Result<Object> {
@@ -42,15 +50,15 @@ fn object(value: Value) -> Result<Object> {
     }
 }
 
-fn ensure_empty(rest: &Object, known: &str) -> Result<()> {
-    let Some(name) = rest.keys().next() else { return Ok(()) };
-    bail!("the field {:?} is unknown; the fields are {known}", name.chars().take(50).collect::<String>())
+fn unknown(rest: &Object, known: &str) -> impl Iterator<Item = String> {
+    let names = rest.keys().map(|name| name.chars().take(50).collect::<String>());
+    names.map(move |name| format!("the field {name:?} is ignored; the fields are {known}"))
 }
 
-fn header(header: Value) -> Result<Header> {
+fn header(header: Value, notes: &mut Vec<String>) -> Result<Header> {
     let mut fields = object(header)?;
     let [name, value] = ["key", "value"].map(|name| fields.shift_remove(name));
-    ensure_empty(&fields, "key and value")?;
+    notes.extend(unknown(&fields, "key and value in a header"));
     Ok(Header { name: bytes(name)?.context("a header has no `key`")?, value: bytes(value)? })
 }
 
@@ -111,7 +119,7 @@ mod tests {
             (r#"{"base64": "Zmln"}"#, "fig"),
             (r#"{"base64": "Zmln", "file": "f"}"#, r#"{"base64":"Zmln","file":"f"}"#),
         ] {
-            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes()).unwrap();
+            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes(), true).unwrap();
             assert_eq!([read.key.unwrap(), read.value.unwrap()], [expected.as_bytes(); 2], "{value}");
         }
     }
@@ -126,7 +134,7 @@ mod tests {
             ("0", Some(0)),
             ("null", None),
         ] {
-            let (read, _) = record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes()).unwrap();
+            let (read, _) = record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes(), true).unwrap();
             assert_eq!(read.timestamp, expected.map(Timestamp), "{time}");
         }
     }
@@ -134,18 +142,24 @@ mod tests {
     #[test]
     fn nothing_is_dropped_in_silence() {
         for (line, words) in [
-            (&br#"{"KEY": "a", "value": "b"}"#[..], r#"the field "KEY" is unknown"#),
-            (br#"{"value": "b", "headers": [{"key": "h", "val": "1"}]}"#, r#"`headers`: the field "val" is unknown"#),
-            (br#"{"value": "b", "timestamp": "soon"}"#, "`timestamp`: expected a time"),
+            (&br#"{"value": "b", "timestamp": "soon"}"#[..], "`timestamp`: expected a time"),
             (br#"{"value": "b", "timestamp": -5}"#, "`timestamp`: it must not be before 1970"),
             (br#"{"value": {"base64": "!"}}"#, "`value`: it is not base64"),
             (br#"["b"]"#, "expected an object"),
             (b"{\"value\": \"\xe9\"}", "it is not UTF-8"),
         ] {
-            let error = format!("{:#}", record(line).unwrap_err());
+            let error = format!("{:#}", record(line, true).unwrap_err());
             assert!(error.starts_with(words), "{error}");
         }
-        assert!(record(br#"{"value": "b", "partition": 1}"#).unwrap().1);
-        assert!(!record(br#"{"value": "b", "partition": 1, "offset": 7}"#).unwrap().1);
+        for (fields, note) in [
+            (r#""KEY": "a""#, Some(r#"the field "KEY" is ignored"#)),
+            (r#""headers": [{"key": "h", "val": "1"}]"#, Some(r#"the field "val" is ignored"#)),
+            (r#""timestamp": "soon""#, Some("`timestamp` is ignored")),
+            (r#""partition": 1"#, Some("`topic` and `partition` are ignored")),
+            (r#""partition": 1, "offset": 7"#, None),
+        ] {
+            let (_, notes) = record(format!(r#"{{"value": "b", {fields}}}"#).as_bytes(), false).unwrap();
+            assert_eq!(notes.first().and_then(|note| note.split(';').next()), note);
+        }
     }
 }
