@@ -1,0 +1,121 @@
+# The sample gets older, so nothing in it may expire. It holds its own copy of this file.
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaNodePool
+metadata: {name: nodes, labels: {strimzi.io/cluster: shop}}
+spec:
+  replicas: 3
+  roles: [controller, broker]
+  storage: {type: persistent-claim, size: 1Gi}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: Kafka
+metadata: {name: shop}
+spec:
+  clusterCa: {validityDays: 36500}
+  clientsCa: {validityDays: 36500}
+  entityOperator: {topicOperator: {}, userOperator: {}}
+  kafka:
+    listeners:
+    - {name: plain, port: 9092, type: internal, tls: false}
+    - {name: scram, port: 9093, type: internal, tls: true, authentication: {type: scram-sha-512}}
+    - {name: mutual, port: 9094, type: internal, tls: true, authentication: {type: tls}}
+    authorization: {type: simple, superUsers: [ANONYMOUS]}
+    tieredStorage:
+      type: custom
+      remoteStorageManager:
+        config: {storage.backend.class: FileSystemStorage, storage.root: /run/sample/tiered}
+    config:
+      default.replication.factor: 3
+      min.insync.replicas: 2
+      group.initial.rebalance.delay.ms: 0
+      log.cleaner.backoff.ms: 1000
+      log.initial.task.delay.ms: 1000
+      log.retention.check.interval.ms: 1000
+      log.retention.ms: -1
+      metadata.log.max.record.bytes.between.snapshots: 4096
+      offsets.retention.minutes: 100000000
+      offsets.topic.num.partitions: 1
+      remote.log.manager.task.interval.ms: 1000
+      share.coordinator.state.topic.num.partitions: 1
+      transaction.state.log.num.partitions: 1
+      transaction.abort.timed.out.transaction.cleanup.interval.ms: 1000
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaTopic
+metadata: {name: orders, labels: {strimzi.io/cluster: shop}}
+spec: {partitions: 1}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaUser
+metadata: {name: password, labels: {strimzi.io/cluster: shop}}
+spec:
+  authentication: {type: scram-sha-512}
+  authorization: {type: simple, acls: [{resource: {type: topic, name: orders}, operations: [Read]}]}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaUser
+metadata: {name: certificate, labels: {strimzi.io/cluster: shop}}
+spec:
+  authentication: {type: tls}
+  authorization: {type: simple, acls: [{resource: {type: topic, name: orders}, operations: [Read]}]}
+---
+apiVersion: ottla.io/v1alpha1
+kind: SchemaRegistry
+metadata: {name: schemas, labels: {strimzi.io/cluster: shop}}
+spec: {replicas: 1}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaNodePool
+metadata: {name: single, labels: {strimzi.io/cluster: standby}}
+spec:
+  replicas: 1
+  roles: [controller, broker]
+  storage:
+    type: jbod
+    volumes: [{id: 0, type: persistent-claim, size: 1Gi}, {id: 1, type: persistent-claim, size: 1Gi}]
+---
+apiVersion: kafka.strimzi.io/v1
+kind: Kafka
+metadata: {name: standby}
+spec:
+  clusterCa: {validityDays: 36500}
+  clientsCa: {validityDays: 36500}
+  kafka:
+    listeners: [{name: plain, port: 9095, type: internal, tls: false}]
+    config:
+      group.initial.rebalance.delay.ms: 0
+      log.retention.ms: -1
+      offsets.retention.minutes: 100000000
+      offsets.topic.num.partitions: 1
+      transaction.state.log.num.partitions: 1
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaMirrorMaker2
+metadata: {name: mirror, annotations: {ottla.io/runtime: native}}
+spec:
+  replicas: 1
+  target:
+    alias: standby
+    bootstrapServers: standby-kafka-bootstrap:9095
+    groupId: mirror
+    configStorageTopic: __mirror-configs
+    offsetStorageTopic: __mirror-offsets
+    statusStorageTopic: __mirror-status
+    config:
+      config.storage.replication.factor: 1
+      offset.storage.replication.factor: 1
+      offset.storage.partitions: 1
+      status.storage.replication.factor: 1
+      status.storage.partitions: 1
+  mirrors:
+  - source: {alias: shop, bootstrapServers: "shop-kafka-bootstrap:9092"}
+    topicsPattern: orders
+    sourceConnector:
+      config: {replication.factor: 1, refresh.topics.interval.seconds: 1, sync.topic.acls.enabled: false}
+    checkpointConnector:
+      config:
+        checkpoints.topic.replication.factor: 1
+        emit.checkpoints.interval.seconds: 1
+        refresh.groups.interval.seconds: 1
+        sync.group.offsets.enabled: true
+        sync.group.offsets.interval.seconds: 1

@@ -1,0 +1,73 @@
+#!/bin/bash
+# Records an installation that was killed. The released `ottla` must be on the path. Usage: record.sh FORMAT
+# shellcheck source=/dev/null
+source "$(dirname "$0")/machine.sh"
+
+# A year ago, so that whatever would expire in the sample has expired when it is first opened.
+LD_PRELOAD=$(faketime -m now printenv LD_PRELOAD)
+export LD_PRELOAD FAKETIME=-1y FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1
+mkdir tiered backups expected
+touch {tiered,backups}/ottla-store
+printf 'storage.backend.class=FileSystemStorage\nstorage.root=%s\n' "$PWD/backups" >store.properties
+cp "$(dirname "$0")/manifests.yaml" .
+ottla up --detach -f manifests.yaml
+
+# The transaction's marker takes an offset, so the mirror has to translate the later ones.
+seq 10 | ottla produce orders --header source=shop --transactional-id importer
+back_up
+seq 11 30 | ottla produce orders
+ottla consume orders --group billing -n 15
+ottla consume orders --group audit --group-protocol consumer -n 20
+await prints 'shop.orders +0 +15 ' standby ottla groups describe billing
+
+ottla topics create tiered --config remote.storage.enable=true,local.retention.bytes=1,segment.bytes=1048576
+seq -f %01000.0f 3500 | ottla produce tiered
+for volume in .ottla/default/volumes/*shop*; do
+    await prints '^$' find "$volume" -path '*/tiered-0/00000000000000000000.log'
+done
+
+ottla topics create compacted --config cleanup.policy=compact,segment.ms=1,min.cleanable.dirty.ratio=0
+for record in a:old b:kept a:new c:last; do echo $record | ottla produce compacted -K :; done
+await prints ^kept ottla consume compacted --end
+
+ottla topics create jobs
+ottla configs alter --group workers --add-config share.auto.offset.reset=earliest
+seq 3 | ottla produce jobs
+work 3
+await prints 'jobs +0 +3 ' ottla groups describe workers
+seq 4 6 | ottla produce jobs
+
+ottla quotas alter --client reports --add-config consumer_byte_rate=123456
+ottla acls add --allow-principal 'User:*' --operation Describe --topic jobs
+
+registry subjects/avro/versions --data '{"schema": "\"int\""}'
+registry subjects/avro/versions --data '{"schema": "\"long\""}'
+registry subjects/json/versions --data '{"schemaType": "JSON", "schema": "{\"type\": \"string\"}"}'
+registry subjects/protobuf/versions --data '{"schemaType": "PROTOBUF", "schema": "syntax = \"proto3\"; message A {}"}'
+registry subjects/avro/versions/1 --request DELETE
+registry config/json --request PUT --data '{"compatibility": "FULL"}'
+registry mode/protobuf --request PUT --data '{"mode": "READONLY"}'
+registry schemas >expected/schemas
+
+env -u OTTLA_BOOTSTRAP_SERVER ottla console --no-browser >/run/console &
+await grep key= /run/console
+console() { http --header 'X-Ottla-Console: 1' --cookie /run/jar --cookie-jar /run/jar "127.0.0.1:9080/api/$1" --data "$2"; }
+console login/key "{\"key\": \"$(sed 's/.*key=//' /run/console)\"}"
+await console clusters/shop/topics/settings '{"step": "apply", "input": {"topic": "jobs", "values": {"max.message.bytes": "654321"}}}'
+await prints 654321 records __ottla_console_changes
+ottla configs alter --topic __ottla_console_changes --add-config retention.ms=-1
+
+for topic in orders tiered compacted jobs; do records $topic | sha256sum >expected/$topic; done
+cp -r .ottla/default/users expected
+back_up
+
+# This transaction is still open at the end.
+ottla topics create interrupted
+ottla produce interrupted --transactional-id interrupted < <(echo aborted && sleep 600) &
+ottla consume interrupted -n 1
+
+# The processes stop first, so that none sees another one end.
+up=$(<.ottla/ottla.lock)
+for signal in STOP KILL; do pgrep --parent "$up" | xargs kill -s $signal "$up"; done
+rm .ottla/up.log .ottla/default/{nodes,workers}/*/*log
+tar --create --sparse --gzip --numeric-owner --file "$(dirname "$0")/format-$1.tar.gz" .
