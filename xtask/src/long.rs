@@ -15,6 +15,7 @@ mod programs;
 mod results;
 mod services;
 mod supply_chain;
+mod upgrade;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -111,11 +112,7 @@ enum Run {
     Containers,
     /// Upgrade a cluster on the local Kubernetes from an earlier version, and downgrade it again, while records are
     /// written.
-    Upgrade {
-        /// The commit of the earlier version.
-        #[arg(long, default_value = EARLIER)]
-        from: String,
-    },
+    Upgrade(upgrade::Arguments),
     /// Adopt a reproduction of a Strimzi cluster and return it three times, under load and while the operator is killed.
     Strimzi,
     /// Cause each problem that has an alert in a cluster that Prometheus scrapes, and run its runbook.
@@ -178,9 +175,6 @@ enum Run {
     Archive,
 }
 
-/// The version that `upgrade` starts from: the first that ran three brokers on Kubernetes.
-const EARLIER: &str = "0e9e01f";
-
 /// The result of a run.
 struct Finding {
     name: &'static str,
@@ -217,7 +211,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
         Run::ConnectDemo => connect_demo(),
         Run::Containers => containers::run()?,
-        Run::Upgrade { from } => upgrade(from)?,
+        Run::Upgrade(arguments) => upgrade::run(arguments)?,
         Run::Strimzi => strimzi()?,
         Run::Monitoring => monitoring()?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
@@ -395,22 +389,6 @@ fn strimzi() -> Result<Finding> {
     let (figures, failure) =
         listen(&mut command, "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
     Ok(Finding { name: "strimzi", seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })
-}
-
-fn upgrade(from: &str) -> Result<Finding> {
-    let checkout = place::target().join("previous");
-    let mut git = Command::new("git");
-    if checkout.exists() {
-        git.args(["checkout", "--quiet", "--detach"]).current_dir(&checkout);
-    } else {
-        git.args(["worktree", "add", "--detach", "--force"]).arg(&checkout).current_dir(place::checkout());
-    }
-    program::run(git.arg(from))?;
-    let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "upgrade"]);
-    command.args(["--", "--ignored", "--nocapture"]).env("OTTLA_UPGRADE_FROM", &checkout);
-    let what = format!("a cluster of {from} and of this checkout");
-    let (figures, failure) = listen(&mut command, "upgrade", &what, |line| line.contains("records are where"))?;
-    Ok(Finding { name: "upgrade", seeds: format!("from {from}"), figures: figures.join(", "), failure })
 }
 
 /// Runs a command. Returns the output lines that are figures, and its failure, if any.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use ottla_test_kubernetes::reader::Reader;
 use serde_json::json;
 
@@ -23,6 +23,14 @@ pub struct Kubernetes {
     kubeconfig: String,
     path: String,
     reader: OnceLock<Reader>,
+}
+
+/// A version of Ottla whose images are on the nodes.
+#[derive(Debug)]
+pub struct Release {
+    /// Its sources, with the chart and the examples.
+    pub checkout: PathBuf,
+    images: Vec<String>,
 }
 
 /// Returns the cluster, starting it at the first call in a process.
@@ -49,12 +57,50 @@ pub fn checkout() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies two folders deep")
 }
 
+impl Release {
+    /// Builds and loads the images of this checkout.
+    ///
+    /// # Errors
+    /// When the build or the import fails.
+    pub fn current() -> Result<Release> {
+        Release::load(checkout(), &mut xtask(["images"]))
+    }
+
+    /// Builds and loads images with the broker and the operator in the folder `programs`, which also keeps the images.
+    ///
+    /// # Errors
+    /// When the build or the import fails.
+    pub fn earlier(checkout: &Path, programs: &Path) -> Result<Release> {
+        let mut build = Command::new(ottla_harness::process::built("ottla-xtask", "OTTLA_XTASK", "ottla-xtask")?);
+        build.args(["images", "broker", "operator"]).env("OTTLA_PROGRAMS", programs).env("CARGO_TARGET_DIR", programs);
+        Release::load(checkout, &mut build)
+    }
+
+    /// Returns the image of brokers and controllers.
+    #[must_use]
+    pub fn broker_image(&self) -> &str {
+        &self.images[0]
+    }
+
+    fn load(checkout: &Path, build: &mut Command) -> Result<Release> {
+        // One line per image: name, size, archive.
+        let built = run(build)?;
+        let (images, archives): (Vec<String>, Vec<&str>) = built
+            .lines()
+            .filter_map(|line| Some((line.split_whitespace().next()?.to_owned(), line.split_whitespace().last()?)))
+            .unzip();
+        ensure!(2 <= images.len(), "cargo xtask images must name at least two images; got:\n{built}");
+        run(xtask(["kubernetes", "load"]).args(archives))?;
+        Ok(Release { checkout: checkout.to_owned(), images })
+    }
+}
+
 impl Kubernetes {
     fn start() -> Result<Kubernetes> {
         // Each node is in its own zone, for rack-aware clusters.
         run(xtask(["kubernetes", "up", "--nodes", "3"]))?;
         let kubernetes = Kubernetes::from_setup(&run(xtask(["kubernetes", "env"]))?)?;
-        kubernetes.install(checkout())?;
+        kubernetes.install(&Release::current()?, &[])?;
         Ok(kubernetes)
     }
 
@@ -70,26 +116,11 @@ impl Kubernetes {
         Ok(Kubernetes { kubeconfig: value("KUBECONFIG")?, path, reader: OnceLock::new() })
     }
 
-    /// Builds the images of a checkout, and installs or upgrades its chart with them. Returns the broker's image.
+    /// Installs a release, or changes to it, with further `options` for helm.
     ///
     /// # Errors
-    /// When the build or the installation fails.
-    pub fn install(&self, checkout: &Path) -> Result<String> {
-        let mut build = xtask(["images"]);
-        if checkout != self::checkout() {
-            build.current_dir(checkout).env("CARGO_TARGET_DIR", checkout.join("target"));
-        }
-        // One line per image: name, size, archive.
-        let built = run(build)?;
-        let images: Vec<(&str, PathBuf)> = built
-            .lines()
-            .filter_map(|line| Some((line.split_whitespace().next()?, line.split_whitespace().last()?.into())))
-            .collect();
-        // An older checkout has fewer images.
-        let [(broker, _), _operator, ..] = &images[..] else {
-            bail!("cargo xtask images names at least two images, not:\n{built}");
-        };
-        run(xtask(["kubernetes", "load"]).args(images.iter().map(|(_, archive)| archive)))?;
+    /// When the installation fails.
+    pub fn install(&self, Release { checkout, images }: &Release, options: &[&str]) -> Result<()> {
         let chart = checkout.join("charts/ottla");
         run(self
             .command("kubectl")
@@ -98,7 +129,7 @@ impl Kubernetes {
         ottla_harness::definitions::await_listed(|| self.command("kubectl"))?;
         let tag = |image: &str| image.rsplit_once(':').map(|(_, tag)| tag.to_owned()).context("an image has a tag");
         let mut helm = self.command("helm");
-        helm.args(["upgrade", "--install", "ottla"]).arg(&chart);
+        helm.args(["upgrade", "--install", "ottla"]).arg(&chart).args(options);
         helm.args(["--namespace", OPERATOR_NAMESPACE, "--create-namespace", "--skip-crds"]);
         helm.args(["--set", "watchAnyNamespace=true", "--wait", "--timeout", "3m"]);
         // Most pods of the tests request no CPU, which counts as 2m for all of them on a node together. With its usual
@@ -110,11 +141,10 @@ impl Kubernetes {
         helm.args(["--set-json", &format!("extraEnvs={selector}")]);
         // In the order in which the images are listed.
         let keys = ["kafka.image", "image", "kafkaConnect.image", "kafkaMirrorMaker2.image", "kafkaBridge.image"];
-        for (key, (image, _)) in keys.iter().zip(&images) {
+        for (key, image) in keys.iter().zip(images) {
             helm.args(["--set-string", &format!("{key}.tag={}", tag(image)?)]);
         }
-        run(&mut helm)?;
-        Ok((*broker).to_owned())
+        run(&mut helm).map(drop)
     }
 
     /// Installs a second operator with the same images and the console, which serves only its own namespace.
