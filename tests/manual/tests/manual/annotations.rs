@@ -35,13 +35,8 @@ const SECTIONS: [Section; 6] = [
     ("other names", "Finalizers and other names", "", &["name", "on", "use"]),
 ];
 
-#[test]
-fn the_page_is_fresh() {
-    Table::read(TABLE).check_page("Annotations and labels", INTRODUCTION, &SECTIONS);
-}
-
-#[test]
-fn the_table_has_exactly_the_keys_of_the_sources() {
+/// Returns the keys of labels and annotations in the sources.
+pub(crate) fn keys() -> sources::Found {
     // Our own keys count even inside a message, which must not recommend one that does not exist.
     let own = r"\b((?:strimzi|ottla)\.io/[a-z0-9{-]+)";
     let mut found = sources::find(&["*.rs", "charts/ottla/templates", "console/web/src"], ".io/", own);
@@ -49,5 +44,15 @@ fn the_table_has_exactly_the_keys_of_the_sources() {
     found.extend(sources::find(&["operator/*.rs", "console/*.rs", "cli/*.rs"], "/", any));
     // The rest are API versions and the prefixes of keys.
     found.retain(|key, _| !key.contains("/v1") && !key.contains('{') && !key.ends_with('-'));
-    sources::assert_described(&found, &Table::read(TABLE).names(&SECTIONS.map(|(section, ..)| section)), TABLE);
+    found
+}
+
+#[test]
+fn the_page_is_fresh() {
+    Table::read(TABLE).check_page("Annotations and labels", INTRODUCTION, &SECTIONS);
+}
+
+#[test]
+fn the_table_has_exactly_the_keys_of_the_sources() {
+    sources::assert_described(&keys(), &Table::read(TABLE).names(&SECTIONS.map(|(section, ..)| section)), TABLE);
 }

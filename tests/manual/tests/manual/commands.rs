@@ -23,18 +23,27 @@ type Item = (String, String);
 
 /// The help of a command.
 #[derive(Default)]
-struct Help {
+pub(crate) struct Help {
     /// The words that call it, such as `ottla topics list`.
-    name: String,
+    pub(crate) name: String,
     about: String,
-    usage: String,
-    options: Vec<Item>,
+    pub(crate) usage: String,
+    pub(crate) options: Vec<Item>,
     /// The examples, and whatever follows them.
     examples: String,
-    commands: Vec<Help>,
+    pub(crate) commands: Vec<Help>,
 }
 
 impl Help {
+    /// Returns the help of each program.
+    pub(crate) fn of_programs() -> impl Iterator<Item = Help> {
+        PROGRAMS.into_iter().map(|(program, folder)| {
+            let package = format!("ottla-{}", folder.trim_end_matches("/program"));
+            let built = process::built(program, &program.to_uppercase().replace('-', "_"), &package).unwrap();
+            Help::read(&built, program)
+        })
+    }
+
     fn read(program: &Path, name: &str) -> Help {
         // The help shows the values of the variables that options read.
         let output = Command::new(program).args(name.split(' ').skip(1)).arg("--help").env_clear().output().unwrap();
@@ -142,10 +151,7 @@ fn the_page_is_fresh() {
     };
     let mut page = markdown::head("Commands", "commands", "the programs' parsers, and build them first", INTRODUCTION);
     page += &markdown::table(&["program", "to install it"], &PROGRAMS.map(row));
-    for (program, folder) in PROGRAMS {
-        let package = format!("ottla-{}", folder.trim_end_matches("/program"));
-        let built = process::built(program, &program.to_uppercase().replace('-', "_"), &package).unwrap();
-        let help = Help::read(&built, program);
+    for help in Help::of_programs() {
         page += &help.render(&help.shared_options(), &[]);
     }
     pages::check_generated("docs/reference/commands.md", &page).unwrap();

@@ -15,15 +15,23 @@ pub(crate) type Found = BTreeMap<String, String>;
 /// unit tests. Only lines with `mark` are searched, because an unoptimized regular expression is slow.
 pub(crate) fn find(pathspecs: &[&str], mark: &str, pattern: &str) -> Found {
     let (pattern, mut found) = (Regex::new(pattern).unwrap(), Found::new());
-    let mut files = pages::files(pathspecs).unwrap();
-    files.retain(|(file, _)| !NOT_SHIPPED.iter().any(|part| file.contains(part)));
-    for (file, text) in files {
-        let product = text.lines().take_while(|line| !line.ends_with("mod tests {"));
-        for line in product.filter(|line| line.contains(mark) && !line.trim_start().starts_with("//")) {
+    for (file, text) in shipped(pathspecs) {
+        for line in text.lines().filter(|line| line.contains(mark)) {
             found.extend(pattern.captures_iter(line).map(|groups| (groups[1].to_owned(), file.clone())));
         }
     }
     found
+}
+
+/// Returns the path and the text of the product's files that `pathspecs` select, without comments and unit tests.
+pub(crate) fn shipped(pathspecs: &[&str]) -> Vec<(String, String)> {
+    let mut files = pages::files(pathspecs).unwrap();
+    files.retain(|(file, _)| !NOT_SHIPPED.iter().any(|part| file.contains(part)));
+    for (_, text) in &mut files {
+        let product = text.lines().take_while(|line| !line.ends_with("mod tests {"));
+        *text = product.filter(|line| !line.trim_start().starts_with("//")).collect::<Vec<_>>().join("\n");
+    }
+    files
 }
 
 /// Asserts that the sources have exactly the names that a table describes.

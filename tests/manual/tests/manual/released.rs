@@ -1,0 +1,25 @@
+//! Opens the installation that a release left behind when it was killed. `cli/tests/released` has the sample and its
+//! checks. The tests of `cli` have short timeouts, and must not run beside so many processes.
+
+use std::process::Command;
+
+use ottla_console_cluster::journal::Entry;
+use ottla_harness::java::Jars;
+use ottla_harness::process;
+use serde_json::{Value, json};
+
+#[test]
+fn format_2_opens_as_a_whole_installation() {
+    let (ottla, journal) =
+        (process::built("ottla", "OTTLA", "ottla-cli").unwrap(), tempfile::NamedTempFile::new().unwrap());
+    let mut open = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../cli/tests/released/installation/open.sh"));
+    open.env("PATH", format!("{}:{}", ottla.parent().unwrap().display(), std::env::var("PATH").unwrap()));
+    let output =
+        open.arg("2").arg(journal.path()).env("CLASSPATH", Jars::Tools.class_path().unwrap()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+
+    // The console hides entries after 30 days, so only their decoding can be checked.
+    let stored: Value = serde_json::from_reader(journal).unwrap();
+    let entry: Entry = serde_json::from_value(stored.clone()).unwrap();
+    assert_eq!(json!(entry), stored);
+}
