@@ -1,5 +1,5 @@
 //! `cargo xtask long upgrade`: upgrades chart, operator and brokers from a released version, goes back, and upgrades
-//! again, while records are produced.
+//! again, while records are produced. A second cluster is held at its release while the operator is upgraded.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -8,10 +8,26 @@ use std::path::PathBuf;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, Release, kubernetes};
 use ottla_test_end_to_end::load::{TOPIC, await_names, check_all_there, kafka, pods, writing};
-use serde_json::Value;
+use ottla_test_end_to_end::namespace::condition;
+use serde_json::{Value, json};
 
 /// Helm's options in docs/run/upgrades.md. With them, the chart gets no defaults for the values that are new.
 const UPGRADE: &[&str] = &["--reuse-values"];
+
+/// A topic that needs a fourth broker, and a user.
+const ADDITIONS: &str = "
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaTopic
+metadata: {name: wide, labels: {strimzi.io/cluster: my-cluster}}
+spec: {partitions: 1, replicas: 4}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaUser
+metadata: {name: my-user, labels: {strimzi.io/cluster: my-cluster}}
+spec: {authentication: {type: scram-sha-512}}
+";
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Three nodes that the earlier release has created.
 struct Cluster {
@@ -39,6 +55,51 @@ fn a_cluster_changes_its_release_and_back_under_load() {
     use_newer_protocols(&cluster, records);
     println!("\nthree changes of the release: {records} records arrived once");
     cluster.namespace.remove().unwrap();
+}
+
+#[test]
+#[ignore = "a long run, which compiles the earlier release"]
+fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
+    let (earlier, current) = releases();
+    let cluster = Cluster::create("held", &earlier);
+    let namespace = &cluster.namespace;
+    let choose = |release: &str| {
+        namespace.ask(&["annotate", "--overwrite", &kafka(), &format!("ottla.io/release={release}")]).unwrap();
+    };
+    let template = || namespace.get("statefulset/my-cluster-dual-role").unwrap()["spec"]["template"].take();
+    let containers = || {
+        Vec::from_iter(
+            pods(namespace).into_values().map(|mut pod| pod["status"]["containerStatuses"][0]["containerID"].take()),
+        )
+    };
+    choose("hold");
+    let (old_template, old_containers) = (template(), containers());
+    assert!(old_template.is_object() && old_containers.iter().all(Value::is_string));
+
+    let mut records = cluster.under_load(|| {
+        change_operator(namespace, &current, UPGRADE);
+        let is_held = |found: &Value| {
+            found["status"]["operatorLastSuccessfulVersion"] == VERSION
+                && condition(found, "UpgradePending").is_some_and(|pending| pending["reason"] == "Held")
+        };
+        namespace.wait(&kafka(), "held by the new operator", is_held).unwrap();
+        // A changed template would restart the pods later, at the cluster's turn.
+        assert_eq!(template(), old_template);
+        cluster.grow(&earlier);
+    });
+    assert_eq!(containers()[..3], old_containers, "a held node has restarted");
+    let held = namespace.wait_ready(&kafka()).unwrap();
+    assert_eq!(condition(&held, "RestartPending").or(condition(&held, "Restarting")), None);
+
+    for (version, release) in [(VERSION, &current), (held["status"]["release"].as_str().unwrap(), &earlier)] {
+        records += cluster.under_load(|| {
+            choose(version);
+            cluster.await_nodes(4, release);
+            namespace.wait(&kafka(), &format!("at {version}"), |found| found["status"]["release"] == version).unwrap();
+        });
+    }
+    println!("\na held cluster grew without a restart, was upgraded and went back: {records} records arrived once");
+    namespace.remove().unwrap();
 }
 
 /// Starts Kubernetes, and returns the earlier release and that of this checkout.
@@ -75,6 +136,21 @@ impl Cluster {
         let surplus = namespace.consume(bootstrap, "my-topic", "checkers", 0).unwrap();
         assert!(surplus.is_empty(), "{} records were repeated", surplus.len());
         acknowledged.len()
+    }
+
+    /// Adds a node, which must run `release`, and a topic and a user.
+    fn grow(&self, release: &Release) {
+        let Cluster { namespace, bootstrap } = self;
+        namespace.patch("kafkanodepool/dual-role", &json!({"spec": {"replicas": 4}})).unwrap();
+        self.await_nodes(4, release);
+        namespace.patch(&kafka(), &json!({"spec": {"entityOperator": {"userOperator": {}}}})).unwrap();
+        namespace.apply(ADDITIONS).unwrap();
+        namespace.wait_ready("kafkatopic/wide").unwrap();
+        namespace.wait_ready("kafkauser/my-user").unwrap();
+        await_names(namespace);
+        let describe = ["--bootstrap-server", bootstrap, "--describe", "--user", "my-user"];
+        let user = namespace.kafka_tool("kafka.admin.ConfigCommand", &describe).unwrap();
+        assert!(user.contains("SCRAM-SHA-512"), "{user}");
     }
 
     fn await_records(&self) {
