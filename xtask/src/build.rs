@@ -15,17 +15,50 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
+use crate::packages::{self, Package};
 use crate::{place, program, progress};
 
 /// The packages of the images. Selecting all gives their dependencies one set of features, so that those are compiled once.
-pub const IN_IMAGES: [&str; 6] =
-    ["ottla-broker", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry", "ottla-console"];
+const IN_IMAGES: [&str; 7] =
+    ["ottla-broker", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry", "ottla-console", "ottla-cli"];
+
+/// The platforms of a release.
+pub static PLATFORMS: [Platform; 2] = [
+    Platform {
+        triple: "x86_64-unknown-linux-gnu",
+        compiler: "x86_64-linux-gnu-gcc",
+        packages: packages::FOR_AMD64,
+        emulator: "qemu-x86_64",
+        loader: "/lib64/ld-linux-x86-64.so.2",
+    },
+    Platform {
+        triple: "aarch64-unknown-linux-gnu",
+        compiler: "aarch64-linux-gnu-gcc",
+        packages: packages::FOR_ARM64,
+        emulator: "qemu-aarch64",
+        loader: "/lib/ld-linux-aarch64.so.1",
+    },
+];
 
 /// The variable that names cargo's profile for these builds. Without it, they use `release`.
 pub const PROFILE: &str = "OTTLA_PROFILE";
 
 /// The variable that names a directory of dynamically linked programs, which are used instead of building any.
 pub const PROGRAMS: &str = "OTTLA_PROGRAMS";
+
+/// The tools with which a machine of another architecture builds and runs programs for a platform.
+pub struct Platform {
+    /// The target triple.
+    pub triple: &'static str,
+    /// The C compiler, which also links.
+    pub compiler: &'static str,
+    /// The packages of that compiler and its C library.
+    pub packages: &'static [Package],
+    /// The program of qemu.
+    pub emulator: &'static str,
+    /// The path of the dynamic loader.
+    pub loader: &'static str,
+}
 
 /// A Linux platform to build for, whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,6 +138,47 @@ impl Target {
         Ok(Self { triple: triple.to_owned() })
     }
 
+    /// Returns the targets of a release, and installs a missing standard library with rustup.
+    pub fn released() -> Result<Vec<Self>> {
+        let target = |&Platform { triple, .. }: &Platform| {
+            Self::named(triple).or_else(|_| {
+                program::run(Command::new("rustup").args(["target", "add", triple])).with_context(|| {
+                    format!("install Rust's standard library for {triple}, or choose other targets with --target")
+                })?;
+                Self::named(triple)
+            })
+        };
+        PLATFORMS.iter().map(target).collect()
+    }
+
+    /// Returns whether this machine has the target's architecture.
+    pub fn is_native(&self) -> Result<bool> {
+        Ok(self.architecture() == Self::host()?.architecture())
+    }
+
+    /// Returns the released platform with the target's architecture, unless this machine has that architecture.
+    pub fn foreign_platform(&self) -> Result<Option<&'static Platform>> {
+        let is_same = |platform: &&Platform| platform.triple.split('-').next() == self.triple.split('-').next();
+        Ok(if self.is_native()? { None } else { PLATFORMS.iter().find(is_same) })
+    }
+
+    /// Returns the linker that the user chose in cargo's variable, or else Debian's cross compiler if one is needed.
+    pub fn linker(&self) -> Result<Option<String>> {
+        let debian = self.foreign_platform()?.filter(|platform| platform.triple == self.triple);
+        Ok(std::env::var(self.linker_variable()).ok().or(debian.map(|platform| platform.compiler.to_owned())))
+    }
+
+    /// Installs Debian's cross compiler, if it is the linker.
+    pub fn ensure_linker(&self) -> Result<()> {
+        let linker = self.linker()?;
+        let debian = self.foreign_platform()?.filter(|platform| Some(platform.compiler) == linker.as_deref());
+        debian.map_or(Ok(()), |platform| packages::ensure(platform.packages))
+    }
+
+    fn linker_variable(&self) -> String {
+        format!("CARGO_TARGET_{}_LINKER", self.triple.to_uppercase().replace('-', "_"))
+    }
+
     /// Returns the architecture's name in OCI images.
     pub fn architecture(&self) -> &str {
         match self.triple.split('-').next().unwrap_or_default() {
@@ -152,6 +226,9 @@ pub fn release_binary(package: &str, binary: &str) -> Result<PathBuf> {
 /// Builds `binary` of `package` statically.
 pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
     match std::env::var_os(PROGRAMS) {
+        Some(_) if !target.is_native()? => {
+            bail!("{PROGRAMS} names programs for this machine; unset it to build for {}", target.triple)
+        }
         Some(directory) => Ok(Binary { path: Path::new(&directory).join(binary), crates: BTreeSet::new() }),
         None => release_in(&Directories::current()?, package, binary, target),
     }
@@ -176,8 +253,9 @@ pub fn release_together(directories: &Directories, binaries: &[&str], target: &T
 /// Runs cargo, and returns its messages.
 fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target: &Target) -> Result<String> {
     let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
+    target.ensure_linker()?;
     let profile = profile();
-    let what = format!("build {} ({profile})", binaries.join(", "));
+    let what = format!("build {} for {} ({profile})", binaries.join(", "), target.architecture());
     let mut step = progress::step(what.clone());
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
     // are reported as JSON, and compiler errors as text.
@@ -191,6 +269,7 @@ fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target
         .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
         .env("CARGO_TARGET_DIR", &directories.output)
         .env("CARGO_HOME", &directories.cargo_home)
+        .envs(target.linker()?.map(|linker| (target.linker_variable(), linker)))
         .current_dir(&directories.checkout);
     let messages = program::output_with_progress(&mut cargo, |line| step.note(line.trim())).context(what)?;
     step.done();

@@ -11,6 +11,7 @@ mod debian;
 mod java;
 mod kafka;
 mod postgres;
+mod system;
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -254,34 +255,35 @@ pub fn connect() -> Result<Image> {
     image(&CONNECT, &Target::host()?)
 }
 
-/// Returns the image for compose files and Testcontainers, and builds it if it changed.
-pub fn kafka() -> Result<Image> {
-    image(&KAFKA, &Target::host()?)
-}
-
-/// Writes the build context of that image, and returns its folder.
+/// Writes the build context of the image for compose files and Testcontainers, and returns its folder.
 pub fn kafka_context() -> Result<PathBuf> {
     context(&KAFKA, &Target::host()?)
 }
 
-/// Returns the chart's images for `target`, and builds them if they changed. `connect` is made of this machine's packages, so
-/// it is left out for other targets.
+/// Returns the chart's images for `target`, and builds them if they changed.
 pub fn all(target: &Target) -> Result<Vec<Image>> {
-    let recipes = [&BROKER, &OPERATOR, &MIRROR, &HTTP];
-    build_together(&recipes, target)?;
-    let mut images = recipes.into_iter().map(|recipe| image(recipe, target)).collect::<Result<Vec<_>>>()?;
-    if *target == Target::host()? {
-        images.push(connect()?);
+    images(&[&BROKER, &OPERATOR, &MIRROR, &HTTP, &CONNECT], target)
+}
+
+/// Returns the images of a release for `target`, and builds them if they changed.
+pub fn released(target: &Target) -> Result<Vec<Image>> {
+    let mut recipes = vec![&BROKER, &OPERATOR, &MIRROR, &HTTP];
+    if target.is_native()? || target.foreign_platform()?.is_some() {
+        recipes.extend([&CONNECT, &KAFKA]);
     } else {
-        eprintln!("warning: the image connect for {} must be built on such a machine", target.triple);
+        eprintln!("warning: the images connect and kafka for {} must be built on such a machine", target.triple);
     }
-    Ok(images)
+    images(&recipes, target)
+}
+
+fn images(recipes: &[&Recipe], target: &Target) -> Result<Vec<Image>> {
+    build_together(recipes, target)?;
+    recipes.iter().map(|recipe| image(recipe, target)).collect()
 }
 
 fn build_together(recipes: &[&Recipe], target: &Target) -> Result<()> {
     let programs = recipes.iter().flat_map(|recipe| recipe.programs);
-    let together = programs.filter(|(package, _)| build::IN_IMAGES.contains(package));
-    let names: BTreeSet<&str> = together.map(|(_, binary)| *binary).collect();
+    let names: BTreeSet<&str> = programs.map(|(_, binary)| *binary).collect();
     build::release_together(&build::Directories::current()?, &Vec::from_iter(names), target)
 }
 
@@ -291,9 +293,9 @@ fn binaries(recipe: &Recipe, target: &Target) -> Result<Vec<Binary>> {
 
 fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
     let binaries = binaries(recipe, target)?;
-    let root = root(recipe, &binaries)?;
+    let root = root(recipe, &binaries, target)?;
     let tag = format!("{VERSION}-{}", digest(recipe, &binaries, root.as_ref())?);
-    let directory = place::target().join("images");
+    let directory = directory(target)?;
     let archive = directory.join(format!("{}-{tag}.tar", recipe.name));
     let components = root.iter().flat_map(|root| root.components.clone()).collect();
     let image = Image { name: recipe.name.to_owned(), tag, archive, binaries, components, values: recipe.values };
@@ -308,22 +310,28 @@ fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
     Ok(image)
 }
 
+/// Returns the folder for the build contexts and archives of `target`.
+fn directory(target: &Target) -> Result<PathBuf> {
+    let images = place::target().join("images");
+    Ok(if *target == Target::host()? { images } else { images.join(&target.triple) })
+}
+
 /// Returns the file system below the binary, if the image has one.
-fn root(recipe: &Recipe, binaries: &[Binary]) -> Result<Option<Root>> {
+fn root(recipe: &Recipe, binaries: &[Binary], target: &Target) -> Result<Option<Root>> {
     if recipe.name == KAFKA.name {
-        return kafka::root(binaries).map(Some);
+        return kafka::root(binaries, target).map(Some);
     }
-    (recipe.name == CONNECT.name).then(|| java::root(&binaries[0].path)).transpose()
+    (recipe.name == CONNECT.name).then(|| java::root(target)).transpose()
 }
 
 fn context(recipe: &Recipe, target: &Target) -> Result<PathBuf> {
     let binaries = binaries(recipe, target)?;
-    prepare(recipe, &binaries, root(recipe, &binaries)?.as_ref(), target)
+    prepare(recipe, &binaries, root(recipe, &binaries, target)?.as_ref(), target)
 }
 
 /// Writes the build context of `recipe`: a folder with the static binaries, their SBOM, its Dockerfile and its `root`.
 fn prepare(recipe: &Recipe, binaries: &[Binary], root: Option<&Root>, target: &Target) -> Result<PathBuf> {
-    let context = place::target().join("images").join(recipe.name);
+    let context = directory(target)?.join(recipe.name);
     fs::create_dir_all(&context).with_context(|| format!("make {}", context.display()))?;
     let names = recipe.programs.iter().map(|(_, binary)| *binary);
     let programs = binaries.iter().map(|binary| binary.path.clone()).zip(names.clone());
@@ -363,7 +371,7 @@ fn adapt_to_test_programs(context: &Path, programs: &[PathBuf], has_libraries: b
     let mut text = fs::read_to_string(&path)? + &format!("ENV RUST_MIN_STACK={}\n", crate::test::STACK_BYTES);
     if !has_libraries {
         fs::create_dir_all(&libraries)?;
-        let needed = debian::libraries(context, programs.iter().cloned());
+        let needed = system::System::host().libraries(context, programs.iter().cloned());
         program::run(Command::new("cp").args(["--parents", "--dereference"]).args(needed).arg(&libraries))?;
         debian::chmod(&libraries, "a+rX", &["."])?;
         text += "COPY libraries/ /\n";

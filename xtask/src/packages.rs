@@ -84,6 +84,21 @@ pub const TESTSSL: Package = package("testssl.sh", "testssl");
 /// For images, here and in `cargo xtask images`.
 pub const IMAGES: &[Package] = &[package("buildah", "buildah")];
 
+/// For building programs for amd64 on another machine.
+pub const FOR_AMD64: &[Package] = &[
+    package("gcc-x86-64-linux-gnu", "x86_64-linux-gnu-gcc"),
+    package("libc6-dev-amd64-cross", "/usr/x86_64-linux-gnu/lib/libc.a"),
+];
+
+/// For building programs for arm64 on another machine.
+pub const FOR_ARM64: &[Package] = &[
+    package("gcc-aarch64-linux-gnu", "aarch64-linux-gnu-gcc"),
+    package("libc6-dev-arm64-cross", "/usr/aarch64-linux-gnu/lib/libc.a"),
+];
+
+/// Runs the programs of other architectures.
+pub const QEMU: Package = package("qemu-user", "qemu-aarch64");
+
 /// A shell and small tools for images, and a web server.
 pub const BUSYBOX: Package = package("busybox-static", "busybox");
 
@@ -175,7 +190,8 @@ pub fn unpack(name: &str, packages: &[&str]) -> Result<PathBuf> {
     Ok(folder)
 }
 
-fn apt() -> Command {
+/// Returns a quiet `apt-get` that asks no questions.
+pub fn apt() -> Command {
     let mut command = Command::new("apt-get");
     // Another apt (an unattended upgrade, say) may hold the lock for a while.
     command.env("DEBIAN_FRONTEND", "noninteractive").args(["-qq", "-o", "DPkg::Lock::Timeout=300"]);

@@ -89,11 +89,8 @@ impl Release {
 
     /// Builds and packs the platform-specific files.
     fn add_target(&mut self, target: &Target) -> Result<()> {
+        let images = images::released(target)?;
         let ottla = build::release("ottla-cli", "ottla", target)?;
-        let mut images = images::all(target)?;
-        if *target == Target::host()? {
-            images.push(images::kafka()?);
-        }
         let step = progress::step(format!("pack for {}", target.triple));
         let (metadata, mut system) = (sbom::metadata()?, sbom::system(target)?);
         self.add_program(&ottla, target)?;

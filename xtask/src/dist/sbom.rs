@@ -42,14 +42,19 @@ pub fn system(target: &Target) -> Result<Vec<Value>> {
     } else {
         json!({"type": "library", "bom-ref": "glibc", "name": "glibc", "licenses": [{"expression": "LGPL-2.1-or-later"}]})
     });
-    // The version that a cross linker uses cannot be determined here.
-    if !is_musl && *target == Target::host()? {
-        let glibc = program::output(Command::new("getconf").arg("GNU_LIBC_VERSION"))?;
-        let version = glibc.trim().trim_start_matches("glibc ");
-        components[1]["version"] = version.into();
+    let linker = target.linker()?.or(target.is_native()?.then(|| "cc".to_owned()));
+    if !is_musl && let Some(version) = linker.as_deref().and_then(glibc_version) {
+        components[1]["version"] = version.as_str().into();
         components[1]["cpe"] = format!("cpe:2.3:a:gnu:glibc:{version}:*:*:*:*:*:*:*").into();
     }
     Ok(components)
+}
+
+/// Returns the version of the C library that `linker` uses, if that is a C compiler.
+fn glibc_version(linker: &str) -> Option<String> {
+    let source = "#include <features.h>\n__GLIBC__ __GLIBC_MINOR__\n";
+    let expanded = program::feed(Command::new(linker).args(["-E", "-P", "-"]), source).ok()?;
+    Some(expanded.trim().replace(' ', "."))
 }
 
 /// Renders the list of `crates`, given by their ids in `metadata`, and of the components `system`, which every program has.

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::java::list;
+use super::system::System;
 use crate::program;
 
 /// Where vulnerability scanners look for the packages of an image without a package manager.
@@ -23,12 +24,12 @@ const OTHER_JARS: [(&str, &str, &str); 3] = [
 ];
 
 /// Records the Debian packages that own `files` in `root`, with their copyright notices.
-pub(super) fn record_packages(root: &Path, files: &BTreeSet<PathBuf>) -> Result<()> {
-    let mut search = Command::new("dpkg-query");
+pub(super) fn record_packages(system: &System, root: &Path, files: &BTreeSet<PathBuf>) -> Result<()> {
+    let mut search = system.dpkg_query();
     search.arg("--search");
     for file in files {
         // A package may know its file under /lib, which is now a link to /usr/lib. So one of the two searches fails.
-        let real = fs::canonicalize(file)?;
+        let real = system.resolve(file)?;
         search.args(real.strip_prefix("/usr").map(|rest| Path::new("/").join(rest))).arg(real);
     }
     let found = String::from_utf8(search.output().context("run dpkg-query; this image is built on Debian")?.stdout)?;
@@ -38,13 +39,18 @@ pub(super) fn record_packages(root: &Path, files: &BTreeSet<PathBuf>) -> Result<
     fs::create_dir_all(root.join(PACKAGES))?;
     for package in packages {
         let name = package.split_once(':').map_or(package, |(name, _)| name);
-        let status = program::output(Command::new("dpkg-query").args(["--status", package]))?;
+        let status = program::output(system.dpkg_query().args(["--status", package]))?;
         fs::write(root.join(PACKAGES).join(name), status)?;
         let notice = format!("usr/share/doc/{name}/copyright");
         fs::create_dir_all(root.join("usr/share/doc").join(name))?;
-        fs::copy(Path::new("/").join(&notice), root.join(&notice)).with_context(|| format!("copy /{notice}"))?;
+        fs::copy(system.path(&notice), root.join(&notice)).with_context(|| format!("copy /{notice}"))?;
     }
-    program::run(Command::new("cp").args(["--recursive", "/usr/share/common-licenses"]).arg(root.join("usr/share")))
+    program::run(
+        Command::new("cp")
+            .arg("--recursive")
+            .arg(system.path("/usr/share/common-licenses"))
+            .arg(root.join("usr/share")),
+    )
 }
 
 /// Returns the names of the packages that are recorded in `root`.
@@ -97,7 +103,8 @@ fn component(purl: &str, name: &str, version: &str, license: &str) -> Value {
     json!({"type": "library", "bom-ref": purl, "name": name, "version": version, "purl": purl, "licenses": licenses})
 }
 
-fn field<'a>(text: &'a str, start: &str) -> Result<&'a str> {
+/// Returns the rest of the first line that begins with `start`.
+pub(super) fn field<'a>(text: &'a str, start: &str) -> Result<&'a str> {
     text.lines().find_map(|line| line.strip_prefix(start)).with_context(|| format!("find the line {start}"))
 }
 

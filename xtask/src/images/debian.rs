@@ -1,4 +1,4 @@
-//! Assembles a root file system from this machine's Debian programs and their shared libraries, so that an image needs
+//! Assembles a root file system from the programs and shared libraries of a Debian system, so that an image needs
 //! no base image.
 
 use std::collections::BTreeSet;
@@ -9,6 +9,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
+use super::system::System;
 use crate::program;
 
 /// Provides sh, tar, unzip and the other small tools.
@@ -17,7 +18,7 @@ const BUSYBOX: &str = "/usr/bin/busybox";
 pub(super) const LOCALE: &str = "/usr/lib/locale/C.utf8";
 
 /// Creates a file system with the usual folders, the locale and the user root. `user` is another line of `/etc/passwd`.
-pub(super) fn create(root: &Path, user: &str) -> Result<()> {
+pub(super) fn create(system: &System, root: &Path, user: &str) -> Result<()> {
     for folder in ["etc", "root", "tmp", "usr/bin", "usr/lib/locale", "usr/lib64", "var/tmp"] {
         fs::create_dir_all(root.join(folder))?;
     }
@@ -27,32 +28,25 @@ pub(super) fn create(root: &Path, user: &str) -> Result<()> {
     fs::write(root.join("etc/passwd"), format!("root:x:0:0:root:/root:/bin/bash\n{user}\n"))?;
     fs::write(root.join("etc/group"), "root:x:0:\n")?;
     fs::write(root.join("etc/nsswitch.conf"), "passwd: files\ngroup: files\nhosts: files dns\n")?;
-    program::run(Command::new("cp").args(["--recursive", "--dereference", LOCALE]).arg(root.join("usr/lib/locale")))
-}
-
-/// Returns the shared libraries that `files` need, except those that are in `root`.
-pub(super) fn libraries(root: &Path, files: impl IntoIterator<Item = PathBuf>) -> BTreeSet<PathBuf> {
-    let mut libraries = BTreeSet::new();
-    for file in files {
-        // ldd fails for a static program, which needs nothing.
-        let linked = program::output(Command::new("ldd").arg(file)).unwrap_or_default();
-        let paths = linked.lines().filter(|line| line.starts_with('\t')).flat_map(str::split_whitespace).map(Path::new);
-        libraries.extend(paths.filter(|path| path.is_absolute() && !path.starts_with(root)).map(Path::to_owned));
-    }
-    libraries
+    program::run(
+        Command::new("cp")
+            .args(["--recursive", "--dereference"])
+            .arg(system.path(LOCALE))
+            .arg(root.join("usr/lib/locale")),
+    )
 }
 
 /// Copies `files` and BusyBox to the same paths in `root`, and links the tools that are still missing to BusyBox. Returns
 /// the copied files.
-pub(super) fn install(root: &Path, mut files: BTreeSet<PathBuf>) -> Result<BTreeSet<PathBuf>> {
-    files.extend(libraries(root, [BUSYBOX.into()]));
+pub(super) fn install(system: &System, root: &Path, mut files: BTreeSet<PathBuf>) -> Result<BTreeSet<PathBuf>> {
+    files.extend(system.libraries(root, [system.path(BUSYBOX)]));
     files.extend([BUSYBOX.into(), "/etc/os-release".into()]);
     for file in &files {
         let copy = root.join(file.strip_prefix("/")?);
         fs::create_dir_all(copy.parent().context("a file is in a folder")?)?;
-        fs::copy(file, copy).with_context(|| format!("copy {}", file.display()))?;
+        fs::copy(system.path(file), copy).with_context(|| format!("copy {}", file.display()))?;
     }
-    let tools = program::output(Command::new(BUSYBOX).arg("--list"))?;
+    let tools = program::output(system.command(BUSYBOX).arg("--list"))?;
     ensure!(tools.lines().any(|tool| tool == "sh"), "this BusyBox has no shell");
     for tool in tools.lines().map(|tool| root.join("usr/bin").join(tool)).filter(|tool| !tool.exists()) {
         symlink("busybox", tool)?;

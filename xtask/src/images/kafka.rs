@@ -1,6 +1,6 @@
 //! The root file system of the image `kafka`: a shell, and the scripts and folders that users of Kafka's images rely on.
 //!
-//! It is assembled from this machine's packages, so it needs no base image. It does not contain our binaries.
+//! It is assembled from Debian's packages, so it needs no base image. It does not contain our binaries.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -10,13 +10,15 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::java::Root;
+use super::system::System;
 use super::{contents, debian};
-use crate::build::Binary;
+use crate::build::{Binary, Target};
 use crate::{packages, place, program};
 
 const SCRIPT: &str = "images/kafka/scripts.sh";
 /// The files of the checkout that determine the result.
-const RECIPE: [&str; 3] = [SCRIPT, "xtask/src/images/debian.rs", "xtask/src/images/kafka.rs"];
+const RECIPE: [&str; 4] =
+    [SCRIPT, "xtask/src/images/system.rs", "xtask/src/images/debian.rs", "xtask/src/images/kafka.rs"];
 const USER: &str = "appuser:x:1000:1000::/opt/kafka:/bin/bash";
 /// Health checks need bash's `/dev/tcp` and `nc -z`, which BusyBox lacks.
 const PROGRAMS: [&str; 2] = ["/usr/bin/bash", "/usr/bin/nc.openbsd"];
@@ -77,25 +79,26 @@ const WRITABLE: [&str; 11] = [
 ];
 
 /// Assembles the root file system, with the libraries that `binaries` need if they are not static.
-pub(super) fn root(binaries: &[Binary]) -> Result<Root> {
+pub(super) fn root(binaries: &[Binary], target: &Target) -> Result<Root> {
     packages::ensure(&[packages::BUSYBOX, packages::NETCAT])?;
-    let folder = place::target().join("images/kafka-root");
+    let system = System::of(target, "kafka", &[packages::NETCAT.name])?;
+    let folder = super::directory(target)?.join("kafka-root");
     program::run(Command::new("rm").args(["--recursive", "--force"]).arg(&folder))?;
-    assemble(&folder, binaries).with_context(|| format!("assemble {}", folder.display()))?;
+    assemble(&system, &folder, binaries).with_context(|| format!("assemble {}", folder.display()))?;
     let recipe = program::output(Command::new("sha256sum").args(RECIPE).current_dir(place::checkout()))?;
-    let versions = program::output(Command::new("dpkg-query").arg("--show").args(contents::package_names(&folder)?))?;
+    let versions = program::output(system.dpkg_query().arg("--show").args(contents::package_names(&folder)?))?;
     Ok(Root { components: contents::packages(&folder)?, inputs: recipe + &versions, folder })
 }
 
-fn assemble(root: &Path, binaries: &[Binary]) -> Result<()> {
-    debian::create(root, USER)?;
+fn assemble(system: &System, root: &Path, binaries: &[Binary]) -> Result<()> {
+    debian::create(system, root, USER)?;
     // BusyBox's own shell would prefer its own `nc`.
     symlink("bash", root.join("usr/bin/sh"))?;
     symlink("nc.openbsd", root.join("usr/bin/nc"))?;
-    let programs = PROGRAMS.map(PathBuf::from);
-    let mut files = debian::libraries(root, binaries.iter().map(|binary| binary.path.clone()).chain(programs.clone()));
-    files.extend(programs);
-    contents::record_packages(root, &debian::install(root, files)?)?;
+    let programs = binaries.iter().map(|binary| binary.path.clone()).chain(PROGRAMS.map(|file| system.path(file)));
+    let mut files = system.libraries(root, programs);
+    files.extend(PROGRAMS.map(PathBuf::from));
+    contents::record_packages(system, root, &debian::install(system, root, files)?)?;
     install_scripts(root)?;
     for folder in WRITABLE.into_iter().chain(["usr/sbin"]) {
         fs::create_dir_all(root.join(folder))?;

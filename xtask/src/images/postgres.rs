@@ -9,6 +9,7 @@ use anyhow::{Context, Result};
 use ottla_harness::cache;
 
 use super::java::list;
+use super::system::System;
 use super::{build_archive, debian};
 use crate::build::Target;
 use crate::{packages, place, program, progress};
@@ -51,13 +52,14 @@ pub fn postgres(reference: &str) -> Result<PathBuf> {
 
 /// Fills `root` with the version of PostgreSQL that is installed in `home`.
 fn assemble(root: &Path, home: &Path) -> Result<()> {
-    debian::create(root, USER)?;
+    let system = System::host();
+    debian::create(&system, root, USER)?;
     let programs = PROGRAMS.map(|name| home.join("bin").join(name));
     // The compiler of queries is optional, and would bring all of LLVM.
     let is_module = |file: &PathBuf| file.is_file() && !file.to_string_lossy().contains("llvmjit");
-    let mut files = debian::libraries(root, programs.clone());
+    let mut files = system.libraries(root, programs.clone());
     files.extend(programs.into_iter().chain(list(&home.join("lib"))?.into_iter().filter(is_module)));
-    debian::install(root, files)?;
+    debian::install(&system, root, files)?;
     let share = Path::new("/usr/share/postgresql").join(home.file_name().context("a version has a name")?);
     let mut copy = Command::new("cp");
     program::run(copy.args(["--recursive", "--dereference", "--parents"]).args([&share, root]))?;

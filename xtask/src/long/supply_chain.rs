@@ -78,10 +78,8 @@ pub(super) fn reproducible() -> Result<Finding> {
     }
 
     let target = Target::host()?;
-    let in_images: Vec<&str> =
-        BINARIES.iter().filter(|(package, _)| build::IN_IMAGES.contains(package)).map(|(_, binary)| *binary).collect();
     for directories in [&here, &clone] {
-        build::release_together(directories, &in_images, &target)?;
+        build::release_together(directories, &BINARIES.map(|(_, binary)| binary), &target)?;
     }
     let (mut figures, mut differences) = (Vec::new(), Vec::new());
     for (package, binary) in BINARIES {
