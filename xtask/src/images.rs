@@ -81,7 +81,18 @@ impl FromStr for Repository {
         else {
             bail!("a registry and a path in it are wanted, such as registry.example.com/ottla")
         };
+        // A release writes the location into YAML and into a script.
+        let is_allowed = |character: char| character.is_ascii_alphanumeric() || "./_-:[]".contains(character);
+        if !text.chars().all(is_allowed) || text.contains("//") || repository.contains(char::is_uppercase) {
+            bail!("must be a host and a lower-case path, without a scheme, such as registry.example.com/ottla");
+        }
         Ok(Self { registry: registry.to_owned(), repository: repository.trim_end_matches('/').to_owned() })
+    }
+}
+
+impl std::fmt::Display for Repository {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{}/{}", self.registry, self.repository)
     }
 }
 
@@ -457,5 +468,6 @@ mod tests {
         assert_eq!(parsed("registry.example.com/ottla").unwrap(), parts("registry.example.com", "ottla"));
         assert_eq!(parsed("127.0.0.1:5000/teams/kafka/").unwrap(), parts("127.0.0.1:5000", "teams/kafka"));
         assert!(parsed("registry.example.com").is_err() && parsed("/ottla").is_err() && parsed("host/").is_err());
+        assert!(["oci://host/ottla", "host/Ottla", "host/$(id)"].iter().all(|text| parsed(text).is_err()));
     }
 }

@@ -5,6 +5,7 @@
 //! reproduces the failure.
 
 pub mod adoption;
+mod architectures;
 mod containers;
 mod fire;
 mod hostile;
@@ -176,6 +177,10 @@ enum Run {
     Install,
     /// Run the quick start's commands with the program from the archive of `cargo xtask dist`.
     Archive,
+    /// Build a release, publish it in a local registry, verify it as a user would, and install it.
+    Release,
+    /// Run the brokers for amd64 and arm64 on each other's data, one of them under qemu.
+    Architectures,
 }
 
 /// The version that `upgrade` starts from: the first that ran three brokers on Kubernetes.
@@ -242,6 +247,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::QuickStart => install::quick_start()?,
         Run::Install => install::with_cargo()?,
         Run::Archive => install::from_archive()?,
+        Run::Release => install::from_release()?,
+        Run::Architectures => architectures::run()?,
     };
     results::record(&finding, &commit)?;
     match finding.failure {

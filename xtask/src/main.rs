@@ -25,6 +25,7 @@ mod packages;
 mod place;
 mod program;
 mod progress;
+mod release;
 mod test;
 mod tidy;
 mod tree;
@@ -59,8 +60,10 @@ enum Task {
     Kubernetes(kubernetes::Arguments),
     /// Build the images of the broker and the operator.
     Images(images::Arguments),
-    /// Build a release: programs, images, chart, SBOM and checksums.
+    /// Build and sign a release for amd64 and arm64: programs, images, chart, SBOMs, provenance and checksums.
     Dist(dist::Arguments),
+    /// Publish the release that `dist` built in a registry.
+    Release(release::Arguments),
     /// Build the documentation site and check its links.
     Docs(docs::Arguments),
     /// Set up Kubernetes and a cluster, produce and consume, kill the broker, and show that nothing is lost.
@@ -99,6 +102,7 @@ fn run(task: Task) -> Result<()> {
         Task::Kubernetes(arguments) => kubernetes::run(&arguments),
         Task::Images(arguments) => images::run(&arguments),
         Task::Dist(arguments) => dist::run(&arguments),
+        Task::Release(arguments) => release::run(&arguments),
         Task::Docs(arguments) => docs::run(&arguments),
         Task::Demo(arguments) => demo::run(&arguments),
         Task::Bench(arguments) => bench::run(&arguments),

@@ -1,4 +1,4 @@
-//! The Debian packages and Rust programs that commands and tests need, and their installation.
+//! The Debian packages and other programs that commands and tests need, and their installation.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -35,6 +35,9 @@ const fn package(name: &'static str, mark: &'static str) -> Package {
 
 /// Creates and checks certificates.
 pub const OPENSSL: Package = package("openssl", "openssl");
+
+/// Downloads files.
+pub const CURL: Package = package("curl", "curl");
 
 /// For etcd and the API server.
 pub const CONTROL_PLANE: &[Package] = &[package("etcd-server", "etcd"), OPENSSL];
@@ -73,7 +76,7 @@ pub const KERBEROS: &[Package] = &[
 pub const POSTGRES: Package = package("postgresql", "/usr/lib/postgresql");
 
 /// For `cargo xtask long keycloak`: Maven fetches the server, and curl asks it for tokens.
-pub const KEYCLOAK: &[Package] = &[package("maven", "mvn"), package("curl", "curl")];
+pub const KEYCLOAK: &[Package] = &[package("maven", "mvn"), CURL];
 
 /// The quick TLS scanner, which the tests run.
 pub const SSLSCAN: Package = package("sslscan", "sslscan");
@@ -201,6 +204,22 @@ pub fn apt() -> Command {
 /// Returns the path of the program `name`, which is installed into the cache on first use. The name and the version must
 /// be the same on conda-forge and crates.io.
 pub fn rust_program(name: &str, version: &str) -> Result<PathBuf> {
+    cached_program(name, version, |folder| {
+        let mut cargo = Command::new(env!("CARGO"));
+        program::run(cargo.args(["install", "--locked", name, "--version", version, "--root"]).arg(folder))
+    })
+}
+
+/// Like [`rust_program`], for the Go package `package`.
+pub fn go_program(name: &str, version: &str, package: &str) -> Result<PathBuf> {
+    cached_program(name, version, |folder| {
+        let mut go = Command::new("go");
+        program::run(go.args(["install", &format!("{package}@v{version}")]).env("GOBIN", folder.join("bin")))
+            .with_context(|| format!("install {name}, which needs micromamba or Go"))
+    })
+}
+
+fn cached_program(name: &str, version: &str, compile: impl FnOnce(&Path) -> Result<()>) -> Result<PathBuf> {
     let folder = cache::folder("programs")?.join(format!("{name}-{}", version.replace('.', "-")));
     let (path, complete) = (folder.join("bin").join(name), folder.join("complete"));
     let _lock = cache::fill(&folder)?;
@@ -214,9 +233,7 @@ pub fn rust_program(name: &str, version: &str) -> Result<PathBuf> {
     let mut download = ottla_harness::conda::install(&folder, &[name], version);
     // Downloading takes seconds and compiling takes minutes, but not every machine has micromamba.
     if program::run(&mut download).is_err() {
-        let mut compile = Command::new(env!("CARGO"));
-        compile.args(["install", "--locked", name, "--version", version, "--root"]).arg(&folder);
-        program::run(&mut compile)?;
+        compile(&folder)?;
     }
     fs::write(&complete, "").with_context(|| format!("write {}", complete.display()))?;
     step.done();

@@ -14,6 +14,8 @@ pub fn pack(folder: &Path, entry: &str, archive: &Path, time: u64) -> Result<()>
     let mut tar = Command::new("tar");
     tar.args(["--create", "--format=ustar", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]);
     tar.args(["--mode=u=rwX,go=rX", &format!("--mtime=@{time}")]);
+    // ORAS does not find the files of an OCI layout if their names begin with `./`.
+    tar.arg(r"--transform=s,^\./,,");
     if archive.extension().is_some_and(|extension| extension == "gz" || extension == "tgz") {
         // Without `--no-name`, gzip would record the time.
         tar.arg("--use-compress-program=gzip --no-name --best");

@@ -9,6 +9,7 @@ use ottla_harness::quick_start::QuickStart;
 
 use super::{Finding, listen};
 use crate::build::{self, Target};
+use crate::release::rehearsal::Rehearsal;
 use crate::{dist, place, program};
 
 const RECORDS: u32 = 1_000_000;
@@ -52,6 +53,25 @@ pub(super) fn from_archive() -> Result<Finding> {
     Ok(finding("archive", &format!("profile {}", build::profile()), play(folder.path())))
 }
 
+/// Builds a release with a new key, publishes it on loopback, verifies it, and installs its program.
+pub(super) fn from_release() -> Result<Finding> {
+    let (rehearsal, folder) = (Rehearsal::start()?, place::target().join("dist-rehearsal"));
+    dist::build(&folder, &Target::released()?, rehearsal.registry.clone(), Some(rehearsal.signer()?))?;
+    let rehearse = || {
+        rehearsal.publish(&folder, false)?;
+        for image in ["broker", "operator", "connect", "mirror", "http", "kafka"] {
+            rehearsal.verify_image(image)?;
+        }
+        rehearsal.verify_chart()?;
+        rehearsal.download()?;
+        let began = Instant::now();
+        let _cluster = QuickStart::play(&rehearsal.install(&[])?)?;
+        let took = began.elapsed();
+        Ok(format!("six images, the chart and the files verified; {took:.1?} from the download to the first records"))
+    };
+    Ok(finding("release", &format!("profile {}", build::profile()), rehearse()))
+}
+
 /// Runs the three commands with the `ottla` in `programs`, and times a million more records.
 fn play(programs: &Path) -> Result<String> {
     let cluster = QuickStart::play(programs)?;
@@ -64,7 +84,8 @@ fn play(programs: &Path) -> Result<String> {
     Ok(format!("the three commands passed; {RECORDS} records were written in {written:.1?} and read in {read:.1?}"))
 }
 
-fn finding(name: &'static str, input: &str, played: Result<String>) -> Finding {
+/// Records the figures of a run, or its failure.
+pub(super) fn finding(name: &'static str, input: &str, played: Result<String>) -> Finding {
     let failure = played.as_ref().err().map(|error| format!("{error:#}"));
     Finding { name, seeds: input.to_owned(), figures: played.unwrap_or_default(), failure }
 }

@@ -1,13 +1,13 @@
 //! The long runs that check the supply chain: the dependencies, and that a release can be reproduced.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
 use super::{Finding, listen};
 use crate::build::{self, Directories, Target};
+use crate::dist::sha256;
 use crate::{packages, place, program};
 
 const CARGO_DENY_VERSION: &str = "0.19.0";
@@ -99,9 +99,4 @@ pub(super) fn reproducible() -> Result<Finding> {
         fs::remove_dir_all(&root).with_context(|| format!("remove {}", root.display()))?;
     }
     Ok(Finding { name: "reproducible", seeds: target.triple, figures: figures.join(", "), failure })
-}
-
-fn sha256(file: &Path) -> Result<String> {
-    let line = program::output(Command::new("sha256sum").arg(file))?;
-    line.split_whitespace().next().map(str::to_owned).context("sha256sum printed nothing")
 }

@@ -1,0 +1,45 @@
+# Builds, signs and publishes the release of a tag. docs/internals/releasing.md lists the variable and the secrets.
+name: release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: read
+
+concurrency: release-${{ github.ref }}
+
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    # The images connect and kafka are made of Debian's packages.
+    container:
+      image: rust:1.95-bookworm
+      # buildah creates mount namespaces to unpack layers.
+      options: --privileged
+    environment: release
+    timeout-minutes: 240
+    env:
+      OTTLA_REGISTRY: ${{ vars.OTTLA_REGISTRY }}
+      # The checkout belongs to the runner's user, and the container runs as root.
+      GIT_CONFIG_COUNT: "1"
+      GIT_CONFIG_KEY_0: safe.directory
+      GIT_CONFIG_VALUE_0: "*"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Go compiles Helm, cosign and ORAS.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - run: cargo xtask dist --tag "$GITHUB_REF_NAME" --key env://COSIGN_PRIVATE_KEY
+        env:
+          COSIGN_PRIVATE_KEY: ${{ secrets.COSIGN_PRIVATE_KEY }}
+          COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+      - run: cargo xtask release "$OTTLA_REGISTRY"
+        env:
+          OTTLA_REGISTRY_USERNAME: ${{ secrets.OTTLA_REGISTRY_USERNAME }}
+          OTTLA_REGISTRY_PASSWORD: ${{ secrets.OTTLA_REGISTRY_PASSWORD }}
