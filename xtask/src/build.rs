@@ -223,13 +223,15 @@ pub fn release_binary(package: &str, binary: &str) -> Result<PathBuf> {
     Ok(release(package, binary, &Target::host()?)?.path)
 }
 
+/// Returns the directory of [`PROGRAMS`], which serves only this machine's architecture.
+pub fn prebuilt(target: &Target) -> Result<Option<PathBuf>> {
+    Ok(if target.is_native()? { std::env::var_os(PROGRAMS).map(PathBuf::from) } else { None })
+}
+
 /// Builds `binary` of `package` statically.
 pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
-    match std::env::var_os(PROGRAMS) {
-        Some(_) if !target.is_native()? => {
-            bail!("{PROGRAMS} names programs for this machine; unset it to build for {}", target.triple)
-        }
-        Some(directory) => Ok(Binary { path: Path::new(&directory).join(binary), crates: BTreeSet::new() }),
+    match prebuilt(target)? {
+        Some(directory) => Ok(Binary { path: directory.join(binary), crates: BTreeSet::new() }),
         None => release_in(&Directories::current()?, package, binary, target),
     }
 }
@@ -244,7 +246,7 @@ pub fn release_in(directories: &Directories, package: &str, binary: &str, target
 /// Builds several binaries of the images in one call, so that no core is idle while one of them is linked. [`release`]
 /// then finds each up to date.
 pub fn release_together(directories: &Directories, binaries: &[&str], target: &Target) -> Result<()> {
-    if std::env::var_os(PROGRAMS).is_some() {
+    if prebuilt(target)?.is_some() {
         return Ok(());
     }
     build(directories, &IN_IMAGES, binaries, target).map(drop)

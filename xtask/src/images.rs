@@ -350,7 +350,7 @@ fn prepare(recipe: &Recipe, binaries: &[Binary], root: Option<&Root>, target: &T
         let to = context.join(name);
         fs::copy(&from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
     }
-    if std::env::var_os(build::PROGRAMS).is_some() {
+    if build::prebuilt(target)?.is_some() {
         let programs: Vec<PathBuf> = names.clone().map(|name| context.join(name)).collect();
         adapt_to_test_programs(&context, &programs, root.is_some())?;
     }
