@@ -35,7 +35,7 @@ pub(super) fn run() -> Result<Finding> {
     let records = targets.len() * KILLS.len() * CODECS.len() * RECORDS;
     let figures =
         format!("{records} records in five codecs and committed offsets survived a stop and a kill, both ways");
-    let input = format!("profile {}", build::profile());
+    let input = build::describe()?;
     Ok(super::install::finding("architectures", &input, exchanged.map(|()| figures)))
 }
 

@@ -69,7 +69,7 @@ pub(super) fn from_release() -> Result<Finding> {
         let took = began.elapsed();
         Ok(format!("six images, the chart and the files verified; {took:.1?} from the download to the first records"))
     };
-    Ok(finding("release", &format!("profile {}", build::profile()), rehearse()))
+    Ok(finding("release", &build::describe()?, rehearse()))
 }
 
 /// Runs the three commands with the `ottla` in `programs`, and times a million more records.
