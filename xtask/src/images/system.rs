@@ -131,7 +131,8 @@ fn unpack(archives: &Path, root: &Path) -> Result<()> {
         let listed = program::output(
             Command::new("bash").args(["-o", "pipefail", "-c", extract]).arg(archive).current_dir(root),
         )?;
-        let files = listed.lines().filter(|line| !line.ends_with('/')).filter_map(|line| line.strip_prefix('.'));
+        let files =
+            listed.lines().filter(|line| *line != "./").filter_map(|line| line.trim_end_matches('/').strip_prefix('.'));
         let name = super::contents::field(&control, "Package: ")?;
         fs::write(database.join(format!("info/{name}.list")), String::from_iter(files.flat_map(|file| [file, "\n"])))?;
         status.extend([&control, "Status: install ok installed\n\n"]);
@@ -162,9 +163,12 @@ mod tests {
         let system = System { root: folder.path().canonicalize().unwrap().join("root"), foreign: None };
         unpack(folder.path(), &system.root).unwrap();
 
-        let image = folder.path().join("image");
-        contents::record_packages(&system, &image, &["/usr/bin/sh".into()].into()).unwrap();
-        let listed: Vec<_> = contents::packages(&image).unwrap().iter().map(|one| one["purl"].clone()).collect();
-        assert_eq!(listed, ["pkg:deb/debian/shell@7"]);
+        // The locale and the CAs are named by their folders.
+        for (image, path) in [("link", "/usr/bin/sh"), ("folder", "/usr/share/doc/shell")] {
+            let image = folder.path().join(image);
+            contents::record_packages(&system, &image, &[path.into()].into()).unwrap();
+            let listed: Vec<_> = contents::packages(&image).unwrap().iter().map(|one| one["purl"].clone()).collect();
+            assert_eq!(listed, ["pkg:deb/debian/shell@7"]);
+        }
     }
 }
