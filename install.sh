@@ -14,7 +14,7 @@ Usage: install.sh [OPTIONS] [SOURCE]
 Checks a release's archive for this machine, and installs the program `ottla`.
 
 SOURCE is a folder or an https:// address with the release's files, or a registry as oci://HOST/PATH. The default is
-this script's folder if that holds a release, then OTTLA_REGISTRY, then the registry of this script's release.
+this script's folder if that holds the release, then OTTLA_REGISTRY, then the registry of this script's release.
 
   --to FOLDER        Where to install [default: ~/.local/bin]
   --version VERSION  The version [default: that of this script's release]
@@ -54,7 +54,7 @@ read_arguments() {
     shift
   done
   to=${to:-$HOME/.local/bin}
-  if [ -z "$from" ] && [ -f "$0" ] && [ -f "$(dirname -- "$0")/SHA256SUMS" ]; then
+  if [ -z "$from" ] && [ -f "$0" ] && grep -qsF "  ottla-${version:+$version-}" -- "$(dirname -- "$0")/SHA256SUMS"; then
     from=$(dirname -- "$0")
   fi
   from=${from:-oci://${OTTLA_REGISTRY:-$registry}}
@@ -74,7 +74,9 @@ open_registry() {
   [ -n "$version" ] || fail "--version: is needed for a registry"
   location=${from#oci://} && location=${location%/}
   repository=${location#*/}/files
-  api=$scheme://${location%%/*}/v2
+  host=${location%%/*}
+  [ "$host" != docker.io ] || host=registry-1.$host
+  api=$scheme://$host/v2
   request --dump-header "$work/headers" --output /dev/null "$api/" || fail "cannot reach $from"
   challenge=$(grep -i '^www-authenticate: *bearer' "$work/headers" || true)
   token=''
@@ -83,13 +85,13 @@ open_registry() {
     token=$(request --fail --get --data-urlencode "service=${service%%\"*}" \
       --data-urlencode "scope=repository:$repository:pull" --url "${realm%%\"*}" | field '[a-z_]*token')
   fi
-  ask_registry "manifests/$version" >"$work/manifest" ||
+  ask_registry manifest "manifests/$version" ||
     fail "cannot get version $version from $from; if it needs a login, download the files with 'oras pull'"
 }
 
 ask_registry() {
-  request --fail --header "Authorization:${token:+ Bearer $token}" \
-    --header 'Accept: application/vnd.oci.image.manifest.v1+json' "$api/$repository/$1"
+  request --fail --output "$work/$1" --header "Authorization:${token:+ Bearer $token}" \
+    --header 'Accept: application/vnd.oci.image.manifest.v1+json' "$api/$repository/$2"
 }
 
 open_source() {
@@ -105,10 +107,10 @@ open_source() {
 # Copies a file of the release into the working folder, where nobody can change it after it is checked.
 fetch() {
   case $from in
-  oci://*) ask_registry "blobs/$(sed 's/},{/\n/g; s/[][]/\n/g' "$work/manifest" | grep -F "\"$1\"" | field digest)" ;;
-  https://* | http://*) request --fail "${from%/}/$1" ;;
-  *) cat -- "$from/$1" ;;
-  esac >"$work/$1" || fail "cannot get $1 from $from"
+  oci://*) ask_registry "$1" "blobs/$(sed 's/},{/\n/g; s/[][]/\n/g' "$work/manifest" | grep -F "\"$1\"" | field digest)" ;;
+  https://* | http://*) request --fail --output "$work/$1" "${from%/}/$1" ;;
+  *) cat -- "$from/$1" >"$work/$1" ;;
+  esac || fail "cannot get $1 from $from"
 }
 
 # cosign's signature of a file is plain ECDSA, so checking it needs no cosign.

@@ -11,7 +11,7 @@ permissions:
 concurrency: release-${{ github.ref }}
 
 jobs:
-  release:
+  build:
     runs-on: ubuntu-24.04
     # The images connect and kafka are made of Debian's packages.
     container:
@@ -35,11 +35,39 @@ jobs:
         with:
           go-version: stable
           cache: false
+      # Build scripts and Maven's plugins run without the key in their environment. The second call only packs and signs.
+      - run: cargo xtask dist --tag "$GITHUB_REF_NAME"
       - run: cargo xtask dist --tag "$GITHUB_REF_NAME" --key env://COSIGN_PRIVATE_KEY
         env:
           COSIGN_PRIVATE_KEY: ${{ secrets.COSIGN_PRIVATE_KEY }}
           COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: target/dist
+          compression-level: 0
+
+  # A job of its own, so that it can be repeated with the same files.
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    container: rust:1.95-bookworm
+    environment: release
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: dist
+          path: target/dist
       - run: cargo xtask release "$OTTLA_REGISTRY"
         env:
+          OTTLA_REGISTRY: ${{ vars.OTTLA_REGISTRY }}
           OTTLA_REGISTRY_USERNAME: ${{ secrets.OTTLA_REGISTRY_USERNAME }}
           OTTLA_REGISTRY_PASSWORD: ${{ secrets.OTTLA_REGISTRY_PASSWORD }}

@@ -44,9 +44,9 @@ pub struct Arguments {
 }
 
 /// A generated file and its expected contents.
-struct Derived {
-    path: PathBuf,
-    text: String,
+pub struct Derived {
+    pub path: PathBuf,
+    pub text: String,
 }
 
 /// Regenerates or checks the files.
@@ -91,7 +91,7 @@ impl Derived {
 }
 
 /// Returns the chart's copies of the CRDs.
-fn definitions(chart: &Path) -> Result<Vec<Derived>> {
+pub fn definitions(chart: &Path) -> Result<Vec<Derived>> {
     let source = place::checkout().join("operator/crds/yaml");
     files(&source, "yaml")?
         .into_iter()
@@ -177,7 +177,7 @@ fn inspect_monitoring(helm: &Path, chart: &Path) -> Result<()> {
 }
 
 /// Renders the operator, its monitoring and the console as plain YAML, for installation without helm.
-fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 3]> {
+pub fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 3]> {
     let objects = render(helm, chart, &[])?;
     ensure!(!objects.contains("monitoring.coreos.com"), "the chart needs the Prometheus Operator by default");
     let templates = "templates/pod-monitors.yaml";

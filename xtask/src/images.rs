@@ -25,6 +25,7 @@ use ottla_harness::cache;
 use serde_json::Value;
 
 use self::java::Root;
+pub use self::java::ensure_java;
 pub use self::postgres::postgres;
 use crate::build::{self, Binary, Target};
 use crate::dist::{notices, sbom};

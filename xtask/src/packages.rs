@@ -159,6 +159,8 @@ pub fn ensure(packages: &[Package]) -> Result<()> {
     if !rustix::process::geteuid().is_root() {
         bail!("these Debian packages are missing and only root can install them: apt-get install {}", names.join(" "));
     }
+    // apt waits for the lock of dpkg, but not for that of its lists.
+    let _lock = cache::fill(&cache::folder("apt")?)?;
     let step = progress::step(format!("install {}", names.join(", ")));
     program::run(apt().arg("update")).context("ask Debian for its list of packages")?;
     program::run(apt().args(["install", "--yes", "--no-install-recommends"]).args(&names))

@@ -132,6 +132,8 @@ fn check_and_install(report: &Report) -> Result<Running> {
         install::javascript().map(drop),
         install::go().map(drop),
         install_s3(),
+        crate::dist::sign::cosign().map(drop),
+        crate::release::oras().map(drop),
         java::archive_classes(Jars::Kafka),
         java::archive_classes(Jars::Tools),
         Jars::OAuth.class_path().map(drop),

@@ -15,6 +15,10 @@ pub fn set_in_chart(chart: &Path, images: &Repository, has_several_architectures
     let (values, names) = (chart.join("values.yaml"), chart.join("templates/_names.tpl"));
     set(&values, "\ndefaultImageRegistry: ", "localhost", registry)?;
     set(&values, "\ndefaultImageRepository: ", "ottla", repository)?;
+    let readme = chart.join("README.md");
+    if readme.exists() {
+        write(&readme, &fs::read_to_string(&readme)?.replace("localhost/ottla/", &format!("{images}/")))?;
+    }
     // These replace Strimzi's images in a values file for its chart.
     set(&names, "$registry = ", r#""localhost""#, registry)?;
     set(&names, "$repository = ", r#""ottla""#, repository)?;

@@ -111,6 +111,7 @@ pub fn build(folder: &Path, targets: &[Target], registry: Repository, signer: Op
     // Missing tools should be reported before minutes of compiling.
     packages::ensure(packages::IMAGES)?;
     targets.iter().try_for_each(Target::ensure_linker)?;
+    targets.iter().try_for_each(images::ensure_java)?;
     kubernetes::helm()?;
     let mut release = Release::begin(folder, targets, registry, signer)?;
     for target in targets {
@@ -239,6 +240,7 @@ impl Release {
         let archive = self.add(name.clone(), "the chart");
         archive::pack(&self.parts, "ottla", &archive, self.time)?;
         self.sign(&name)?;
+        self.add_plain_yaml(&chart)?;
 
         let mut layout = Layout::create(self.parts.join(CHART))?;
         let metadata = serde_yaml::from_str(&fs::read_to_string(chart.join("Chart.yaml"))?)?;
@@ -252,6 +254,15 @@ impl Release {
         archive::pack(&layout.folder, ".", &archive, self.time)?;
         step.done();
         Ok(())
+    }
+
+    fn add_plain_yaml(&mut self, chart: &Path) -> Result<()> {
+        for file in crate::chart::plain(&kubernetes::helm()?, chart)? {
+            let name = file.path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            write(&self.add(name, "plain YAML"), &file.text)?;
+        }
+        let definitions: Vec<String> = crate::chart::definitions(chart)?.into_iter().map(|file| file.text).collect();
+        write(&self.add("crds.yaml".to_owned(), "the CustomResourceDefinitions"), &definitions.join("---\n"))
     }
 
     fn add_installer(&mut self) -> Result<()> {

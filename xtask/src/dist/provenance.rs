@@ -52,8 +52,52 @@ pub fn statement<'s>(subjects: impl IntoIterator<Item = (&'s str, &'s str)>, kin
     })
 }
 
+/// Returns the reasons why the release in `folder` is fit only for tests.
+pub fn shortcomings(folder: &Path) -> Result<Vec<&'static str>> {
+    let statement = read_json(&folder.join(FILE))?;
+    let definition = &statement["predicate"]["buildDefinition"];
+    let settings = &definition["externalParameters"];
+    let has = |triple: &str| settings["targets"].as_array().is_some_and(|all| all.iter().any(|one| *one == triple));
+    let reasons = [
+        (settings["profile"] != "release", "another OTTLA_PROFILE than release"),
+        (settings["prebuiltPrograms"] == true, "programs from OTTLA_PROGRAMS"),
+        (definition["resolvedDependencies"][0]["annotations"]["modified"] == true, "uncommitted changes"),
+        (!build::PLATFORMS.iter().all(|platform| has(platform.triple)), "only some targets"),
+    ];
+    Ok(reasons.into_iter().filter_map(|(applies, reason)| applies.then_some(reason)).collect())
+}
+
 /// Returns the registry that the release in `folder` was built for.
 pub fn registry(folder: &Path) -> Result<Repository> {
     let statement = read_json(&folder.join(FILE))?;
     statement["predicate"]["buildDefinition"]["externalParameters"]["registry"].as_str().unwrap_or_default().parse()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_clean_optimized_build_for_both_architectures_has_no_shortcomings() {
+        let folder = tempfile::tempdir().unwrap();
+        let count = |predicate: &Value| {
+            std::fs::write(folder.path().join(FILE), statement([], KIND, predicate).to_string()).unwrap();
+            shortcomings(folder.path()).unwrap().len()
+        };
+        let mut predicate = describe(&[], &Repository::local()).unwrap();
+        let triples = build::PLATFORMS.each_ref().map(|platform| platform.triple);
+        for (path, bad, good) in [
+            ("externalParameters/profile", json!("quick"), json!("release")),
+            ("externalParameters/prebuiltPrograms", json!(true), json!(false)),
+            ("externalParameters/targets", json!([triples[0]]), json!(triples)),
+            ("resolvedDependencies/0/annotations/modified", json!(true), json!(false)),
+        ] {
+            let [before, after] = [bad, good].map(|value| {
+                *predicate.pointer_mut(&format!("/buildDefinition/{path}")).unwrap() = value;
+                count(&predicate)
+            });
+            assert_eq!(before, after + 1, "{path}");
+        }
+        assert_eq!(count(&predicate), 0);
+    }
 }

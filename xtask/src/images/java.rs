@@ -96,13 +96,20 @@ pub(super) fn root(target: &Target) -> Result<Root> {
     Ok(Root { folder, inputs: fs::read_to_string(stamp)?, components: serde_json::from_slice(&fs::read(listed)?)? })
 }
 
+/// Installs or downloads the packages of the image `connect`, so that a missing one is reported before compiling.
+pub fn ensure_java(target: &Target) -> Result<()> {
+    packages::ensure(packages::CONNECT_IMAGE)?;
+    sources(target).map(drop)
+}
+
 /// Chooses this machine's JDK, or Debian's for another architecture. jlink reads only modules of its own major version.
 fn sources(target: &Target) -> Result<Sources> {
     let tools = std::path::absolute(jdk()?)?;
     let release = fs::read_to_string(tools.join("release"))?;
     let major: String =
         contents::field(&release, "JAVA_VERSION=\"")?.chars().take_while(char::is_ascii_digit).collect();
-    let system = System::of(target, "connect", &["ca-certificates", "curl", &format!("openjdk-{major}-jdk-headless")])?;
+    let system = System::of(target, "connect", &["ca-certificates", "curl", &format!("openjdk-{major}-jdk-headless")])
+        .with_context(|| format!("get Java {major}; if Debian lacks that version, set JAVA_HOME to one that it has"))?;
     let jdk = match system.foreign {
         Some(_) => format!("/usr/lib/jvm/java-{major}-openjdk-{}", target.architecture()).into(),
         None => tools.clone(),

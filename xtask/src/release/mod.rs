@@ -35,6 +35,9 @@ pub struct Arguments {
     /// Publish a release that was built for another registry. Its chart and installer keep that one as their default.
     #[arg(long)]
     mirror: bool,
+    /// Publish even a build that is unoptimized, has uncommitted changes or lacks an architecture.
+    #[arg(long)]
+    test_build: bool,
     /// Use plain HTTP.
     #[arg(long)]
     insecure: bool,
@@ -70,6 +73,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 
 fn publish(folder: &Path, arguments: &Arguments, login: Option<[&str; 2]>) -> Result<()> {
     let names = inspect(folder)?;
+    let shortcomings = provenance::shortcomings(folder)?.join(", ");
+    ensure!(
+        arguments.test_build || shortcomings.is_empty(),
+        "a published version cannot be replaced, and this build has {shortcomings}. Build it again, or pass --test-build"
+    );
     let (to, built_for) = (&arguments.registry, provenance::registry(folder)?);
     ensure!(
         arguments.mirror || *to == built_for,
@@ -157,6 +165,7 @@ impl Session<'_> {
     }
 }
 
-fn oras() -> Result<Command> {
+/// Returns a command for ORAS, which is installed on first use.
+pub fn oras() -> Result<Command> {
     packages::go_program("oras", "1.2.3", "oras.land/oras/cmd/oras").map(Command::new)
 }

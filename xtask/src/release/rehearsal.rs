@@ -75,7 +75,7 @@ impl Rehearsal {
 
     /// Publishes the release in `folder`.
     pub fn publish(&self, folder: &Path, mirror: bool) -> Result<()> {
-        let arguments = Arguments { registry: self.registry.clone(), mirror, insecure: true };
+        let arguments = Arguments { registry: self.registry.clone(), mirror, test_build: true, insecure: true };
         super::publish(folder, &arguments, Some(["user", "password"]))
     }
 
@@ -121,6 +121,8 @@ impl Rehearsal {
             sign::verify_file(&folder, name, &self.path(sign::PUBLIC_KEY))?;
         }
         program::run(Command::new("sha256sum").args(["--check", "--ignore-missing", SUMS]).current_dir(&folder))?;
+        let operator = format!("{}/operator:{VERSION}", self.registry);
+        ensure!(fs::read_to_string(folder.join("ottla.yaml"))?.contains(&operator), "ottla.yaml lacks {operator}");
         ensure!(provenance::registry(&folder)? == self.registry, "the provenance names another registry");
         Ok(folder)
     }

@@ -96,7 +96,7 @@ fn the_installer_takes_the_signed_archive_for_its_machine_or_changes_nothing() {
     assert_refused(rehearsal.install(&[]), "got Darwin arm64");
     run_on("Linux aarch64");
     assert_refused(rehearsal.install(&[&web]), "pass --insecure");
-    assert_refused(rehearsal.install(&["--version", "0.0.1"]), "lists no archive");
+    assert_refused(rehearsal.install(&["--version", "0.0.1", FILES]), "lists no archive");
     assert_refused(rehearsal.install(&["--key", "/dev/null"]), "--key: must");
     assert_refused(rehearsal.install(&["--to"]), "needs a value");
 
@@ -111,7 +111,7 @@ fn the_installer_takes_the_signed_archive_for_its_machine_or_changes_nothing() {
     assert_refused(rehearsal.install(&["other"]), "cannot get SHA256SUMS.sigstore.json");
     assert_eq!(installed(), "good amd64\n");
 
-    fs::remove_file(files.join(SUMS)).unwrap();
+    fs::write(files.join(SUMS), "0  unrelated.iso\n").unwrap();
     rehearsal.install(&["--insecure"]).expect("without a release beside it, the installer uses its registry");
     assert_eq!(installed(), "good arm64\n");
 }
@@ -124,7 +124,7 @@ fn the_workflow_runs_the_two_commands_and_nothing_else() {
         let line = line.strip_prefix("cargo ").unwrap().replace("\"$OTTLA_REGISTRY\"", "registry.example.com/ottla");
         crate::Arguments::try_parse_from(line.split_whitespace()).unwrap().task
     };
-    let steps = workflow["jobs"]["release"]["steps"].as_array().unwrap();
-    let tasks: Vec<_> = steps.iter().filter_map(|step| step["run"].as_str()).map(parse).collect();
-    assert!(matches!(tasks[..], [crate::Task::Dist(_), crate::Task::Release(_)]));
+    let steps = ["build", "publish"].map(|job| workflow["jobs"][job]["steps"].as_array().unwrap());
+    let tasks: Vec<_> = steps.into_iter().flatten().filter_map(|step| step["run"].as_str()).map(parse).collect();
+    assert!(matches!(tasks[..], [crate::Task::Dist(_), crate::Task::Dist(_), crate::Task::Release(_)]));
 }

@@ -27,6 +27,7 @@ const SLOW: &[&str] = &[
     "ottla-test-monitoring",
     "ottla-test-kubernetes",
     "ottla-test-end-to-end",
+    "ottla-xtask",
 ];
 
 /// The other crates whose tests start programs, with the packages that must be built from the current sources for them.
