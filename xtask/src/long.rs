@@ -5,6 +5,7 @@
 //! reproduces the failure.
 
 pub mod adoption;
+mod architectures;
 mod containers;
 mod fire;
 mod hostile;
@@ -173,6 +174,10 @@ enum Run {
     Install,
     /// Run the quick start's commands with the program from the archive of `cargo xtask dist`.
     Archive,
+    /// Build a release, publish it in a local registry, verify it as a user would, and install it.
+    Release,
+    /// Run the brokers for amd64 and arm64 on each other's data, one of them under qemu.
+    Architectures,
 }
 
 /// The result of a run.
@@ -236,6 +241,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::QuickStart => install::quick_start()?,
         Run::Install => install::with_cargo()?,
         Run::Archive => install::from_archive()?,
+        Run::Release => install::from_release()?,
+        Run::Architectures => architectures::run()?,
     };
     results::record(&finding, &commit)?;
     match finding.failure {
