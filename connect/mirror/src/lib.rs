@@ -9,6 +9,7 @@ mod connector;
 mod endpoint;
 mod heartbeat;
 mod internal;
+mod reading;
 mod report;
 mod source;
 

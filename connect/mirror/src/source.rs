@@ -11,6 +11,7 @@ mod meters;
 mod partition;
 mod recover;
 mod save;
+mod side;
 mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -17,8 +17,8 @@ use ottla_mirroring::translation::Pages;
 use ottla_vocabulary::Offset;
 use tokio::time::Instant;
 
-use super::recover::read;
 use crate::internal::{Follower, RETRY_PAUSE};
+use crate::reading::read;
 use crate::{Context, SettingError};
 
 /// The time for which a missing topic or offset is read again, since it may be gone for good. No partition is saved meanwhile.

@@ -17,12 +17,13 @@ use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::runs::TopicIds;
 use ottla_records::{BatchError, Codec, Decompressor};
-use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
+use ottla_vocabulary::{LeaderEpoch, Offset};
 use tokio::time::Instant;
 
 use super::meters::Meters;
 use super::recover::{Reason, Request};
 use super::save::Unsaved;
+use super::side::Side;
 use super::survey::Subject;
 use crate::Context;
 use crate::report::{Failure, now};
@@ -58,80 +59,11 @@ pub(super) struct Partition {
     meters: Meters,
 }
 
-/// A partition on one of the clusters.
-pub(super) struct Side {
-    pub(super) name: PartitionName,
-    /// The attempt that failures on this side are reported as.
-    attempt: String,
-    route: Option<Route>,
-    /// The broker that has a request for the partition.
-    asked: Option<NodeId>,
-    /// Whether the partition waits for a lookup of leaders.
-    has_failed: bool,
-    /// When the current series of failures began.
-    failing_since: Option<Instant>,
-}
-
 enum State {
     /// Recovery begins at this time.
     Waiting(Stored, Reason, Instant),
     Recovering(Stored, Reason),
     Copying(Box<Copier>),
-}
-
-impl Side {
-    fn new(name: PartitionName, verb: &str, cluster: &str) -> Side {
-        let attempt = format!("{verb} partition {} of topic {} in {cluster}", name.1, name.0);
-        Side { name, attempt, route: None, asked: None, has_failed: true, failing_since: None }
-    }
-
-    pub(super) fn leader(&self) -> Option<NodeId> {
-        self.route.as_ref().map(|route| route.leader)
-    }
-
-    pub(super) fn has_failed(&self) -> bool {
-        self.has_failed
-    }
-
-    /// Ends a request. Returns `false` if the partition no longer waits for this broker.
-    pub(super) fn end_request(&mut self, broker: NodeId) -> bool {
-        self.asked.take_if(|asked| *asked == broker).is_some()
-    }
-
-    fn is_ready(&self) -> bool {
-        !self.has_failed && self.asked.is_none() && self.route.is_some()
-    }
-
-    fn begin_request(&mut self) -> Route {
-        self.asked = self.leader();
-        self.route.clone().expect("a partition that is ready has a route")
-    }
-
-    /// Takes the result of a lookup. A request to a broker that has lost the partition is no longer waited for.
-    fn follow(&mut self, relay: &Relay) -> Result<(), ClientError> {
-        let route = relay.route(&self.name);
-        self.has_failed = route.is_err();
-        self.route = None;
-        let route = self.route.insert(route?);
-        self.asked.take_if(|asked| *asked != route.leader);
-        Ok(())
-    }
-
-    fn report(&mut self, context: &Context, failure: Failure) {
-        self.failing_since.get_or_insert_with(Instant::now);
-        context.report.fail(&self.attempt, failure);
-    }
-
-    fn report_error(&mut self, context: &Context, error: &ClientError) {
-        self.has_failed = true;
-        self.report(context, Failure::of(&self.attempt, error));
-    }
-
-    fn resolve(&mut self, context: &Context) {
-        if self.failing_since.take().is_some() {
-            context.report.resolve(&self.attempt);
-        }
-    }
 }
 
 impl Partition {

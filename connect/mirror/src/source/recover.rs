@@ -4,9 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
-use ottla_client::relay::{FetchLimits, Found, Position, Relay, Route};
+use ottla_client::relay::{Relay, Route};
 use ottla_client::{Answers, ClientError, Edge, ErrorCode, Isolation, Offsets};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
@@ -19,13 +18,13 @@ use ottla_mirroring::recovery::{
 };
 use ottla_mirroring::runs::{Run, TopicIds};
 use ottla_mirroring::translation::Pages;
-use ottla_records::{BatchError, BatchView, Decompressor};
-use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId};
 
 use super::isolation;
 use crate::connector::cut_over::imports;
 use crate::endpoint::LazyAdmin;
 use crate::internal::Follower;
+use crate::reading::{Edges, edge, read, topics};
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
 
@@ -35,8 +34,6 @@ const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
 const TAIL_SEARCH_BYTES_MAX: usize = 4 << 30;
 /// With identical offsets, how many of a killed task's last offsets are compared. Some may be markers, or compacted.
 const COMPARED_OFFSETS: i64 = 100;
-/// The number of empty fetches after which a log is assumed to end. A quota empties only every other fetch.
-const EMPTY_FETCHES_MAX: usize = 5;
 
 /// Why a partition is recovered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,7 +83,6 @@ pub(super) struct Facts {
     producer: ProducerId,
 }
 
-type Edges = BTreeMap<PartitionName, Result<Offset, ClientError>>;
 type Routes = BTreeMap<PartitionName, Result<Route, ClientError>>;
 
 impl Facts {
@@ -408,49 +404,6 @@ fn adjust(
     }
 }
 
-/// Passes the visible batches of a range to `visit`, until it returns `false`. Returns whether it never did.
-pub(super) async fn read(
-    relay: &mut Relay,
-    (route, isolation): (&Route, Isolation),
-    (mut offset, end): (Offset, Offset),
-    mut visit: impl FnMut(&BatchView<'_>, &mut Decompressor) -> Result<bool, BatchError>,
-) -> Result<bool, ClientError> {
-    const BYTES_MAX: usize = 1024 * 1024;
-    let limits = FetchLimits { isolation, wait: Duration::ZERO, bytes_max: BYTES_MAX, partition_bytes_max: BYTES_MAX };
-    let mut decompressor = Decompressor::new();
-    let mut empty_fetches = 0;
-    while offset < end && empty_fetches < EMPTY_FETCHES_MAX {
-        let mut link = relay.lend(route.leader);
-        let found = link.fetch(&[(route.clone(), Position { offset, last_epoch: LeaderEpoch::NONE })], limits).await;
-        relay.take_back(link);
-        let Found::Batches(fetched) = found?.remove(0)? else { break };
-        let visible = fetched.visible(&mut decompressor)?;
-        for batch in &visible.batches {
-            if !visit(batch, &mut decompressor)? {
-                return Ok(false);
-            }
-        }
-        match visible.next.filter(|next| offset < next.offset) {
-            Some(next) => (offset, empty_fetches) = (next.offset, 0),
-            None => empty_fetches += 1,
-        }
-    }
-    Ok(true)
-}
-
 fn routes(relay: &Relay, partitions: &[&PartitionName]) -> Routes {
     partitions.iter().map(|name| ((*name).clone(), relay.route(name))).collect()
-}
-
-pub(super) fn topics<'a>(partitions: &[&'a PartitionName]) -> Vec<&'a str> {
-    Vec::from_iter(partitions.iter().map(|(topic, _)| topic.as_str()).collect::<BTreeSet<_>>())
-}
-
-/// Returns a partition's entry, or else the error that stands for all partitions of a broker.
-fn edge(edges: &Edges, partition: &PartitionName, attempt: &str) -> Result<Offset, Failure> {
-    match edges.get(partition).or_else(|| edges.values().find(|edge| edge.is_err())) {
-        Some(Ok(offset)) if Offset::ZERO <= *offset => Ok(*offset),
-        Some(Err(error)) => Err(Failure::of(attempt, error)),
-        _ => Err(Failure::transient(format!("cannot {attempt}: its leader reports no offset"))),
-    }
 }

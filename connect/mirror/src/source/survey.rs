@@ -16,9 +16,9 @@ use ottla_mirroring::topics::follows_log_start;
 use ottla_vocabulary::Offset;
 
 use super::isolation;
-use super::recover::topics;
 use crate::connector::cut_over::imports;
 use crate::endpoint::LazyAdmin;
+use crate::reading::topics;
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
 
