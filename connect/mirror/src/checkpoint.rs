@@ -4,16 +4,19 @@
 //! Reading the source is separate from the rest. After the source has failed, the offsets that were read last are
 //! therefore still translated with the last runs that the source tasks save.
 
+mod origins;
 mod others;
+mod walks;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use ottla_client::admin::groups::Commits;
 use ottla_client::{Admin, ClientError, Edge, ErrorCode, OffsetQuery, Offsets};
 use ottla_mirroring::client::Role;
+use ottla_mirroring::failback::Walk;
 use ottla_mirroring::formats::Checkpoint;
 use ottla_mirroring::kind::assigned_groups;
 use ottla_mirroring::runs::TopicIds;
@@ -28,7 +31,9 @@ use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, InternalTopic, Writer};
 use crate::report::{Failure, MeterId, Unit, is_denied};
 use crate::{Context, SettingError};
+use origins::{Origin, Origins};
 use others::Others;
+use walks::{Pending, Walker};
 
 /// How often unchanged offsets are compared with the target again, where their group may have been deleted.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -44,12 +49,15 @@ struct Observed {
     /// The ids of the topics, read before the offsets: offsets of a deleted topic must not meet the id of a new one.
     ids: BTreeMap<String, TopicId>,
     groups: BTreeMap<String, Commits>,
+    /// In a failback, the partitions that the opposite mirror writes.
+    origins: BTreeMap<PartitionName, Origin>,
 }
 
 /// A checkpoint that is before the previous one.
 struct Retreat<'a> {
     to: &'a Checkpoint,
-    from: Offset,
+    /// The offsets from which the group is moved. Any other was committed on the target itself.
+    from: RangeInclusive<Offset>,
 }
 
 /// The internal topics that the task reads.
@@ -66,9 +74,13 @@ struct Translator<'a> {
     followers: &'a Followers,
     target: LazyAdmin,
     writer: Writer,
+    walker: Walker,
     latencies: BTreeMap<(String, PartitionName), MeterId>,
     /// The translated offsets of each group that the target has already reached, and since when they are remembered.
     synced: (BTreeMap<String, Commits>, Instant),
+    /// In a failback, the last offsets that were synced for each group. They may be an echo of the group's own offsets on the
+    /// target, so committing them again would undo a reset there.
+    delivered: BTreeMap<String, Commits>,
 }
 
 /// Runs the task until the future is dropped.
@@ -94,18 +106,21 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
         followers: &followers,
         target: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
         writer: Writer::new(InternalTopic::checkpoints(context)?, context.endpoint(Role::Writer)?),
+        walker: Walker::new(context)?,
         latencies: BTreeMap::new(),
         synced: (BTreeMap::new(), Instant::now()),
+        delivered: BTreeMap::new(),
     };
     let source = LazyAdmin::new(context.endpoint(Role::SourceAdmin)?);
     let target_admin = LazyAdmin::new(context.endpoint(Role::TargetAdmin)?);
+    let origins = Origins::new(context)?;
     let (sender, observed) = watch::channel(Observed::default());
     tokio::join!(
         followers.pages.run(report),
         followers.syncs.run(report),
         followers.checkpoints.run(report),
         Box::pin(followers.others.run(context, target_admin, &target)),
-        observe(context, source, &sender, interval),
+        observe(context, source, origins, &sender, interval),
         translator.run(observed, interval),
     );
     Ok(())
@@ -115,6 +130,7 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
 async fn observe(
     context: &Context,
     mut source: LazyAdmin,
+    mut origins: Option<Origins<'_>>,
     latest: &watch::Sender<Observed>,
     interval: Duration,
 ) -> Infallible {
@@ -132,7 +148,11 @@ async fn observe(
             }
         };
         let failure = |error| Failure::of(format_args!("read the offsets of groups in {}", context.source()), &error);
-        if let Some(observed) = context.report.outcome("group offsets", read.await.map_err(failure)) {
+        let mut observed = read.await.map_err(failure);
+        if let (Ok(reading), Some(origins)) = (&mut observed, &mut origins) {
+            observed = Box::pin(origins.add_to(reading)).await.and(observed);
+        }
+        if let Some(observed) = context.report.outcome("group offsets", observed) {
             latest.send_replace(observed);
         }
         tokio::time::sleep(interval).await;
@@ -146,7 +166,7 @@ async fn read_groups(
     groups: &[String],
     topics: &mut BTreeSet<String>,
 ) -> Result<Observed, ClientError> {
-    let mut observed = Observed { ids: topic_ids(source, topics.iter()).await?, groups: BTreeMap::new() };
+    let mut observed = Observed { ids: topic_ids(source, topics.iter()).await?, ..Observed::default() };
     for (group, commits) in source.commits_of_groups(groups).await? {
         let attempt = format!("read the offsets of group {group} in {}", context.source());
         let commits = match commits {
@@ -156,7 +176,7 @@ async fn read_groups(
             commits => Ok(commits?),
         };
         let Some(mut commits) = context.report.outcome(&attempt, commits) else { continue };
-        commits.retain(|(topic, _), _| context.settings.topics.selects(topic));
+        commits.retain(|(topic, _), _| context.settings.selects(topic));
         observed.groups.insert(group, commits);
     }
     *topics = observed.groups.values().flat_map(Commits::keys).map(|(topic, _)| topic.clone()).collect();
@@ -201,8 +221,9 @@ impl Translator<'_> {
         let policy = &self.context.settings.policy;
         let names: Vec<String> = observed.borrow().ids.keys().map(|topic| policy.remote_topic(topic)).collect();
         let target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
-        let (mut translated, shared) = self.translate_all(&observed.borrow(), &target_ids);
+        let (mut translated, shared, pending) = self.translate_all(&observed.borrow(), &target_ids);
         self.hold_back(&mut translated, shared).await?;
+        translated.extend(Box::pin(self.walker.complete(self.context, &self.followers.pages, pending)).await);
         let (mut changed, mut retreats) = (Vec::new(), BTreeMap::<&str, Vec<Retreat<'_>>>::new());
         {
             let latest = self.followers.checkpoints.contents.lock();
@@ -211,7 +232,9 @@ impl Translator<'_> {
                 match latest.get(&identity(new)) {
                     Some(old) if !supersedes(new, *found, old) => {}
                     Some(old) if new.target < old.target && self.context.settings.sync_groups.is_some() => {
-                        retreats.entry(&new.group).or_default().push(Retreat { to: new, from: old.target });
+                        // In a failback, a lower offset may be the very reset that this checkpoint echoes.
+                        let lowest = if policy.fails_back() { old.target } else { new.target.next() };
+                        retreats.entry(&new.group).or_default().push(Retreat { to: new, from: lowest..=old.target });
                     }
                     _ => changed.push(new),
                 }
@@ -237,29 +260,45 @@ impl Translator<'_> {
         &self,
         observed: &Observed,
         target_ids: &BTreeMap<String, TopicId>,
-    ) -> (Vec<(Checkpoint, Translation)>, Shared) {
+    ) -> (Vec<(Checkpoint, Translation)>, Shared, Vec<Pending>) {
         let (pages, syncs) = (self.followers.pages.contents.lock(), self.followers.syncs.contents.lock());
-        let others = &self.followers.others;
+        let (others, settings) = (&self.followers.others, &self.context.settings);
         let Some(pages) = pages.as_ref().filter(|_| others.are_read()) else { return Default::default() };
-        let (no_syncs, mut shared) = (Syncs::default(), Shared::new());
+        let (no_syncs, mut shared, mut pending) = (Syncs::default(), Shared::new(), Vec::new());
         let history = (pages, syncs.as_ref().unwrap_or(&no_syncs));
         let commits = observed.groups.iter().flat_map(|(group, commits)| commits.iter().map(move |one| (group, one)));
-        let translated = commits.filter_map(|(group, (partition, (offset, metadata)))| {
-            let topic = self.context.settings.policy.remote_topic(&partition.0);
-            let ids = TopicIds { source: *observed.ids.get(&partition.0)?, target: *target_ids.get(&topic)? };
-            let found = translate(history, partition, (&topic, ids), *offset)?;
-            let skips_foreign = self.context.settings.skips_foreign(&partition.0);
-            let (group, partition, metadata) = (group.clone(), (topic, partition.1), metadata.clone());
+        let translated = commits.filter_map(|(group, (source, (offset, metadata)))| {
+            let partition = (settings.policy.remote_topic(&source.0), source.1);
+            let ids = TopicIds { source: *observed.ids.get(&source.0)?, target: *target_ids.get(&partition.0)? };
+            // An offset sync can arrive before the first page, and so before the note about the target's own records.
+            let forward = translate(history, source, (&partition.0, ids), *offset)
+                .filter(|_| !settings.policy.fails_back() || pages.extent(&partition, ids).is_some());
             let of_other_sources = others.foreign_end(&partition, ids).max(pages.foreign_end(&partition, ids));
-            let foreign = pages.foreign(&partition, ids).chain(of_other_sources.map(|end| Offset::ZERO..end));
-            let foreign: Vec<_> = foreign.collect();
-            if !skips_foreign && !foreign.is_empty() {
-                shared.insert(partition.clone(), (ids, foreign));
+            let mut foreign = match settings.policy.fails_back() {
+                true => pages.mixed(&partition, ids),
+                false => pages.foreign(&partition, ids).collect(),
+            };
+            foreign.extend(of_other_sources.map(|end| Offset::ZERO..end));
+            let (group, metadata) = (group.clone(), metadata.clone());
+            let checkpoint = Checkpoint { group, partition, source: *offset, target: Offset::NONE, metadata };
+            if let Some(Origin { twins, log_start, back }) = observed.origins.get(source) {
+                let walk = Walk::new(*log_start, back.get(offset).copied(), forward.map(|one| one.target), foreign);
+                pending.extend((twins.ids() == ids).then(|| Pending {
+                    checkpoint,
+                    twins: twins.clone(),
+                    forward,
+                    walk,
+                }));
+                return None;
             }
-            Some((Checkpoint { group, partition, source: *offset, target: found.target, metadata }, found))
+            let found = forward?;
+            if !settings.skips_foreign(&source.0) && !foreign.is_empty() {
+                shared.insert(checkpoint.partition.clone(), (ids, foreign));
+            }
+            Some((Checkpoint { target: found.target, ..checkpoint }, found))
         });
         let translated = translated.collect();
-        (translated, shared)
+        (translated, shared, pending)
     }
 
     /// Limits the translations in partitions that still have another writer's records.
@@ -282,10 +321,16 @@ impl Translator<'_> {
             }
         }
         let failure = held.map(|topic| {
+            let remedy = match self.context.settings.policy.fails_back() {
+                true => "Start the opposite mirror, which returns those records".to_owned(),
+                false => format!(
+                    "If the groups do not need those records, add the source topic to {SKIP_FOREIGN} of the checkpoint \
+                     connector"
+                ),
+            };
             let failure = Failure::lasting(format!(
                 "cannot translate offsets in topic {topic} of {}, which also has the records of another source or of a \
-                 producer; groups stay before them, so that they skip none. If the groups do not need those records, add \
-                 the source topic to {SKIP_FOREIGN} of the checkpoint connector",
+                 producer; groups stay before them, so that they skip none. {remedy}",
                 self.context.target()
             ));
             if self.context.settings.sync_groups.is_some() { failure } else { failure.logged() }
@@ -341,9 +386,13 @@ impl Translator<'_> {
             if self.synced.0.get(&group) == Some(&commits) {
                 continue;
             }
-            let advanced = async { advance_group(self.target.get().await?, &group, &commits).await }.await;
+            let delivered = self.delivered.get(&group);
+            let advanced = async { advance_group(self.target.get().await?, &group, &commits, delivered).await }.await;
             let is_synced = advanced.is_ok();
             if self.is_settled(&group, advanced) && is_synced {
+                if self.context.settings.policy.fails_back() {
+                    self.delivered.entry(group.clone()).or_default().extend(commits.clone());
+                }
                 self.synced.0.insert(group, commits);
             }
         }
@@ -371,9 +420,8 @@ impl Translator<'_> {
 /// checkpoint stays, because the group's consumers on the target have committed it.
 async fn move_group_back(target: &mut Admin, group: &str, retreats: &[Retreat<'_>]) -> Result<(), ClientError> {
     let current = group_offsets(target, group).await?;
-    let is_ours = |Retreat { to, from }: &&Retreat<'_>| {
-        current.get(&to.partition).is_some_and(|current| to.target < *current && current <= from)
-    };
+    let is_ours =
+        |Retreat { to, from }: &&Retreat<'_>| current.get(&to.partition).is_some_and(|current| from.contains(current));
     let commit = |Retreat { to, .. }: &Retreat<'_>| (to.partition.clone(), (to.target, to.metadata.clone()));
     let back: Commits = retreats.iter().filter(is_ours).map(commit).collect();
     if back.is_empty() { Ok(()) } else { target.set_group_commits(group, &back).await }
@@ -387,9 +435,17 @@ async fn group_offsets(target: &mut Admin, group: &str) -> Result<Offsets, Clien
 }
 
 /// Commits those offsets that are ahead of the group's. Its consumers may have read on since they switched clusters.
-async fn advance_group(target: &mut Admin, group: &str, translated: &Commits) -> Result<(), ClientError> {
+async fn advance_group(
+    target: &mut Admin,
+    group: &str,
+    translated: &Commits,
+    delivered: Option<&Commits>,
+) -> Result<(), ClientError> {
     let current = group_offsets(target, group).await?;
     let mut ahead = translated.clone();
-    ahead.retain(|partition, (offset, _)| current.get(partition).is_none_or(|current| *current < *offset));
+    ahead.retain(|partition, (offset, _)| {
+        let is_new = delivered.and_then(|all| all.get(partition)).is_none_or(|(known, _)| known != offset);
+        current.get(partition).is_none_or(|current| *current < *offset && is_new)
+    });
     if ahead.is_empty() { Ok(()) } else { target.set_group_commits(group, &ahead).await }
 }

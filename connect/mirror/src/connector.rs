@@ -30,7 +30,12 @@ pub(crate) async fn run(kind: Kind, context: &Context, tasks: &Tasks) -> Result<
     match kind {
         Kind::Source if settings.is_enabled => {
             let syncs = settings.emits_syncs.then(|| InternalTopic::syncs(context)).transpose()?;
-            tokio::try_join!(create(context, syncs), topics::run(context, tasks), Box::pin(cut_over::run(context)))?;
+            let opposite = settings.policy.fails_back().then(|| InternalTopic::opposite_runs(context)).transpose()?;
+            let internal = async {
+                create(context, opposite).await?;
+                create(context, syncs).await
+            };
+            tokio::try_join!(internal, topics::run(context, tasks), Box::pin(cut_over::run(context)))?;
         }
         Kind::Checkpoint if settings.is_enabled => {
             let topic = InternalTopic::checkpoints(context)?;
@@ -96,7 +101,7 @@ async fn find_groups(
             Err(error) if error.code().is_some() && !error.is_retriable() => continue,
             offsets => offsets.map_err(failure)?,
         };
-        if offsets.keys().any(|(topic, _)| context.settings.topics.selects(topic)) {
+        if offsets.keys().any(|(topic, _)| context.settings.selects(topic)) {
             assigned.insert(id);
         }
     }

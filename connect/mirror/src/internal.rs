@@ -50,6 +50,13 @@ impl InternalTopic {
         Ok(InternalTopic { name, replication_factor, admin: context.endpoint(Role::TargetAdmin)? })
     }
 
+    /// Returns the runs topic of the opposite mirror. It is replicated like the offset syncs, which are usually beside it.
+    pub(crate) fn opposite_runs(context: &Context) -> Result<InternalTopic, SettingError> {
+        let name = context.settings.policy.opposite_runs_topic();
+        let replication_factor = context.settings.syncs_replication_factor;
+        Ok(InternalTopic { name, replication_factor, admin: context.endpoint(Role::SourceAdmin)? })
+    }
+
     /// Returns the checkpoints topic.
     pub(crate) fn checkpoints(context: &Context) -> Result<InternalTopic, SettingError> {
         let name = context.settings.policy.checkpoints_topic();

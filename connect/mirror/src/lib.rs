@@ -9,6 +9,7 @@ mod connector;
 mod endpoint;
 mod heartbeat;
 mod internal;
+mod opposite;
 mod reading;
 mod report;
 mod source;

@@ -15,11 +15,13 @@ mod side;
 mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client::relay::{FetchLimits, Found, Link, Position, Relay, Route};
 use ottla_client::{ClientError, Isolation};
 use ottla_mirroring::client::{self, Role};
+use ottla_mirroring::failback::Copies;
 use ottla_mirroring::kind::assigned_partitions;
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::settings::codec;
@@ -30,6 +32,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use crate::opposite::Opposite;
+use crate::report::Failure;
 use crate::{Commit, Context, SettingError};
 use lanes::{Lanes, Recovered};
 use partition::Partition;
@@ -52,6 +56,8 @@ const STOP_MAX: Duration = Duration::from_secs(4);
 
 /// The result of a request, with the connection that was lent to it and the indexes of its partitions.
 type Done<T> = (Link, Vec<usize>, Result<Vec<T>, ClientError>);
+/// The opposite mirror's copies in each partition of a fetch; empty if there is no need to know them.
+type FetchedCopies = Result<Vec<Option<Copies>>, Failure>;
 
 /// The state of the task.
 struct Mirror<'a> {
@@ -64,7 +70,9 @@ struct Mirror<'a> {
     decompressor: Decompressor,
     /// The number of requests so far. It rotates the partitions, so that none is always last.
     turn: usize,
-    fetches: JoinSet<Done<Result<Found, ClientError>>>,
+    fetches: JoinSet<(Done<Result<Found, ClientError>>, FetchedCopies)>,
+    /// `None` unless the opposite mirror's copies are left out. With identical offsets, all of them precede the position.
+    opposite: Option<Arc<Opposite>>,
     produces: JoinSet<Done<Vec<Result<Offset, ClientError>>>>,
     /// `None` while a recovery runs.
     recoverer: Option<Lanes>,
@@ -118,6 +126,7 @@ impl<'a> Mirror<'a> {
         });
         let (source, target) = (context.endpoint(Role::SourceConsumer)?, context.endpoint(Role::Writer)?);
         let (results, recovered) = mpsc::unbounded_channel();
+        let opposite = Opposite::new(context)?.map(Arc::new);
         Ok(Mirror {
             context,
             partitions: partitions.collect(),
@@ -129,7 +138,8 @@ impl<'a> Mirror<'a> {
             turn: 0,
             fetches: JoinSet::new(),
             produces: JoinSet::new(),
-            recoverer: Some(Lanes::new(context, (&source, &target), results)?),
+            recoverer: Some(Lanes::new(context, (&source, &target), opposite.as_ref(), results)?),
+            opposite: opposite.filter(|_| !context.settings.keeps_offsets),
             recoveries: JoinSet::new(),
             recovered,
             surveyor: Some(Surveyor::new(context, &source)?),
@@ -236,27 +246,36 @@ impl<'a> Mirror<'a> {
                 indexes.iter().map(|index| self.partitions[*index].begin_fetch()).collect();
             let mut link = self.source.lend(leader);
             self.turn += 1;
+            let names = indexes.iter().map(|index| self.partitions[*index].identity());
+            let opposite = self.opposite.clone().map(|opposite| (opposite, names.collect::<Vec<_>>()));
             self.fetches.spawn(async move {
                 let result = link.fetch(&wanted, limits).await;
-                (link, indexes, result)
+                // A claim is written before its copies, so it must be looked for after the fetch.
+                let copies = match opposite.filter(|_| result.is_ok()) {
+                    Some((opposite, names)) => opposite.copies(&names).await,
+                    None => Ok(Vec::new()),
+                };
+                ((link, indexes, result), copies)
             });
         }
     }
 
-    fn on_fetched(&mut self, (link, indexes, result): Done<Result<Found, ClientError>>) {
+    fn on_fetched(&mut self, ((link, indexes, result), copies): (Done<Result<Found, ClientError>>, FetchedCopies)) {
         let leader = link.broker();
         self.source.take_back(link);
         let mut results = result.map(Vec::into_iter);
-        for index in indexes {
+        for (place, index) in indexes.into_iter().enumerate() {
             let found = results.as_mut().map(|results| results.next().expect("each partition has a result"));
             let partition = &mut self.partitions[index];
             if partition.source.end_request(leader) {
-                match found {
-                    Ok(Ok(found)) => {
+                match (found, &copies) {
+                    (Ok(Ok(found)), Ok(copies)) => {
+                        let found = (found, copies.get(place).and_then(Option::as_ref));
                         partition.on_found(self.context, found, self.queued_bytes_max / 2, &mut self.decompressor);
                     }
-                    Ok(Err(error)) => partition.on_fetch_error(self.context, &error),
-                    Err(error) => partition.on_fetch_error(self.context, error),
+                    (Ok(Ok(_)), Err(failure)) => partition.source.fail(self.context, failure.clone()),
+                    (Ok(Err(error)), _) => partition.on_fetch_error(self.context, &error),
+                    (Err(error), _) => partition.on_fetch_error(self.context, error),
                 }
             }
         }

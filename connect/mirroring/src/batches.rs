@@ -78,7 +78,10 @@ fn is_intact(header: &BatchHeader) -> bool {
 }
 
 /// Iterates over the records of a batch. One that compaction has emptied may name a codec and have no compressed data.
-pub(crate) fn records<'a>(
+///
+/// # Errors
+/// If the batch is corrupt or too large.
+pub fn records<'a>(
     batch: &BatchView<'a>,
     decompressor: &'a mut Decompressor,
 ) -> Result<impl Iterator<Item = Result<Record<'a>, BatchError>> + use<'a>, BatchError> {

@@ -181,6 +181,15 @@ impl Copier {
         Ok(())
     }
 
+    /// Moves the cursor to the end of the last fetch, unless records are queued. After a fetch of the opposite mirror's
+    /// copies, no acknowledgement would move it.
+    pub fn pass_copies(&mut self) {
+        if self.queue.is_empty() && self.progress.cursor.position < self.fetch_offset {
+            let epoch = self.take_epoch(Offset(self.fetch_offset.0 - 1));
+            (self.progress.cursor.position, self.progress.cursor.source_epoch) = (self.fetch_offset, epoch);
+        }
+    }
+
     /// Returns the batches that may be sent now, in order.
     pub fn sendable(&self) -> impl Iterator<Item = &Outgoing> {
         let times = self.acknowledged.zip(self.queue.front().map(|first| first.max_timestamp));

@@ -147,10 +147,16 @@ impl Excerpt {
         Ok(self.records.len() < Self::RECORDS_ENOUGH)
     }
 
-    /// Returns the first offset at which both logs have a record, and the two differ.
+    /// Returns the offset of the first record.
+    pub fn first(&self) -> Option<Offset> {
+        self.records.first().map(|record| record.0)
+    }
+
+    /// Returns the first offset whose record differs from the one at the same place in another excerpt.
     pub fn first_difference(&self, other: &Excerpt) -> Option<Offset> {
+        let shift = other.offsets.start.0 - self.offsets.start.0;
         let differs = |(offset, _, content): &&(Offset, Timestamp, u64)| {
-            let found = other.records.binary_search_by_key(offset, |record| record.0);
+            let found = other.records.binary_search_by_key(&Offset(offset.0 + shift), |record| record.0);
             found.is_ok_and(|index| other.records[index].2 != *content)
         };
         self.records.iter().find(differs).map(|record| record.0)
@@ -159,7 +165,7 @@ impl Excerpt {
     /// Returns an offset up to which two logs are equal. It is the start of the excerpts only if the logs differ there.
     pub fn equal_until(&self, other: &Excerpt) -> Offset {
         let equal = self.records.iter().zip(&other.records).take_while(|(one, other)| one == other);
-        let first = |excerpt: &Excerpt| excerpt.records.first().map_or(excerpt.offsets.end, |record| record.0);
+        let first = |excerpt: &Excerpt| excerpt.first().unwrap_or(excerpt.offsets.end);
         equal.last().map_or(first(self).min(first(other)), |(record, _)| record.0.next())
     }
 }

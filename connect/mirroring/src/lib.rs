@@ -8,10 +8,12 @@
 //! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
 //! | [`runs`], [`translation`], [`sharing`], [`formats`] | translating the offsets of groups |
 //! | [`identical`] | keeping the offsets of the source, and the cut-over |
+//! | [`failback`] | two mirrors in opposite directions: returning records and offsets |
 
 pub mod batches;
 pub mod client;
 pub mod copier;
+pub mod failback;
 pub mod filter;
 pub mod formats;
 pub mod identical;
@@ -29,6 +31,6 @@ pub mod worker;
 
 pub use kind::{Kind, PartitionName};
 pub use settings::{
-    CUT_OVER, Config, Definition, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP, SettingError, Settings,
+    CUT_OVER, Config, Definition, FAILBACK, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP, SettingError, Settings,
     unsupported, validate,
 };

@@ -18,20 +18,40 @@ pub struct Policy {
     pub separator: String,
     /// The separator in the names of internal topics.
     pub internal_separator: String,
+    /// The alias of the cluster that applications fail back to, if an opposite mirror may copy the same topics.
+    pub home: Option<String>,
 }
 
 impl Policy {
     /// Returns the name of a source topic on the target.
     pub fn remote_topic(&self, topic: &str) -> String {
+        if let Some(original) = self.original(topic) {
+            return original.to_owned();
+        }
         if self.is_renamed(topic) { format!("{}{}{topic}", self.source, self.separator) } else { topic.to_owned() }
     }
 
-    /// Returns whether a source topic has passed through the target cluster.
+    /// Returns whether the mirror takes part in a [failback](crate::failback).
+    pub fn fails_back(&self) -> bool {
+        self.home.is_some()
+    }
+
+    /// Returns the target's topic that a source topic is the copy of, if a failback returns its records and offsets there.
+    pub fn original<'a>(&self, topic: &'a str) -> Option<&'a str> {
+        let home = self.home.as_ref()?;
+        if self.keeps_names {
+            return (*home == self.target && !self.is_renamed(topic)).then_some(topic);
+        }
+        let original = topic.strip_prefix(&self.target)?.strip_prefix(&self.separator)?;
+        (!original.is_empty() && !self.is_heartbeats(topic) && !self.is_internal(original)).then_some(original)
+    }
+
+    /// Returns whether a source topic has passed through the target cluster, and no failback returns it.
     pub fn is_cycle(&self, topic: &str) -> bool {
         if !self.is_renamed(topic) {
             return self.source == self.target;
         }
-        self.hops(topic).any(|(alias, _)| alias == self.target)
+        self.original(topic).is_none() && self.hops(topic).any(|(alias, _)| alias == self.target)
     }
 
     /// Returns whether a topic is the heartbeats topic or a copy of one.
@@ -54,7 +74,12 @@ impl Policy {
 
     /// Returns the name of the runs topic on the target. Its form makes both runtimes treat it as internal.
     pub fn runs_topic(&self) -> String {
-        format!("{RUNS_PREFIX}{0}{1}{0}internal", self.internal_separator, self.source)
+        self.runs_topic_of(&self.source)
+    }
+
+    /// Returns the name of the opposite mirror's runs topic, which is on the source.
+    pub fn opposite_runs_topic(&self) -> String {
+        self.runs_topic_of(&self.target)
     }
 
     /// Returns whether a topic of the target has the runs of a source with another alias.
@@ -65,6 +90,10 @@ impl Policy {
     /// Returns the name of the checkpoints topic on the target.
     pub fn checkpoints_topic(&self) -> String {
         format!("{1}{0}checkpoints{0}internal", self.internal_separator, self.source)
+    }
+
+    fn runs_topic_of(&self, alias: &str) -> String {
+        format!("{RUNS_PREFIX}{0}{alias}{0}internal", self.internal_separator)
     }
 
     fn is_renamed(&self, topic: &str) -> bool {

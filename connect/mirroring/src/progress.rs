@@ -71,6 +71,12 @@ impl Progress {
         Progress { former_producer: Some(former), ..self }
     }
 
+    /// Notes that both logs have the same records at the same offsets from the cursor up to `end`.
+    pub fn advance_identically(&mut self, end: Offset) {
+        let start = self.cursor.target_end;
+        self.advance(Run { source: start, target: start, count: end.0 - start.0 }, LeaderEpoch::NONE);
+    }
+
     /// Returns the current cursor.
     pub fn cursor(&self) -> Cursor {
         // A restarted task knows only the last run. It may rewrite the open page only if that loses no other run.

@@ -72,6 +72,11 @@ impl Run {
 }
 
 impl TopicIds {
+    /// Returns the ids as the opposite mirror has them.
+    pub fn reversed(self) -> TopicIds {
+        TopicIds { source: self.target, target: self.source }
+    }
+
     /// Returns whether both topics are the same as those of `other`, as far as their ids are known.
     pub fn agree(self, other: TopicIds) -> bool {
         is_same_topic(self.source, other.source) && is_same_topic(self.target, other.target)

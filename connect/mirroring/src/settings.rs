@@ -30,6 +30,8 @@ pub const IDENTICAL_OFFSETS: &str = "ottla.identical.offsets";
 pub const CUT_OVER: &str = "ottla.cutover.topics";
 /// The setting that names the source topics in whose copies translated offsets may pass the records of other writers.
 pub const SKIP_FOREIGN: &str = "ottla.skip.foreign.records.topics";
+/// The setting that pairs a mirror with the opposite one. It has the alias of the cluster that applications fail back to.
+pub const FAILBACK: &str = "ottla.failback.to";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -123,16 +125,25 @@ impl Settings {
         errors.into_iter().next().map_or(Ok(settings), Err)
     }
 
+    /// Returns whether the topic filter selects a source topic. A copy that a failback returns also goes by the name of its
+    /// original, so that both mirrors can have the same patterns.
+    pub fn selects(&self, topic: &str) -> bool {
+        let Some(original) = self.policy.original(topic) else { return self.topics.selects(topic) };
+        let matches = |patterns: &Patterns| patterns.matches(topic) || patterns.matches(original);
+        matches(&self.topics.include) && !matches(&self.topics.exclude)
+    }
+
     /// Returns the name that a source topic has on the target, or `None` if the topic is not mirrored.
     pub fn mirrored_name(&self, topic: &str) -> Option<String> {
-        let is_selected = self.topics.selects(topic) || (self.mirrors_heartbeats && self.policy.is_heartbeats(topic));
+        let is_selected = self.selects(topic) || (self.mirrors_heartbeats && self.policy.is_heartbeats(topic));
         let is_mirrored = is_selected && !self.policy.is_internal(topic) && !self.policy.is_cycle(topic);
         is_mirrored.then(|| self.policy.remote_topic(topic)).filter(|copy| !self.storage_topics.contains(copy))
     }
 
     /// Returns whether the user has asked to cut a source topic over.
     pub fn is_cut_over(&self, topic: &str) -> bool {
-        self.cut_over.as_ref().is_some_and(|topics| topics.matches(topic))
+        let original = self.policy.original(topic).unwrap_or(topic);
+        self.cut_over.as_ref().is_some_and(|topics| topics.matches(topic) || topics.matches(original))
     }
 
     /// Returns whether groups may pass the records of other writers in the copy of a source topic.
@@ -171,6 +182,7 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
     if settings.skip_foreign.is_some() && kind != Kind::Checkpoint {
         errors.push(SettingError::new(SKIP_FOREIGN, "applies only to a checkpoint connector; move it there"));
     }
+    errors.extend(failback_error(&settings).map(|message| SettingError::new(FAILBACK, message)));
     errors.extend(support::all_unsupported(config));
     errors.sort_by(|one, other| one.key.cmp(&other.key));
     errors.dedup_by(|one, other| one.key == other.key);
@@ -208,6 +220,26 @@ pub fn list(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|entry| !entry.is_empty())
 }
 
+/// Returns why a mirror with these settings cannot take part in the failback that it asks for.
+fn failback_error(settings: &Settings) -> Option<String> {
+    let Policy { source, target, home, .. } = &settings.policy;
+    let home = home.as_ref()?;
+    if source == target {
+        return Some(format!("needs different aliases for the two clusters; got \"{source}\" for both"));
+    }
+    if home != source && home != target {
+        return Some(format!("must be the alias of the source or the target, {source} or {target}; got \"{home}\""));
+    }
+    let conflicts = [
+        (settings.starts_at_end, "auto.offset.reset=latest"),
+        (settings.start_group.is_some(), START_FROM_GROUP),
+        (settings.skip_foreign.is_some(), SKIP_FOREIGN),
+        (!settings.emits_syncs, "emit.offset-syncs.enabled=false"),
+    ];
+    let (_, setting) = conflicts.into_iter().find(|(is_set, _)| *is_set)?;
+    Some(format!("must account for every record, which {setting} prevents; remove that setting"))
+}
+
 /// Parses all settings. The result has an arbitrary value wherever there is an error.
 fn read(config: &Config) -> (Settings, Vec<SettingError>) {
     let consumer = client::config(Role::SourceConsumer, config, &Config::new());
@@ -221,6 +253,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         keeps_names: reader.text("replication.policy.class") == IDENTITY_POLICY,
         internal_separator: if separates_internal { separator.clone() } else { ".".to_owned() },
         separator,
+        home: Some(reader.text(FAILBACK).to_owned()).filter(|alias| !alias.is_empty()),
     };
     let settings = Settings {
         is_enabled: reader.boolean("enabled"),

@@ -48,17 +48,22 @@ pub fn plan_config(
 }
 
 /// Returns whether the records that a source topic no longer has are deleted from its copy. They are not if the user has
-/// given the copies a retention of their own.
+/// given the copies a retention of their own, and never from the original that a failback writes to.
 pub fn follows_log_start(settings: &Settings, topic: &str) -> bool {
     let has_same_retention =
         settings.sync_configs.is_some() && !RETENTION_KEYS.iter().any(|key| settings.excluded_configs.matches(key));
-    settings.keeps_offsets && has_same_retention && !settings.is_cut_over(topic)
+    settings.keeps_offsets
+        && has_same_retention
+        && !settings.is_cut_over(topic)
+        && settings.policy.original(topic).is_none()
 }
 
 /// Returns the target's rule for a rule of the source, if it has one. Only the mirror may write to a mirrored topic, so
-/// permissions to write are dropped, and "all" becomes "read".
+/// permissions to write are dropped, and "all" becomes "read". A failback leaves the rules of an original alone.
 pub fn mirrored_rule(settings: &Settings, rule: &Rule) -> Option<Rule> {
-    if (rule.pattern.resource_type, rule.pattern.pattern_type) != (ResourceType::Topic, PatternType::Literal) {
+    if (rule.pattern.resource_type, rule.pattern.pattern_type) != (ResourceType::Topic, PatternType::Literal)
+        || settings.policy.original(&rule.pattern.name).is_some()
+    {
         return None;
     }
     let operation = match (rule.permission, rule.operation) {

@@ -8,8 +8,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, ProducerId};
 
+use crate::failback::Claim;
 use crate::formats::{Checkpoint, Fields, OffsetSync};
 use crate::kind::PartitionName;
 use crate::runs::{Page, Run, TopicIds, is_same_topic};
@@ -34,6 +35,8 @@ pub struct Pages {
     pages: BTreeMap<PartitionName, Vec<StoredPage>>,
     /// The records of other writers in each target partition, by their first offset.
     foreign: BTreeMap<PartitionName, BTreeMap<Offset, Foreign>>,
+    /// The claims for each target partition, by their slots.
+    claims: BTreeMap<PartitionName, BTreeMap<ProducerId, Claim>>,
 }
 
 /// The contents of the offset syncs topic: for each source partition, the positions after some records, ascending.
@@ -56,6 +59,10 @@ impl Pages {
         let Some(partition) = Fields(key).partition() else { return };
         if let Some(foreign) = Foreign::decode(value) {
             self.foreign.entry(partition).or_default().insert(foreign.offsets.start, foreign);
+            return;
+        }
+        if let Some(claim) = Claim::decode(value) {
+            self.claims.entry(partition).or_default().insert(claim.slot(), claim);
             return;
         }
         let Some(page) = Page::decode(value) else { return };
@@ -119,6 +126,44 @@ impl Pages {
         let start = pages.clone().filter(|page| page.ids.agree(ids)).map(|page| page.first.target).min()?;
         let foreign = pages.filter(|page| !page.ids.agree(ids) && page.first.target < page.last.target_end());
         foreign.map(|page| page.last.target_end()).max().filter(|end| start < *end)
+    }
+
+    /// Returns the first target offset of the stored runs, and the run that was saved last.
+    pub fn extent(&self, partition: &PartitionName, ids: TopicIds) -> Option<(Offset, Run)> {
+        let mut pages = self.pages.get(partition)?.iter().filter(|page| page.ids.agree(ids));
+        Some((pages.clone().map(|page| page.first.target).min()?, pages.next_back()?.last))
+    }
+
+    /// Returns the target offsets before the last run that may have other records than copies of this source topic. They
+    /// include the copies of an earlier source topic, such as that of a cluster that was lost and set up again.
+    pub fn mixed(&self, partition: &PartitionName, ids: TopicIds) -> Vec<Range<Offset>> {
+        let claimed = self.claims(partition).map(|claim| claim.ids);
+        let mut writers = self.of_target(partition, ids).map(|page| page.ids).chain(claimed);
+        let has_predecessor = writers.any(|other| is_same_topic(other.target, ids.target) && !other.agree(ids));
+        let start = self.extent(partition, ids).filter(|_| has_predecessor).map(|(start, _)| start);
+        let inherited = start.max(self.foreign_end(partition, ids)).map(|end| Offset::ZERO..end);
+        self.foreign(partition, ids).chain(inherited).collect()
+    }
+
+    /// Returns whether a record from the offset `target` on was copied from before the offset `source`.
+    pub fn has_copy_from_before(
+        &self,
+        partition: &PartitionName,
+        ids: TopicIds,
+        target: Offset,
+        source: Offset,
+    ) -> bool {
+        let pages = self.of_target(partition, ids).filter(|page| page.ids.agree(ids));
+        let pages = pages.filter(|page| page.first.source < source && target < page.last.target_end());
+        pages.filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs).any(|run| {
+            let passed = (target.0 - run.target.0).max(0);
+            passed < run.count && run.source.0 + passed < source.0
+        })
+    }
+
+    /// Returns the claims for a target partition, whichever topics they are for.
+    pub(crate) fn claims(&self, partition: &PartitionName) -> impl Iterator<Item = &Claim> {
+        self.claims.get(partition).into_iter().flat_map(BTreeMap::values)
     }
 
     /// Returns the pages of a target partition, whichever source topic they are from.

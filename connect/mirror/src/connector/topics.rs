@@ -147,7 +147,9 @@ impl Clusters<'_> {
             return;
         }
         loop {
-            let topics = known.borrow().clone();
+            let mut topics = known.borrow().clone();
+            // Two mirrors that both copied a configuration would undo a user's change at random.
+            topics.retain(|topic| context.settings.policy.original(&topic.source).is_none());
             let mut result = Ok(());
             for chunk in topics.chunks(ROUND_TOPICS_MAX) {
                 let failure = |error| Failure::of("sync the configurations of topics", &error);

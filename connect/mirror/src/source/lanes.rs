@@ -1,6 +1,7 @@
 //! Recovers several partitions at a time, and hands each one back as soon as it is done.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use futures::future::join_all;
 use ottla_mirroring::progress::Progress;
@@ -8,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use super::recover::{Facts, Recoverer, Request};
+use crate::opposite::Opposite;
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
 
@@ -28,9 +30,11 @@ impl Lanes {
     pub(super) fn new(
         context: &Context,
         (source, target): (&Endpoint, &Endpoint),
+        opposite: Option<&Arc<Opposite>>,
         results: mpsc::UnboundedSender<Recovered>,
     ) -> Result<Lanes, SettingError> {
-        let lanes = (0..LANES).map(|_| Recoverer::new(context, source, target)).collect::<Result<_, _>>()?;
+        let lanes =
+            (0..LANES).map(|_| Recoverer::new(context, source, target, opposite.cloned())).collect::<Result<_, _>>()?;
         Ok(Lanes { lanes, results })
     }
 

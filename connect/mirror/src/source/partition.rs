@@ -12,6 +12,7 @@ use ottla_client::{ClientError, ErrorCode};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::batches::CopyError;
 use ottla_mirroring::copier::{Copier, Snapshot};
+use ottla_mirroring::failback::{Copies, Lookout};
 use ottla_mirroring::formats::OffsetSync;
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
@@ -56,6 +57,7 @@ pub(super) struct Partition {
     /// The first and the last record that were written since offset syncs were last taken.
     syncs: [Option<(Offset, Offset)>; 2],
     has_written: bool,
+    lookout: Lookout,
     meters: Meters,
 }
 
@@ -82,6 +84,7 @@ impl Partition {
             conflicts: 0,
             syncs: [None; 2],
             has_written: false,
+            lookout: Lookout::default(),
             meters,
         }
     }
@@ -150,10 +153,15 @@ impl Partition {
         (self.source.begin_request(), Position { offset, last_epoch: self.last_epoch })
     }
 
+    /// Returns the name on the source, and the ids of the topics that the copier works on.
+    pub(super) fn identity(&self) -> (PartitionName, TopicIds) {
+        (self.source.name.clone(), self.copier().expect("only a partition that is copied is fetched").cursor().ids)
+    }
+
     pub(super) fn on_found(
         &mut self,
         context: &Context,
-        found: Found,
+        (found, copies): (Found, Option<&Copies>),
         bytes_max: usize,
         decompressor: &mut Decompressor,
     ) {
@@ -162,13 +170,27 @@ impl Partition {
             Found::Batches(fetched) => fetched,
             Found::Truncated(end) => return self.recover(Reason::Truncated(end.offset), Duration::ZERO),
         };
-        let accepted = fetched.visible(decompressor).map_err(Into::into).and_then(|visible| {
+        let visible = fetched.visible(decompressor);
+        let has_records = visible.as_ref().is_ok_and(|visible| !visible.batches.is_empty());
+        let is_new = self.saved.is_none() && copier.cursor().position == Offset::ZERO && copier.first().is_none();
+        if context.settings.policy.fails_back() && has_records && self.lookout.on_records(copies, is_new) {
+            self.recover(Reason::Uncertain, Duration::ZERO);
+            if is_new {
+                self.wait(Stored::Nothing, Reason::Uncertain, Duration::ZERO);
+            }
+            return;
+        }
+        let accepted = visible.map_err(Into::into).and_then(|mut visible| {
             let Some(next) = visible.next else { return Ok(false) };
+            visible.batches.retain(|batch| !copies.is_some_and(|copies| copies.contains(batch)));
             copier.accept((&visible.batches, next.offset), bytes_max, decompressor)?;
             // The epoch belongs to the end of the fetch, which the copier may not have reached.
             self.last_epoch = if copier.fetch_offset() == next.offset { next.last_epoch } else { LeaderEpoch::NONE };
             if self.last_epoch != LeaderEpoch::NONE {
                 copier.note_epoch(Offset(next.offset.0 - 1)..next.offset, self.last_epoch);
+            }
+            if copies.is_some() {
+                copier.pass_copies();
             }
             if let Some(batch) = visible.batches.first() {
                 context.report.measure(self.meters.age, now().0.saturating_sub(batch.header().max_timestamp.0) as f64);
@@ -197,11 +219,8 @@ impl Partition {
                     }
                     _ => "to skip the batch, stop the connector and alter its offsets",
                 };
-                self.source.report(
-                    context,
-                    Failure::lasting(format!("cannot {attempt} at offset {offset}: {error}; {remedy}")),
-                );
-                self.source.has_failed = true;
+                let text = format!("cannot {attempt} at offset {offset}: {error}; {remedy}");
+                self.source.fail(context, Failure::lasting(text));
             }
         }
     }
@@ -354,7 +373,9 @@ impl Partition {
                 self.session += 1;
                 let start = if context.settings.keeps_offsets { Copier::identical } else { Copier::new };
                 self.last_epoch = progress.cursor().source_epoch;
-                let mut copier = Box::new(start(progress, self.saved, codec));
+                // A stored cursor may have no claim, so in a failback it is saved again before anything is written.
+                let saved = self.saved.filter(|_| !context.settings.policy.fails_back());
+                let mut copier = Box::new(start(progress, saved, codec));
                 if context.settings.starts_at_end {
                     copier.save_start();
                 }

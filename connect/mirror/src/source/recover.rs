@@ -2,14 +2,18 @@
 //!
 //! It has connections of its own, so the other partitions of the task keep moving meanwhile.
 
+mod failback;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use ottla_client::relay::{Relay, Route};
-use ottla_client::{Answers, ClientError, Edge, ErrorCode, Isolation, Offsets};
+use ottla_client::{Answers, ClientError, ConfigEntry, Edge, ErrorCode, Isolation, Offsets};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
+use ottla_mirroring::failback::Copies;
 use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
@@ -24,9 +28,11 @@ use super::isolation;
 use crate::connector::cut_over::imports;
 use crate::endpoint::LazyAdmin;
 use crate::internal::Follower;
+use crate::opposite::Opposite;
 use crate::reading::{Edges, edge, read, topics};
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
+use failback::AllCopies;
 
 /// The number of records at which a tail is given up. A task pauses far earlier, but finishes its burst first.
 const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
@@ -49,6 +55,7 @@ pub(super) enum Reason {
 }
 
 /// A partition to recover.
+#[derive(Clone)]
 pub(super) struct Request {
     pub(super) source: PartitionName,
     pub(super) target: PartitionName,
@@ -66,6 +73,7 @@ pub(super) struct Recoverer {
     target_admin: LazyAdmin,
     /// Only read after the target has lost records.
     pages: Follower<Pages>,
+    opposite: Option<Arc<Opposite>>,
 }
 
 /// What the clusters have said about all requested partitions.
@@ -80,7 +88,20 @@ pub(super) struct Facts {
     compacted: BTreeSet<String>,
     /// For identical offsets, whether each target topic accepts imports.
     importing: Answers<bool>,
+    /// Whether each source topic does.
+    importing_sources: Answers<bool>,
+    copies: AllCopies,
     producer: ProducerId,
+}
+
+/// The facts about one partition.
+struct Located<'a> {
+    routes: (&'a Route, &'a Route),
+    logs: Logs,
+    source_end: Offset,
+    /// The attempts that failures on the source and on the target are reported as.
+    reading: String,
+    writing: String,
 }
 
 type Routes = BTreeMap<PartitionName, Result<Route, ClientError>>;
@@ -94,7 +115,12 @@ impl Facts {
 }
 
 impl Recoverer {
-    pub(super) fn new(context: &Context, source: &Endpoint, target: &Endpoint) -> Result<Recoverer, SettingError> {
+    pub(super) fn new(
+        context: &Context,
+        source: &Endpoint,
+        target: &Endpoint,
+        opposite: Option<Arc<Opposite>>,
+    ) -> Result<Recoverer, SettingError> {
         Ok(Recoverer {
             context: context.clone(),
             source: Relay::new(&source.bootstrap, source.settings.clone()),
@@ -106,6 +132,7 @@ impl Recoverer {
                 context.endpoint(Role::TargetConsumer)?,
                 Pages::replay,
             ),
+            opposite,
         })
     }
 
@@ -149,7 +176,7 @@ impl Recoverer {
         if context.settings.keeps_offsets {
             let admin = self.target_admin.get().await.map_err(on_target)?;
             let configs = admin.topic_configs(&topics(&targets)).await.map_err(on_target)?;
-            importing.extend(configs.into_iter().map(|(topic, config)| (topic, config.map(|config| imports(&config)))));
+            importing = importing_topics(configs);
         }
         let (source_routes, target_routes) = (routes(&self.source, &sources), routes(&self.target, &targets));
         Ok(Facts {
@@ -160,8 +187,10 @@ impl Recoverer {
             source_ends: self.source.edges(sources, Edge::End, isolation(context)).await,
             target_ends,
             importing,
+            importing_sources: importing_topics(policies),
             group_offsets,
             producer: self.target.new_producer_id().await.map_err(on_target)?,
+            copies: Box::pin(self.find_copies(requests)).await?,
         })
     }
 
@@ -176,14 +205,27 @@ impl Recoverer {
         let source_start = edge(&facts.source_starts, &request.source, &reading)?;
         let source_end = edge(&facts.source_ends, &request.source, &reading)?;
         let target_end = edge(&facts.target_ends, &request.target, &writing)?;
+        let ids = TopicIds { source: source.topic_id, target: target.topic_id };
+        let logs = Logs { ids, source_start, initial: None, target_end };
+        let located = Located { routes: (source, target), logs, source_end, reading, writing };
+        match self.opposite.clone() {
+            Some(opposite) => Box::pin(self.resume_beside(&opposite, request, (&located, facts))).await,
+            None => self.resume(request, &located, facts).await,
+        }
+    }
+
+    /// Finds where a partition continues after this mirror's own records.
+    async fn resume(&mut self, request: &Request, located: &Located<'_>, facts: &Facts) -> Result<Progress, Failure> {
+        let (topic, partition) = (request.source.0.as_str(), request.source.1);
+        let Located { routes: (source, target), logs, source_end, ref reading, ref writing } = *located;
+        let Logs { ids, source_start, target_end, .. } = logs;
         let reset = self.context.settings.starts_at_end.then_some(source_end);
         let committed = facts.group_offsets.get(&request.source).filter(|_| request.stored == Stored::Nothing);
-        let ids = TopicIds { source: source.topic_id, target: target.topic_id };
-        let logs = Logs { ids, source_start, initial: committed.copied().or(reset), target_end };
+        let logs = Logs { initial: committed.copied().or(reset), ..logs };
         if self.context.settings.keeps_offsets {
             let imports = facts.importing.get(&request.target.0).map_or(Ok(&false), Result::as_ref);
             let standing = Standing {
-                imports: *imports.map_err(|error| Failure::of(&writing, error))?,
+                imports: *imports.map_err(|error| Failure::of(writing, error))?,
                 is_cut_over: self.context.settings.is_cut_over(topic),
                 source_end,
                 truncated: if let Reason::Truncated(end) = request.reason { Some(end) } else { None },
@@ -195,7 +237,7 @@ impl Recoverer {
         // A group's offset continues an earlier mirror, so the target's records are copies and not foreign.
         let stored = committed.copied().map_or(request.stored, Stored::Position);
         let recovery = if let Some(record) = witness(stored, logs, source_end)
-            && self.is_in_both((source, target), record).await.map_err(|error| Failure::of(&reading, &error))?
+            && self.is_in_both((source, target), record).await.map_err(|error| Failure::of(reading, &error))?
         {
             tracing::info!(topic, partition, "a topic has a new id and the same records; continuing after them");
             Recovery::Ready(after_restore(stored, record, logs, facts.producer), None)
@@ -209,7 +251,7 @@ impl Recoverer {
                 return Ok(progress);
             }
             Recovery::Refill(cursor) => {
-                let pages = self.pages.read_once().await.map_err(|error| Failure::of(&writing, &error))?;
+                let pages = self.pages.read_once().await.map_err(|error| Failure::of(writing, &error))?;
                 tracing::warn!(topic, partition, "{TARGET_LOSS}");
                 return Ok(refill(
                     cursor,
@@ -220,11 +262,11 @@ impl Recoverer {
             }
             Recovery::Compare(cursor) => {
                 let tail = self.read_tail(target, cursor, target_end).await;
-                match tail.map_err(|error| Failure::of(&writing, &error))? {
+                match tail.map_err(|error| Failure::of(writing, &error))? {
                     Some(tail) => self
-                        .compare(source, (tail, cursor), source_end, facts.producer)
+                        .compare(source, (tail, cursor), source_end, facts)
                         .await
-                        .map_err(|error| Failure::of(&reading, &error))?,
+                        .map_err(|error| Failure::of(reading, &error))?,
                     None => abandon_tail(cursor, target_end, facts.producer),
                 }
             }
@@ -304,9 +346,11 @@ impl Recoverer {
         end: Offset,
     ) -> Result<Option<[Excerpt; 2]>, ClientError> {
         let (mut original, mut copy) = (Excerpt::new(from..end), Excerpt::new(from..end));
+        // In a failback, the target has aborted transactions of its own.
+        let on_target = if self.opposite.is_some() { isolation(&self.context) } else { Isolation::ReadUncommitted };
         let sides = [
             (&mut self.source, (source, isolation(&self.context)), &mut original),
-            (&mut self.target, (target, Isolation::ReadUncommitted), &mut copy),
+            (&mut self.target, (target, on_target), &mut copy),
         ];
         for (relay, log, excerpt) in sides {
             match read(relay, log, (from, end), |batch, decompressor| excerpt.add(batch, decompressor)).await {
@@ -344,13 +388,16 @@ impl Recoverer {
         source: &Route,
         (mut tail, cursor): (Tail, Cursor),
         end: Offset,
-        unused: ProducerId,
+        facts: &Facts,
     ) -> Result<Progress, ClientError> {
+        let copies: Option<&Copies> = facts.copies.get(&source.partition).and_then(|copies| copies.as_ref().ok());
         if tail.needs_source() {
             let isolation = isolation(&self.context);
             let compared =
                 read(&mut self.source, (source, isolation), (cursor.position, end), |batch, decompressor| {
-                    tail.add_source(batch, decompressor)?;
+                    if !copies.is_some_and(|copies| copies.contains(batch)) {
+                        tail.add_source(batch, decompressor)?;
+                    }
                     Ok(tail.needs_source())
                 });
             match compared.await {
@@ -363,7 +410,7 @@ impl Recoverer {
         let (topic, partition, count) = (&source.partition.0, source.partition.1, tail.count());
         let (mut progress, doubtful) = tail.conclude();
         if 0 < doubtful {
-            progress.fence(unused);
+            progress.fence(facts.producer);
             tracing::warn!(
                 topic,
                 partition,
@@ -402,6 +449,10 @@ fn adjust(
     if progress.cursor().producer != facts.producer {
         progress.fence(facts.producer);
     }
+}
+
+fn importing_topics(configs: Answers<BTreeMap<String, ConfigEntry>>) -> Answers<bool> {
+    configs.into_iter().map(|(topic, config)| (topic, config.map(|config| imports(&config)))).collect()
 }
 
 fn routes(relay: &Relay, partitions: &[&PartitionName]) -> Routes {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::Snapshot;
+use ottla_mirroring::failback::Claim;
 use ottla_mirroring::formats::{KeyValue, OffsetSync};
 use ottla_mirroring::offsets::{source_offset, source_partition};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -45,6 +46,8 @@ pub(super) struct Saver {
     refused_until: Instant,
     /// The last page of each partition since the target has refused runs. An idle partition would not write it again.
     postponed: BTreeMap<PartitionName, KeyValue>,
+    /// The last claim that was written for each target partition.
+    claims: BTreeMap<PartitionName, Claim>,
     commits: mpsc::Sender<Commit>,
 }
 
@@ -67,6 +70,7 @@ impl Saver {
             gaps: Gaps::new(context)?,
             refused_until: Instant::now(),
             postponed: BTreeMap::new(),
+            claims: BTreeMap::new(),
             commits,
         })
     }
@@ -93,6 +97,7 @@ impl Saver {
     }
 
     async fn write_pages(&mut self, unsaved: &[Unsaved]) -> Result<(), Failure> {
+        let claims = self.new_claims(unsaved);
         let Some(runs) = self.runs.as_mut() else { return Ok(()) };
         let mut pages = Vec::new();
         for one in unsaved {
@@ -100,15 +105,18 @@ impl Saver {
         }
         if self.refused_until <= Instant::now() {
             let mut records: Vec<_> = self.gaps.unwritten().collect();
+            records.extend(claims.iter().map(|(partition, claim)| claim.encode(partition)));
             records.extend(self.postponed.values().chain(pages.iter().map(|(_, page)| page)).cloned());
             let Err(error) = runs.write(records).await else {
                 self.gaps.on_written();
                 self.postponed.clear();
+                self.claims.extend(claims);
                 return Ok(());
             };
             let failure =
                 Failure::of(format_args!("write to topic {} in {}", runs.topic.name, self.context.target()), &error);
-            if error.is_retriable() && !error.is_unknown_topic() {
+            // The opposite mirror would return any copy that has no claim.
+            if (error.is_retriable() && !error.is_unknown_topic()) || self.context.settings.policy.fails_back() {
                 return Err(failure);
             }
             // A user that was set up for MirrorMaker may have no rights to this topic. Its records must flow regardless.
@@ -119,6 +127,17 @@ impl Saver {
         }
         self.postponed.extend(pages.into_iter().map(|(partition, page)| (partition.clone(), page)));
         Ok(())
+    }
+
+    /// Returns the claims that the runs topic lacks. Every mirror writes them, because a failback may not be planned.
+    fn new_claims(&self, unsaved: &[Unsaved]) -> BTreeMap<PartitionName, Claim> {
+        let is_import = self.context.settings.keeps_offsets;
+        let claims = unsaved.iter().filter_map(|one| {
+            let cursor = one.snapshot.cursor?;
+            let claim = Claim { ids: cursor.ids, producer: cursor.producer, is_import };
+            (self.claims.get(&one.target) != Some(&claim)).then(|| (one.target.clone(), claim))
+        });
+        claims.collect()
     }
 
     async fn commit(&self, unsaved: &[Unsaved]) -> Result<(), Failure> {

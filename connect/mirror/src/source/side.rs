@@ -67,8 +67,13 @@ impl Side {
     }
 
     pub(super) fn report_error(&mut self, context: &Context, error: &ClientError) {
+        self.fail(context, Failure::of(&self.attempt, error));
+    }
+
+    /// Reports a failure, and makes no request until the next lookup of leaders.
+    pub(super) fn fail(&mut self, context: &Context, failure: Failure) {
         self.has_failed = true;
-        self.report(context, Failure::of(&self.attempt, error));
+        self.report(context, failure);
     }
 
     pub(super) fn resolve(&mut self, context: &Context) {

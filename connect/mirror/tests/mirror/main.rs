@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod delays;
+mod failback;
 mod gate;
 mod identical;
 mod losses;

@@ -89,6 +89,17 @@ impl Pair {
         Pair { source, target, store: Store::default(), config, worker }
     }
 
+    /// Swaps the clusters and their aliases for the connectors and tasks that start from now on.
+    pub(crate) fn turn(&mut self) {
+        std::mem::swap(&mut self.source, &mut self.target);
+        for key in ["cluster.alias", "cluster.bootstrap.servers"] {
+            let (source, target) = (format!("source.{key}"), format!("target.{key}"));
+            let values = [self.config[&target].clone(), self.config[&source].clone()];
+            self.config.extend([source, target].into_iter().zip(values));
+        }
+        self.worker.insert("bootstrap.servers".to_owned(), self.target.bootstrap[0].clone());
+    }
+
     pub(crate) fn connector(&self, kind: Kind) -> Connector {
         let (sender, tasks) = watch::channel(None);
         let mut running = Running::new();

@@ -11,7 +11,7 @@ use ottla_vocabulary::{TopicId, Uuid};
 use crate::pair::{Cluster, Pair, until};
 use crate::{FOREVER, records};
 
-const IDENTITY: &str = "replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
+pub(crate) const IDENTITY: &str = "replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
 #[tokio::test]
 async fn a_group_skips_no_record_of_another_source() {
@@ -65,7 +65,7 @@ async fn copy(pair: &Pair, total: usize) {
     until("the copy", async || (pair.target.read("a.orders", 1).await?[0].len() == total).then_some(())).await;
 }
 
-fn at(topic: &str, offset: i64) -> BTreeMap<(String, i32), Offset> {
+pub(crate) fn at(topic: &str, offset: i64) -> BTreeMap<(String, i32), Offset> {
     BTreeMap::from([((topic.to_owned(), 0), Offset(offset))])
 }
 

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod copier;
+mod failback;
 mod java;
 mod laws;
 mod model;

@@ -1,0 +1,84 @@
+//! The decisions of two mirrors that copy one partition in opposite directions.
+//!
+//! Each log has *originals*, which producers wrote, and *copies* of the other log's originals. A mirror copies only
+//! originals, so nothing goes in a circle. It knows the [`Copies`] in its source from the runs topic of the *opposite*
+//! mirror, which is in the same cluster. Those runs, read backwards, also start the [`Walk`] that translates an offset.
+//!
+//! Source and target are those of the mirror that asks, except within the opposite mirror's own runs and ids.
+
+mod claim;
+mod copies;
+mod walk;
+
+use ottla_vocabulary::{Offset, ProducerId};
+
+use crate::identical::IMPORT;
+use crate::offsets::Stored;
+use crate::progress::Progress;
+use crate::recovery::{Logs, begin_run};
+pub use claim::Claim;
+pub use copies::{Copies, Lookout};
+pub use walk::Walk;
+
+/// Why a partition is not copied: doing so would lose or duplicate records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// Nothing says which records the two logs have in common.
+    #[error(
+        "both clusters have records, and no runs of an opposite mirror say which of them are copies; give both mirrors \
+         the same two aliases, or delete the target topic to have it copied again, or set the connector's offsets"
+    )]
+    Unrelated,
+    /// A log no longer has what the runs describe.
+    #[error(
+        "one of the clusters has lost records that were mirrored between them; save any records that only that cluster \
+         has, and delete its topic to have it copied again"
+    )]
+    Lost,
+    /// The opposite mirror writes without a producer id, and may still do so.
+    #[error("the source topic still has {IMPORT}=true, so it gets only copies; stop this connector until the failover")]
+    SourceImports,
+    /// An identical copy cannot be written to the target.
+    #[error("identical offsets need {IMPORT}=true on the topic; stop its producers, and then set that")]
+    TargetIsOpen,
+    /// The offsets that an identical copy needs are taken.
+    #[error(
+        "it differs from the source from offset {0} on, so offsets cannot stay identical; have them translated instead, \
+         or save those records and delete the target topic to have it copied again"
+    )]
+    Forked(Offset),
+}
+
+/// Starts a partition that has no cursor, and returns `None` for any other. The records that the
+/// target already has count as originals, so that no translation passes them unchecked.
+///
+/// # Errors
+/// If the source's records may be copies of the target's, but no opposite mirror says so.
+pub fn decide_first_start(
+    stored: Stored,
+    (logs, source_end): (Logs, Offset),
+    copies: Option<&Copies>,
+    producer: ProducerId,
+) -> Result<Option<Progress>, Refusal> {
+    let have_records = logs.source_start < source_end && Offset::ZERO < logs.target_end;
+    let position = match stored {
+        Stored::Nothing if have_records && copies.is_none() => return Err(Refusal::Unrelated),
+        Stored::Nothing => None,
+        Stored::Position(position) => Some(position),
+        Stored::Cursor(_) => return Ok(None),
+    };
+    Ok(Some(begin_run(position, logs.target_end.0, logs, producer).after_gap(Offset::ZERO)))
+}
+
+/// Returns the offset up to which two logs are known to be identical, if the opposite mirror has copied more recently than
+/// this one. The rest of the target must be compared before a mirror with identical offsets continues at its end.
+pub fn identical_before_turn(stored: Stored, logs: Logs, copies: &Copies) -> Option<Offset> {
+    let own = match stored {
+        Stored::Cursor(cursor) if cursor.ids.agree(logs.ids) && cursor.run.source == cursor.run.target => {
+            cursor.target_end
+        }
+        Stored::Position(_) => return None,
+        Stored::Cursor(_) | Stored::Nothing => Offset::ZERO,
+    };
+    (own < copies.last.source_end()).then(|| copies.identical_end().unwrap_or(own))
+}

@@ -1,0 +1,143 @@
+//! The laws of failing over and back. Producers write to both clusters, and either mirror lags or is killed at any point, so
+//! the histories include planned switches, disasters, and any number of each.
+
+mod clusters;
+
+use std::collections::BTreeSet;
+
+use ottla_mirroring::topics::follows_log_start;
+use ottla_mirroring::{FAILBACK, Kind, Settings, validate};
+use ottla_vocabulary::Offset;
+use proptest::prelude::*;
+
+use crate::config;
+use clusters::{Clusters, Side};
+
+/// An event on one side: in its log, or in the mirror that writes to it.
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    Produce { count: u32, gap: i64 },
+    Fetch(usize),
+    Send,
+    Save { completes: bool },
+    CatchUp,
+    Kill,
+    Compact,
+    Expire(i64),
+    ThinOut,
+}
+
+fn steps(removes: bool) -> impl Strategy<Value = Vec<(usize, Step)>> {
+    let removal = prop_oneof![Just(Step::Compact), (1..8_i64).prop_map(Step::Expire), Just(Step::ThinOut)];
+    let step = prop_oneof![
+        6 => (0..4_u32, 0..3_i64).prop_map(|(count, gap)| Step::Produce { count, gap }),
+        5 => (1..6_usize).prop_map(Step::Fetch),
+        6 => Just(Step::Send),
+        4 => prop::bool::weighted(0.8).prop_map(|completes| Step::Save { completes }),
+        2 => Just(Step::CatchUp),
+        2 => Just(Step::Kill),
+        2 => removal.prop_map(move |step| if removes { step } else { Step::Send }),
+    ];
+    prop::collection::vec((0..2_usize, step), 1..80)
+}
+
+/// Plays a history that begins with a mirror from side 0 to side 1, and ends when both mirrors have caught up.
+fn play(steps: &[(usize, Step)], mut inspect: impl FnMut(&Clusters)) -> Clusters {
+    let mut clusters = Clusters::default();
+    clusters.produce(0, 2, 1);
+    clusters.catch_up(1);
+    for &(side, step) in steps.iter().chain(&[0, 1, 0, 1].map(|side| (side, Step::CatchUp))) {
+        match step {
+            Step::Produce { count, gap } => clusters.produce(side, count, gap),
+            Step::Fetch(batches_max) => clusters.fetch(side, batches_max),
+            Step::Send => drop(clusters.send(side)),
+            Step::Save { completes } => clusters.save(side, completes),
+            Step::CatchUp => clusters.catch_up(side),
+            Step::Kill => clusters.sides[side].kill_mirror(),
+            Step::Compact => clusters.sides[side].compact(),
+            Step::Expire(offsets) => clusters.sides[side].expire(offsets),
+            Step::ThinOut => clusters.sides[side].thin_out(),
+        }
+        inspect(&clusters);
+    }
+    clusters
+}
+
+/// Checks every offset that a group may have on either side. `check` gets the offset of the first record on the other side
+/// that the group has not consumed, or else the end, and the offset of the first record that it reads there.
+fn for_all_groups(clusters: &Clusters, check: fn(Offset, Offset) -> bool) {
+    for target in 0..2 {
+        let (source, side) = (&clusters.sides[1 - target], &clusters.sides[target]);
+        let (mut consumed, mut records) = (BTreeSet::new(), source.history.iter().peekable());
+        for committed in (0..=source.end).map(Offset) {
+            consumed.extend(records.next_if(|entry| entry.offset < committed).map(|entry| entry.number));
+            let translated = clusters.translate(target, committed);
+            let needed = side.kept().find(|entry| !consumed.contains(&entry.number));
+            let read = side.kept().find(|entry| translated <= entry.offset);
+            let [needed, read] = [needed, read].map(|entry| entry.map_or(Offset(side.end), |entry| entry.offset));
+            assert!(check(needed, read), "a group from {committed} needs {needed} of side {target}, and reads {read}");
+        }
+    }
+}
+
+fn numbers(side: &Side) -> BTreeSet<u32> {
+    side.history.iter().map(|entry| entry.number).collect()
+}
+
+proptest! {
+    /// A translation passes only consumed records and stays within the log, so all that arrives later is read too.
+    #[test]
+    fn no_consumer_skips_a_record(steps in steps(true)) {
+        let Clusters { sides, .. } = play(&steps, |clusters| for_all_groups(clusters, |needed, read| read <= needed));
+        for (side, other) in [(&sides[0], numbers(&sides[1])), (&sides[1], numbers(&sides[0]))] {
+            prop_assert!(side.kept().all(|entry| other.contains(&entry.number)), "a record never arrived");
+        }
+    }
+
+    #[test]
+    fn each_cluster_gets_every_record_once_and_groups_continue_at_their_first_unread_one(steps in steps(false)) {
+        let clusters = play(&steps, |_| {});
+        prop_assert_eq!(numbers(&clusters.sides[0]), numbers(&clusters.sides[1]));
+        for side in &clusters.sides {
+            prop_assert_eq!(side.history.len(), numbers(side).len());
+        }
+        for_all_groups(&clusters, |needed, read| read == needed);
+    }
+}
+
+const BACK: &str = "source.cluster.alias=west\ntarget.cluster.alias=east\nottla.failback.to=east";
+
+#[test]
+fn a_copy_returns_to_its_original_and_deletes_nothing_there() {
+    let text = format!("{BACK}\ntopics=ord.*,.*north.*\ntopics.exclude=ordeals\nottla.identical.offsets=true");
+    let settings = Settings::parse(&config(&text)).unwrap();
+    for (topic, expected) in [
+        ("east.orders", Some("orders")),
+        ("orders", Some("west.orders")),
+        ("east.north.orders", Some("north.orders")),
+        ("north.east.orders", None),
+        ("east.ordeals", None),
+        ("east.payments", None),
+        ("east.heartbeats", None),
+        ("east.__north", None),
+    ] {
+        assert_eq!(settings.mirrored_name(topic).as_deref(), expected, "{topic}");
+    }
+    assert_eq!(["east.orders", "orders"].map(|topic| follows_log_start(&settings, topic)), [false, true]);
+}
+
+#[test]
+fn settings_that_would_skip_records_are_rejected() {
+    assert_eq!(validate(Kind::Source, &config(BACK)), []);
+    for (kind, line, expected) in [
+        (Kind::Source, "ottla.failback.to=true", "west or east; got \"true\""),
+        (Kind::Source, "source.cluster.alias=east", "different aliases"),
+        (Kind::Source, "consumer.auto.offset.reset=latest", "auto.offset.reset"),
+        (Kind::Source, "ottla.initial.offsets.group=old", "ottla.initial.offsets.group"),
+        (Kind::Source, "emit.offset-syncs.enabled=false", "emit.offset-syncs.enabled"),
+        (Kind::Checkpoint, "ottla.skip.foreign.records.topics=.*", "ottla.skip.foreign.records.topics"),
+    ] {
+        let errors = validate(kind, &config(&format!("{BACK}\n{line}")));
+        assert!(matches!(&errors[..], [one] if one.key == FAILBACK && one.message.contains(expected)), "{errors:?}");
+    }
+}
