@@ -9,6 +9,7 @@ mod address;
 mod flow;
 
 use ottla_crds::WorkerResource;
+use ottla_mirroring::FAILBACK;
 use ottla_model::condition;
 use ottla_model::finding::{Findings, Reason};
 use ottla_model::view::{Condition, Status};
@@ -210,10 +211,16 @@ fn refuse_shared(shared: &[String], owner: &str, findings: &mut Findings) {
 fn compare(ours: &Flow<'_>, theirs: &Flow<'_>, owner: &str, findings: &mut Findings) {
     let both = format!("the connector {} and the connector {} of {owner}", ours.connector, theirs.connector);
     if let Some(topic) = ours.returns_through(theirs) {
-        let message = format!(
-            "{both} would copy records back and forth forever, for example in {topic}, because both keep topic names; use \
-             the default replication policy, or topic patterns that do not overlap"
-        );
+        let message = match ours.fails_back() || theirs.fails_back() {
+            true => format!(
+                "{both} would copy records back to where they came from, for example in {topic}; give both the same \
+                 {FAILBACK} and the same two aliases, or stop one of them"
+            ),
+            false => format!(
+                "{both} would copy records back and forth forever, for example in {topic}, because both keep topic names; \
+                 use the default replication policy, or topic patterns that do not overlap, or set {FAILBACK} in both"
+            ),
+        };
         findings.refuse_as(WORKERS, Reason::ResourceConflict, message);
     } else if let Some(topic) = ours.shared_topic(theirs) {
         let both = format!("{both} write the same topics on the target, for example {topic}");

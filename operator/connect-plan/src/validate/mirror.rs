@@ -18,7 +18,8 @@ const PATTERNS: [(&str, Option<&str>, &str); 4] = [
 
 /// The settings in which the connectors of one mirror must agree. Otherwise the checkpoint connector looks for topics
 /// that do not exist, and silently translates nothing.
-const SHARED: [&str; 4] = [
+const SHARED: [&str; 5] = [
+    ottla_mirroring::FAILBACK,
     "replication.policy.class",
     "replication.policy.separator",
     "replication.policy.internal.topic.separator.enabled",

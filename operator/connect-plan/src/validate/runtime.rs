@@ -2,7 +2,7 @@
 //! Apache's worker. docs/internals/design/connect.md#two-runtimes has the reasoning.
 
 use ottla_crds::WorkerResource;
-use ottla_mirroring::IDENTICAL_OFFSETS;
+use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 use ottla_model::finding::{Findings, Reason};
 
 use super::{Role, WORKERS};
@@ -56,10 +56,15 @@ pub(super) fn decide(
             (Runtime::Java, forced)
         }
     };
-    let mut identical = role.connectors.iter().filter_map(|connector| connector.config.get(IDENTICAL_OFFSETS));
-    if runtime == Runtime::Java && identical.any(|value| !value.trim().eq_ignore_ascii_case("false")) {
+    let is_set = |(key, off): &(&str, &str)| {
+        let mut values = role.connectors.iter().filter_map(|connector| connector.config.get(*key));
+        values.any(|value| !value.trim().eq_ignore_ascii_case(off))
+    };
+    if let (Runtime::Java, Some((key, _))) =
+        (runtime, [(IDENTICAL_OFFSETS, "false"), (FAILBACK, "")].into_iter().find(is_set))
+    {
         let message = format!(
-            "the setting {IDENTICAL_OFFSETS} needs the native mirror, but Apache's Java worker would be used, because \
+            "the setting {key} needs the native mirror, but Apache's Java worker would be used, because \
              {why}; remove one of the two"
         );
         findings.refuse_as(WORKERS, Reason::NotSupported, message);

@@ -112,6 +112,28 @@ fn a_reverse_mirror_waits_until_the_other_has_really_stopped() {
 }
 
 #[test]
+fn opposite_mirrors_fail_back_only_as_a_pair() {
+    for keeps_names in [true, false] {
+        let one_way = |id: &str, clusters: [&str; 2], [source, target, home]: [&str; 3]| {
+            let mut mirror = mirror(id, clusters, "orders", keeps_names);
+            mirror["spec"]["target"]["alias"] = json!(target);
+            let entry =
+                json!({"source": {"alias": source}, "sourceConnector": {"config": {"ottla.failback.to": home}}});
+            merge(&mut mirror["spec"]["mirrors"][0], &entry);
+            mirror
+        };
+        for (there, is_refused) in
+            [(["e", "w", "e"], false), (["e", "w", ""], true), (["e", "w", "w"], true), (["e", "x", "e"], true)]
+        {
+            let back = one_way("two", ["west", "east"], ["w", "e", "e"]);
+            let findings = of_newer(one_way("one", ["east", "west"], there), back);
+            assert_eq!(findings.contains("the same two aliases"), is_refused, "{there:?}: {findings}");
+            assert_eq!(findings.is_empty(), !is_refused, "{findings}");
+        }
+    }
+}
+
+#[test]
 fn mirrors_of_different_topics_or_under_different_names_do_not_conflict() {
     let there = |topics: &str, keeps_names: bool| mirror("one", ["east", "west"], topics, keeps_names);
     let mut excluding = there(".*", true);

@@ -57,6 +57,13 @@ fn a_change_of_runtime_keeps_the_group_the_topics_and_the_connectors() {
 }
 
 #[test]
+fn a_failback_is_refused_on_java() {
+    let fragment = with_setting("ottla.failback.to: east, transforms: rename");
+    let said = lines(&support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment)).1);
+    assert!(said.contains("ottla.failback.to needs the native mirror"), "{said}");
+}
+
+#[test]
 fn identical_offsets_are_refused_on_java() {
     assert_eq!(
         mirror(&with_setting("ottla.identical.offsets: true, ottla.cutover.topics: a")).runtime,

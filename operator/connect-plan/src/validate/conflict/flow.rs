@@ -74,7 +74,29 @@ impl<'a> Flow<'a> {
     /// Returns a topic whose records the other flow would copy back to where this flow reads them.
     pub(super) fn returns_through(&self, other: &Flow<'_>) -> Option<String> {
         let is_reverse = self.target.is_same_cluster(&other.source) && other.target.is_same_cluster(&self.source);
-        (is_reverse && self.keeps_names() && other.keeps_names()).then(|| self.named_alike(other)).flatten()
+        if !is_reverse || self.is_paired_with(other) {
+            return None;
+        }
+        let returns = |topic: &String, there: &Flow<'_>, back: &Flow<'_>| {
+            there.settings.mirrored_name(topic).and_then(|copy| back.settings.mirrored_name(&copy)).as_ref()
+                == Some(topic)
+        };
+        let mut examples = self.examples.iter().chain(&other.examples);
+        examples.find(|topic| returns(topic, self, other) || returns(topic, other, self)).cloned()
+    }
+
+    /// Returns whether the flow takes part in a failback.
+    pub(super) fn fails_back(&self) -> bool {
+        self.settings.policy.fails_back()
+    }
+
+    /// Returns whether each flow finds the other's runs, and so leaves out its copies.
+    fn is_paired_with(&self, other: &Flow<'_>) -> bool {
+        let (ours, theirs) = (&self.settings.policy, &other.settings.policy);
+        self.fails_back()
+            && ours.home == theirs.home
+            && ours.opposite_runs_topic() == theirs.runs_topic()
+            && theirs.opposite_runs_topic() == ours.runs_topic()
     }
 
     /// Returns the name that both flows give to the copy of an example topic.
