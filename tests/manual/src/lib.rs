@@ -1,4 +1,5 @@
-//! Reads docs/start/tutorial.md as a script, which this package plays on one machine and `tests/end-to-end` on Kubernetes.
+//! Reads a page as a script. This package plays the tutorial and the guide to failover on one machine, and `tests/end-to-end`
+//! plays the tutorial on Kubernetes.
 //!
 //! A `yaml` block is a file, named in its first line. A `console` block has commands after `$ `, each followed by its
 //! output, in which `…` stands for any text. The generators of the reference pages are in `tests/manual`.
@@ -11,12 +12,12 @@ use anyhow::{Context, Result, ensure};
 use ottla_harness::pages::{self, Block};
 
 /// The commands that only look at a cluster. They are repeated until it has reached the state that the page shows.
-const OBSERVERS: [&str; 2] = ["ottla status", "kubectl get"];
+const OBSERVERS: [&str; 4] = ["ottla status", "ottla get", "ottla groups describe", "kubectl get"];
 /// The timeout for that. It takes seconds on an idle machine, but may take minutes on one that is compiling.
 const TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A command of the tutorial.
+/// A command of a page.
 #[derive(Debug)]
 pub struct Step {
     /// The command line.
@@ -30,14 +31,23 @@ pub struct Step {
 /// # Errors
 /// When the page cannot be read or breaks the format, or a file cannot be written.
 pub fn prepare(folder: &Path) -> Result<Vec<Step>> {
+    prepare_page("docs/start/tutorial.md", folder, "127.0.0.1")
+}
+
+/// Like [`prepare`], for any page. Its files get `host` in place of 127.0.0.1.
+///
+/// # Errors
+/// As for [`prepare`].
+pub fn prepare_page(page: &str, folder: &Path, host: &str) -> Result<Vec<Step>> {
     let mut steps: Vec<Step> = Vec::new();
     for Block { place, language, text } in pages::blocks()? {
         match language.as_str() {
-            _ if !place.starts_with("docs/start/tutorial.md:") => {}
+            _ if !place.starts_with(page) => {}
             "yaml" => {
                 let name = text.lines().next().and_then(|line| line.strip_prefix("# "));
                 let name = name.with_context(|| format!("{place}: the first line must name the file"))?;
-                std::fs::write(folder.join(name), &text).with_context(|| format!("write {name}"))?;
+                std::fs::write(folder.join(name), text.replace("127.0.0.1", host))
+                    .with_context(|| format!("write {name}"))?;
             }
             "console" => {
                 for line in text.replace("\\\n", "").lines() {
@@ -65,7 +75,7 @@ impl Step {
     /// # Errors
     /// When the command does not do what the page shows.
     pub fn check(&self, shell: &mut Command, own: (&str, &str)) -> Result<()> {
-        let is_observer = OBSERVERS.iter().any(|observer| self.command.starts_with(observer));
+        let is_observer = OBSERVERS.iter().any(|observer| self.command.contains(observer));
         let should_fail = self.shown.iter().any(|line| line.starts_with("ottla: "));
         let deadline = Instant::now() + TIMEOUT;
         loop {
@@ -76,7 +86,7 @@ impl Step {
             }
             ensure!(
                 is_observer && Instant::now() < deadline,
-                "`{}` ended with {} and printed:\n{printed}\nbut the tutorial shows:\n{}",
+                "`{}` ended with {} and printed:\n{printed}\nbut the page shows:\n{}",
                 self.command,
                 output.status,
                 self.shown.join("\n")

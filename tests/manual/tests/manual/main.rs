@@ -6,8 +6,10 @@
 mod annotations;
 mod commands;
 mod conditions;
+mod failover;
 mod markdown;
 mod resources;
 mod sources;
 mod tables;
+mod terminal;
 mod tutorial;

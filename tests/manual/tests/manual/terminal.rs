@@ -1,0 +1,43 @@
+//! Runs the commands of a page as its reader would.
+
+use std::process::Command;
+
+use ottla_harness::http;
+use ottla_harness::process::{self, Process};
+use ottla_test_local::Local;
+use ottla_test_local::local::TIMEOUT;
+
+/// A reader's terminal in a new folder. Dropping it stops the clusters in these state directories.
+pub(crate) struct Terminal(pub(crate) Local, pub(crate) &'static [&'static str]);
+
+impl Terminal {
+    pub(crate) fn shell(&self, line: &str) -> Command {
+        let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+        // On the test's own address, the page's ports are free.
+        let line = line.replace("ottla up ", &format!("ottla up --host {} ", self.0.host()));
+        let mut shell = Command::new("bash");
+        shell.args(["-o", "pipefail", "-c", &line]).current_dir(self.0.manifests());
+        shell.env_clear().env("PATH", format!("{}:/usr/bin:/bin", ottla.parent().unwrap().display()));
+        shell
+    }
+
+    /// Checks that the console serves its page. Its command does not end by itself.
+    pub(crate) fn visit_console(&self, command: &str) {
+        let mut shell = self.shell(&format!("exec {command} --no-browser --port 0"));
+        let mut console = Process::start(command, &mut shell, &self.0.manifests().join("console.log")).unwrap();
+        console.wait_for_output("/login#key=", TIMEOUT).unwrap();
+        let printed = console.output();
+        let (address, _) = printed.split_once("http://").unwrap().1.split_once('/').unwrap();
+        let (status, page) = http::call(address, "GET", "/login", "", TIMEOUT).unwrap();
+        assert!(status == 200 && page.contains("<script"), "{status}: {page}");
+    }
+}
+
+impl Drop for Terminal {
+    fn drop(&mut self) {
+        // After the last step of the page, nothing is left to stop.
+        for state in self.1 {
+            let _ = self.shell(&format!("ottla down --state {state}")).output();
+        }
+    }
+}
