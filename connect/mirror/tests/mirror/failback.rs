@@ -31,7 +31,8 @@ async fn mirror(pair: &Pair) -> Mirror {
 /// Mirrors the records 0 to 9 into the topic `copy`, by a mirror that was not set up for a failback.
 async fn unprepared(settings: &str, copy: &str) -> Pair {
     let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, &format!("{SETTINGS}\n{settings}"));
-    pair.source.create("orders", 1, &[FOREVER]).await;
+    // Markers are years younger than the records, and would start a segment that `lose_records` does not cut.
+    pair.source.create("orders", 1, &[FOREVER, ("segment.ms", "9000000000000")]).await;
     transact(&pair.source, "orders", 0..5).await;
     write(&pair.source, "orders", 5..10).await;
     let home = pair.config.remove(FAILBACK).unwrap();
@@ -267,6 +268,27 @@ async fn a_cluster_that_has_lost_mirrored_records_is_refused_until_its_topic_is_
     continues_at(&mut pair.target, "orders", 7).await;
     write(&pair.target, "orders", 15..16).await;
     holds(&pair.source, "orders", 0..16).await;
+}
+
+#[tokio::test]
+async fn a_compacted_copy_that_is_deleted_gets_the_order_of_the_old_cluster() {
+    let mut pair = unprepared(IDENTITY, "orders").await;
+    let compact = BTreeMap::from([("cleanup.policy".to_owned(), ConfigChange::Set("compact".to_owned()))]);
+    for (cluster, numbers) in [(&mut pair.source, 10..13), (&mut pair.target, 13..18)] {
+        cluster.admin.alter_topic_config("orders", &compact).await.unwrap();
+        write(cluster, "orders", numbers).await;
+    }
+    pair.turn();
+    let _back = mirror(&pair).await;
+    holds(&pair.target, "orders", 0..18).await;
+    pair.turn();
+    delete_orders(&mut pair.target).await;
+    let _there = mirror(&pair).await;
+    holds(&pair.target, "orders", 0..18).await;
+    stop_at(&mut pair.source, "orders", 16).await;
+    continues_at(&mut pair.target, "orders", 16).await;
+    write(&pair.target, "orders", 18..19).await;
+    holds(&pair.source, "orders", 0..19).await;
 }
 
 #[tokio::test]

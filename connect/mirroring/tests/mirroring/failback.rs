@@ -3,7 +3,7 @@
 
 mod clusters;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_mirroring::topics::follows_log_start;
 use ottla_mirroring::{FAILBACK, Kind, Settings, validate};
@@ -64,15 +64,18 @@ fn play(steps: &[(usize, Step)], mut inspect: impl FnMut(&Clusters)) -> Clusters
 }
 
 /// Checks every offset that a group may have on either side. `check` gets the offset of the first record on the other side
-/// that the group has not consumed, or else the end, and the offset of the first record that it reads there.
-fn for_all_groups(clusters: &Clusters, check: fn(Offset, Offset) -> bool) {
+/// that the group has not consumed, or else the end, and the offset of the first record that it reads there. Of a record
+/// that a killed mirror repeats, the group needs only the last copy in the `outcome` of the history.
+fn for_all_groups(clusters: &Clusters, outcome: &Clusters, check: fn(Offset, Offset) -> bool) {
     for target in 0..2 {
         let (source, side) = (&clusters.sides[1 - target], &clusters.sides[target]);
+        let last = BTreeMap::from_iter(outcome.sides[target].history.iter().map(|entry| (entry.number, entry.offset)));
         let (mut consumed, mut records) = (BTreeSet::new(), source.history.iter().peekable());
         for committed in (0..=source.end).map(Offset) {
             consumed.extend(records.next_if(|entry| entry.offset < committed).map(|entry| entry.number));
             let translated = clusters.translate(target, committed);
-            let needed = side.kept().find(|entry| !consumed.contains(&entry.number));
+            let needed =
+                side.kept().find(|entry| !consumed.contains(&entry.number) && last[&entry.number] == entry.offset);
             let read = side.kept().find(|entry| translated <= entry.offset);
             let [needed, read] = [needed, read].map(|entry| entry.map_or(Offset(side.end), |entry| entry.offset));
             assert!(check(needed, read), "a group from {committed} needs {needed} of side {target}, and reads {read}");
@@ -88,7 +91,9 @@ proptest! {
     /// A translation passes only consumed records and stays within the log, so all that arrives later is read too.
     #[test]
     fn no_consumer_skips_a_record(steps in steps(true)) {
-        let Clusters { sides, .. } = play(&steps, |clusters| for_all_groups(clusters, |needed, read| read <= needed));
+        let outcome = play(&steps, |_| {});
+        play(&steps, |clusters| for_all_groups(clusters, &outcome, |needed, read| read <= needed));
+        let sides = outcome.sides;
         for (side, other) in [(&sides[0], numbers(&sides[1])), (&sides[1], numbers(&sides[0]))] {
             prop_assert!(side.kept().all(|entry| other.contains(&entry.number)), "a record never arrived");
         }
@@ -101,7 +106,7 @@ proptest! {
         for side in &clusters.sides {
             prop_assert_eq!(side.history.len(), numbers(side).len());
         }
-        for_all_groups(&clusters, |needed, read| read == needed);
+        for_all_groups(&clusters, &clusters, |needed, read| read == needed);
     }
 }
 
