@@ -66,21 +66,14 @@ impl Opposite {
         Ok(Some(Opposite { context: context.clone(), reader: Mutex::new(reader) }))
     }
 
-    /// Returns everything that the opposite mirror had saved when this method was called.
-    pub(crate) async fn pages(&self) -> Result<MappedMutexGuard<'_, Pages>, Failure> {
-        let called = Instant::now();
+    /// Returns everything that the opposite mirror had saved at this time.
+    pub(crate) async fn pages(&self, time: Instant) -> Result<MappedMutexGuard<'_, Pages>, Failure> {
         let mut reader = self.reader.lock().await;
-        if reader.read_at.is_none_or(|read_at| read_at <= called) {
+        if reader.read_at.is_none_or(|read_at| read_at <= time) {
             let attempt = format!("read topic {} in {}", reader.topic, self.context.source());
             Box::pin(reader.catch_up(&attempt)).await?;
         }
         Ok(MutexGuard::map(reader, |reader| &mut reader.pages))
-    }
-
-    /// Returns the copies in each of these source partitions.
-    pub(crate) async fn copies(&self, wanted: &[(PartitionName, TopicIds)]) -> Result<Vec<Option<Copies>>, Failure> {
-        let pages = self.pages().await?;
-        Ok(wanted.iter().map(|(partition, ids)| Copies::find(&pages, partition, *ids)).collect())
     }
 
     /// Checks that both logs still have the last records that the opposite mirror has copied. Otherwise its runs would pair
@@ -90,10 +83,12 @@ impl Opposite {
         (source, target): (&mut Relay, &mut Relay),
         all: &[Twins],
     ) -> Result<BTreeMap<PartitionName, Failure>, Failure> {
-        let wanted: Vec<_> = all.iter().map(|twins| (twins.source.partition.clone(), twins.ids())).collect();
         // The runs are read before the ends, so that they cannot be ahead of them.
-        let copies = self.copies(&wanted).await?;
-        let runs: Vec<_> = all.iter().zip(copies).filter_map(|(twins, copies)| Some((twins, copies?.last))).collect();
+        let runs: Vec<_> = {
+            let pages = self.pages(Instant::now()).await?;
+            let last = |twins: &Twins| Some(Copies::find(&pages, &twins.source.partition, twins.ids())?.last);
+            all.iter().filter_map(|twins| Some((twins, last(twins)?))).collect()
+        };
         let (sources, targets): (Vec<_>, Vec<_>) =
             runs.iter().map(|(twins, _)| (&twins.source.partition, &twins.target.partition)).unzip();
         let source_ends = source.edges(sources, Edge::End, Isolation::ReadUncommitted).await;

@@ -3,7 +3,8 @@
 //! The loop never waits for one broker. It starts requests, at most one to each leader on either side, and handles
 //! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first, on one
 //! of the `lanes`. `save` stores the progress, `gaps` finds the records of other writers, `survey` watches the ends of the
-//! source's logs, and `partition` holds the reactions to a single partition's results.
+//! source's logs, and `partition` holds the reactions to a single partition's results. In a failback, each fetch also passes
+//! the `screen`.
 
 mod gaps;
 mod lanes;
@@ -11,6 +12,7 @@ mod meters;
 mod partition;
 mod recover;
 mod save;
+mod screen;
 mod side;
 mod survey;
 
@@ -21,7 +23,6 @@ use std::time::Duration;
 use ottla_client::relay::{FetchLimits, Found, Link, Position, Relay, Route};
 use ottla_client::{ClientError, Isolation};
 use ottla_mirroring::client::{self, Role};
-use ottla_mirroring::failback::Copies;
 use ottla_mirroring::kind::assigned_partitions;
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::settings::codec;
@@ -33,11 +34,11 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::opposite::Opposite;
-use crate::report::Failure;
 use crate::{Commit, Context, SettingError};
 use lanes::{Lanes, Recovered};
 use partition::Partition;
 use save::{Saver, SyncWriter, Unsaved};
+use screen::{Screen, Verdict};
 use survey::{Ends, Surveyor};
 
 /// The bytes of queued batches that the tasks of a connector share. Responses and requests in flight add to them.
@@ -56,8 +57,8 @@ const STOP_MAX: Duration = Duration::from_secs(4);
 
 /// The result of a request, with the connection that was lent to it and the indexes of its partitions.
 type Done<T> = (Link, Vec<usize>, Result<Vec<T>, ClientError>);
-/// The opposite mirror's copies in each partition of a fetch; empty if there is no need to know them.
-type FetchedCopies = Result<Vec<Option<Copies>>, Failure>;
+/// The result of a fetch, with a verdict for each partition if there is a [`Screen`].
+type Screened = (Done<Result<Found, ClientError>>, Vec<Verdict>);
 
 /// The state of the task.
 struct Mirror<'a> {
@@ -70,9 +71,9 @@ struct Mirror<'a> {
     decompressor: Decompressor,
     /// The number of requests so far. It rotates the partitions, so that none is always last.
     turn: usize,
-    fetches: JoinSet<(Done<Result<Found, ClientError>>, FetchedCopies)>,
+    fetches: JoinSet<Screened>,
     /// `None` unless the opposite mirror's copies are left out. With identical offsets, all of them precede the position.
-    opposite: Option<Arc<Opposite>>,
+    screen: Option<Arc<Screen>>,
     produces: JoinSet<Done<Vec<Result<Offset, ClientError>>>>,
     /// `None` while a recovery runs.
     recoverer: Option<Lanes>,
@@ -127,6 +128,7 @@ impl<'a> Mirror<'a> {
         let (source, target) = (context.endpoint(Role::SourceConsumer)?, context.endpoint(Role::Writer)?);
         let (results, recovered) = mpsc::unbounded_channel();
         let opposite = Opposite::new(context)?.map(Arc::new);
+        let screened = opposite.clone().filter(|_| !context.settings.keeps_offsets);
         Ok(Mirror {
             context,
             partitions: partitions.collect(),
@@ -139,7 +141,7 @@ impl<'a> Mirror<'a> {
             fetches: JoinSet::new(),
             produces: JoinSet::new(),
             recoverer: Some(Lanes::new(context, (&source, &target), opposite.as_ref(), results)?),
-            opposite: opposite.filter(|_| !context.settings.keeps_offsets),
+            screen: screened.map(|opposite| Screen::new(context, opposite)).transpose()?.map(Arc::new),
             recoveries: JoinSet::new(),
             recovered,
             surveyor: Some(Surveyor::new(context, &source)?),
@@ -246,21 +248,20 @@ impl<'a> Mirror<'a> {
                 indexes.iter().map(|index| self.partitions[*index].begin_fetch()).collect();
             let mut link = self.source.lend(leader);
             self.turn += 1;
-            let names = indexes.iter().map(|index| self.partitions[*index].identity());
-            let opposite = self.opposite.clone().map(|opposite| (opposite, names.collect::<Vec<_>>()));
+            let all = indexes.iter().map(|index| self.partitions[*index].fetching());
+            let screen = self.screen.clone().map(|screen| (screen, all.collect::<Vec<_>>()));
             self.fetches.spawn(async move {
                 let result = link.fetch(&wanted, limits).await;
-                // A claim is written before its copies, so it must be looked for after the fetch.
-                let copies = match opposite.filter(|_| result.is_ok()) {
-                    Some((opposite, names)) => opposite.copies(&names).await,
-                    None => Ok(Vec::new()),
+                let verdicts = match (screen, &result) {
+                    (Some((screen, all)), Ok(found)) => Box::pin(screen.examine(&all, found)).await,
+                    _ => Vec::new(),
                 };
-                ((link, indexes, result), copies)
+                ((link, indexes, result), verdicts)
             });
         }
     }
 
-    fn on_fetched(&mut self, ((link, indexes, result), copies): (Done<Result<Found, ClientError>>, FetchedCopies)) {
+    fn on_fetched(&mut self, ((link, indexes, result), verdicts): Screened) {
         let leader = link.broker();
         self.source.take_back(link);
         let mut results = result.map(Vec::into_iter);
@@ -268,12 +269,13 @@ impl<'a> Mirror<'a> {
             let found = results.as_mut().map(|results| results.next().expect("each partition has a result"));
             let partition = &mut self.partitions[index];
             if partition.source.end_request(leader) {
-                match (found, &copies) {
-                    (Ok(Ok(found)), Ok(copies)) => {
-                        let found = (found, copies.get(place).and_then(Option::as_ref));
+                match (found, verdicts.get(place).unwrap_or(&Verdict::Queue(None))) {
+                    (Ok(Ok(found)), Verdict::Queue(copies)) => {
+                        let found = (found, copies.as_ref());
                         partition.on_found(self.context, found, self.queued_bytes_max / 2, &mut self.decompressor);
                     }
-                    (Ok(Ok(_)), Err(failure)) => partition.source.fail(self.context, failure.clone()),
+                    (Ok(Ok(_)), Verdict::Retry(failure)) => partition.source.fail(self.context, failure.clone()),
+                    (Ok(Ok(_)), Verdict::Refuse(failure)) => partition.refuse(self.context, failure.clone()),
                     (Ok(Err(error)), _) => partition.on_fetch_error(self.context, &error),
                     (Err(error), _) => partition.on_fetch_error(self.context, error),
                 }

@@ -6,6 +6,7 @@
 //!
 //! Source and target are those of the mirror that asks, except within the opposite mirror's own runs and ids.
 
+mod arrival;
 mod claim;
 mod copies;
 mod walk;
@@ -16,6 +17,8 @@ use crate::identical::IMPORT;
 use crate::offsets::Stored;
 use crate::progress::Progress;
 use crate::recovery::{Logs, begin_run};
+use crate::settings::COPY_LATE;
+pub use arrival::Arrival;
 pub use claim::Claim;
 pub use copies::{Copies, Lookout};
 pub use walk::Walk;
@@ -35,6 +38,13 @@ pub enum Refusal {
          has, and delete its topic to have it copied again"
     )]
     Lost,
+    /// See [`Arrival`].
+    #[error(
+        "the topic is compacted and has newer records than the next ones of the source, which would replace their values; \
+         once the opposite mirror has caught up and applications have left the target, delete its topic to have it copied \
+         again, or add the topic to {COPY_LATE} to copy them regardless"
+    )]
+    Late,
     /// The opposite mirror writes without a producer id, and may still do so.
     #[error("the source topic still has {IMPORT}=true, so it gets only copies; stop this connector until the failover")]
     SourceImports,

@@ -32,6 +32,8 @@ pub const CUT_OVER: &str = "ottla.cutover.topics";
 pub const SKIP_FOREIGN: &str = "ottla.skip.foreign.records.topics";
 /// The setting that pairs a mirror with the opposite one. It has the alias of the cluster that applications fail back to.
 pub const FAILBACK: &str = "ottla.failback.to";
+/// The setting that names the compacted source topics whose records a failback copies even after newer ones.
+pub const COPY_LATE: &str = "ottla.failback.late.records.topics";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -93,6 +95,8 @@ pub struct Settings {
     pub cut_over: Option<Patterns>,
     /// See [`SKIP_FOREIGN`].
     pub skip_foreign: Option<Patterns>,
+    /// See [`COPY_LATE`].
+    pub copy_late: Option<Patterns>,
     /// Whether runs and offset syncs are written.
     pub emits_syncs: bool,
     /// Whether the offset syncs are on the target cluster.
@@ -125,12 +129,9 @@ impl Settings {
         errors.into_iter().next().map_or(Ok(settings), Err)
     }
 
-    /// Returns whether the topic filter selects a source topic. A copy that a failback returns also goes by the name of its
-    /// original, so that both mirrors can have the same patterns.
+    /// Returns whether the topic filter selects a source topic.
     pub fn selects(&self, topic: &str) -> bool {
-        let Some(original) = self.policy.original(topic) else { return self.topics.selects(topic) };
-        let matches = |patterns: &Patterns| patterns.matches(topic) || patterns.matches(original);
-        matches(&self.topics.include) && !matches(&self.topics.exclude)
+        self.names(&self.topics.include, topic) && !self.names(&self.topics.exclude, topic)
     }
 
     /// Returns the name that a source topic has on the target, or `None` if the topic is not mirrored.
@@ -142,8 +143,12 @@ impl Settings {
 
     /// Returns whether the user has asked to cut a source topic over.
     pub fn is_cut_over(&self, topic: &str) -> bool {
-        let original = self.policy.original(topic).unwrap_or(topic);
-        self.cut_over.as_ref().is_some_and(|topics| topics.matches(topic) || topics.matches(original))
+        self.cut_over.as_ref().is_some_and(|topics| self.names(topics, topic))
+    }
+
+    /// Returns whether the records of a source topic may replace newer values in a compacted target.
+    pub fn copies_late(&self, topic: &str) -> bool {
+        self.copy_late.as_ref().is_some_and(|topics| self.names(topics, topic))
     }
 
     /// Returns whether groups may pass the records of other writers in the copy of a source topic.
@@ -155,6 +160,12 @@ impl Settings {
     pub fn syncs_topic(&self) -> String {
         let other = if self.has_syncs_on_target { &self.policy.source } else { &self.policy.target };
         self.policy.syncs_topic(other)
+    }
+
+    /// Returns whether patterns match a source topic. A copy that a failback returns also goes by the name of its original,
+    /// so that both mirrors can have the same patterns.
+    fn names(&self, patterns: &Patterns, topic: &str) -> bool {
+        patterns.matches(topic) || self.policy.original(topic).is_some_and(|original| patterns.matches(original))
     }
 }
 
@@ -181,6 +192,12 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
     }
     if settings.skip_foreign.is_some() && kind != Kind::Checkpoint {
         errors.push(SettingError::new(SKIP_FOREIGN, "applies only to a checkpoint connector; move it there"));
+    }
+    if settings.copy_late.is_some() && !(settings.policy.fails_back() && kind == Kind::Source) {
+        errors.push(SettingError::new(
+            COPY_LATE,
+            format!("applies only to a source connector with {FAILBACK}; remove it"),
+        ));
     }
     errors.extend(failback_error(&settings).map(|message| SettingError::new(FAILBACK, message)));
     errors.extend(support::all_unsupported(config));
@@ -275,6 +292,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         keeps_offsets: reader.boolean(IDENTICAL_OFFSETS),
         cut_over: (!reader.text(CUT_OVER).is_empty()).then(|| reader.patterns(CUT_OVER)),
         skip_foreign: (!reader.text(SKIP_FOREIGN).is_empty()).then(|| reader.patterns(SKIP_FOREIGN)),
+        copy_late: (!reader.text(COPY_LATE).is_empty()).then(|| reader.patterns(COPY_LATE)),
         emits_syncs: reader.boolean("emit.offset-syncs.enabled"),
         has_syncs_on_target: reader.is_target("offset-syncs.topic.location"),
         syncs_replication_factor: reader.replication_factor("offset-syncs.topic.replication.factor"),

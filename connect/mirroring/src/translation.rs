@@ -50,6 +50,8 @@ struct StoredPage {
     ids: TopicIds,
     first: Run,
     last: Run,
+    /// The target offsets from the first to the last that its runs leave out.
+    holes: Option<Range<Offset>>,
     value: Box<[u8]>,
 }
 
@@ -69,7 +71,10 @@ impl Pages {
         let (slot, first, last) = (page.slot(), page.runs[0], page.runs[page.runs.len() - 1]);
         let pages = self.pages.entry(partition).or_default();
         pages.retain(|stored| stored.slot != slot);
-        pages.push(StoredPage { slot, ids: page.ids, first, last, value: value.into() });
+        let holes =
+            page.runs.windows(2).map(|pair| pair[0].target_end()..pair[1].target).filter(|hole| !hole.is_empty());
+        let holes = holes.reduce(|all, hole| all.start..hole.end);
+        pages.push(StoredPage { slot, ids: page.ids, first, last, holes, value: value.into() });
     }
 
     /// Returns a source offset before which everything was mirrored into the target's offsets before `end`, if any is
@@ -159,6 +164,11 @@ impl Pages {
             let passed = (target.0 - run.target.0).max(0);
             passed < run.count && run.source.0 + passed < source.0
         })
+    }
+
+    /// Returns the target offsets that the runs of each stored page leave out, whether or not a task has inspected them.
+    pub(crate) fn holes(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Range<Offset>> {
+        self.of_target(partition, ids).filter_map(|page| page.holes.clone())
     }
 
     /// Returns the claims for a target partition, whichever topics they are for.

@@ -9,6 +9,7 @@ use ottla_client::{Edge, Isolation};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_vocabulary::Offset;
+use tokio::time::Instant;
 
 use super::Observed;
 use crate::opposite::{Opposite, Twins};
@@ -50,7 +51,7 @@ impl<'a> Origins<'a> {
         let mut all = self.look_up(observed).await?;
         let mut failures = self.verify(&mut all).await?;
         let mut usable: BTreeSet<_> = all.iter().map(|twins| twins.source.partition.clone()).collect();
-        let pages = self.opposite.pages().await?;
+        let pages = self.opposite.pages(Instant::now()).await?;
         all.retain(|twins| pages.extent(&twins.source.partition, twins.ids().reversed()).is_some());
         let (sources, targets): (Vec<_>, Vec<_>) =
             all.iter().map(|twins| (&twins.source.partition, &twins.target.partition)).unzip();

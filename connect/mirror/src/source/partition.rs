@@ -24,6 +24,7 @@ use tokio::time::Instant;
 use super::meters::Meters;
 use super::recover::{Reason, Request};
 use super::save::Unsaved;
+use super::screen::Fetching;
 use super::side::Side;
 use super::survey::Subject;
 use crate::Context;
@@ -153,9 +154,10 @@ impl Partition {
         (self.source.begin_request(), Position { offset, last_epoch: self.last_epoch })
     }
 
-    /// Returns the name on the source, and the ids of the topics that the copier works on.
-    pub(super) fn identity(&self) -> (PartitionName, TopicIds) {
-        (self.source.name.clone(), self.copier().expect("only a partition that is copied is fetched").cursor().ids)
+    /// Describes a partition that wants records, for the screening of its fetch.
+    pub(super) fn fetching(&self) -> Fetching {
+        let (copier, target) = self.copier().zip(self.target.route.clone()).expect("the partition wants records");
+        Fetching { source: self.source.name.clone(), target, cursor: copier.cursor() }
     }
 
     pub(super) fn on_found(
@@ -330,7 +332,12 @@ impl Partition {
             self.source.name.0
         );
         context.report.on_record_failure();
-        self.target.report(context, Failure::lasting(text));
+        self.refuse(context, Failure::lasting(text));
+    }
+
+    /// Reports why the next records cannot be written, and tries again after a pause.
+    pub(super) fn refuse(&mut self, context: &Context, failure: Failure) {
+        self.target.report(context, failure);
         self.recover(Reason::Uncertain, PROBLEM_PAUSE);
     }
 

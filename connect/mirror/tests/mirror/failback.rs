@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use ottla_client::{ConfigChange, Offset, Producer, TransactionalProducer};
 use ottla_mirror::{Config, Kind};
+use ottla_mirroring::runs::Page;
+use ottla_mirroring::settings::COPY_LATE;
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 
 use crate::pair::{Cluster, Connector, Pair, Running, until};
@@ -261,7 +263,9 @@ async fn a_cluster_that_has_lost_mirrored_records_is_refused_until_its_topic_is_
     pair.target.create("orders", 1, &[FOREVER]).await;
     pair.turn();
     let _there = mirror(&pair).await;
-    until("a new start", async || pair.store.offset("orders", 0).filter(|offset| *offset == -1)).await;
+    let id = pair.source.admin.topic("orders").await.unwrap().unwrap().id;
+    let last_page = async || Page::decode(&pair.target.read("mm2-offset-runs.a.internal", 1).await?[0].pop()?.value?);
+    until("a new start", async || last_page().await.filter(|page| page.ids.source == id)).await;
     pair.turn();
     let _back = mirror(&pair).await;
     holds(&pair.target, "orders", 0..15).await;
@@ -270,8 +274,8 @@ async fn a_cluster_that_has_lost_mirrored_records_is_refused_until_its_topic_is_
     holds(&pair.source, "orders", 0..16).await;
 }
 
-#[tokio::test]
-async fn a_compacted_copy_that_is_deleted_gets_the_order_of_the_old_cluster() {
+/// Gives a compacted topic older records in `a` and newer ones in `b`, and starts the mirrors there and back.
+async fn late_for_compaction() -> (Pair, [Mirror; 2]) {
     let mut pair = unprepared(IDENTITY, "orders").await;
     let compact = BTreeMap::from([("cleanup.policy".to_owned(), ConfigChange::Set("compact".to_owned()))]);
     for (cluster, numbers) in [(&mut pair.source, 10..13), (&mut pair.target, 13..18)] {
@@ -279,11 +283,28 @@ async fn a_compacted_copy_that_is_deleted_gets_the_order_of_the_old_cluster() {
         write(cluster, "orders", numbers).await;
     }
     pair.turn();
-    let _back = mirror(&pair).await;
+    let back = mirror(&pair).await;
     holds(&pair.target, "orders", 0..18).await;
     pair.turn();
-    delete_orders(&mut pair.target).await;
-    let _there = mirror(&pair).await;
+    let there = mirror(&pair).await;
+    there.copying.wait_for_problem(COPY_LATE).await;
+    holds(&pair.target, "orders", (0..10).chain(13..18)).await;
+    (pair, [there, back])
+}
+
+#[tokio::test]
+async fn late_records_enter_a_compacted_topic_only_on_request() {
+    let (mut pair, [there, _back]) = late_for_compaction().await;
+    drop(there);
+    pair.config.insert(COPY_LATE.to_owned(), "ord.*".to_owned());
+    let _task = pair.task(Kind::Source, pair.connector(Kind::Source).first_task().await);
+    holds(&pair.target, "orders", (0..10).chain(13..18).chain(10..13)).await;
+}
+
+#[tokio::test]
+async fn a_compacted_copy_that_is_deleted_gets_the_order_of_the_old_cluster() {
+    let (mut pair, _mirrors) = late_for_compaction().await;
+    pair.target.admin.delete_topic("orders").await.unwrap();
     holds(&pair.target, "orders", 0..18).await;
     stop_at(&mut pair.source, "orders", 16).await;
     continues_at(&mut pair.target, "orders", 16).await;

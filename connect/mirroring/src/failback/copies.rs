@@ -43,6 +43,8 @@ impl Copies {
         let producers: Vec<_> = claims.iter().filter(|claim| !claim.is_import).map(|claim| claim.producer).collect();
         let import = claims.iter().find(|claim| claim.is_import).map(|claim| claim.producer);
         let mut mixed = opposite.mixed(partition, ids);
+        // The runs may be from a release that did not look for other writers.
+        mixed.extend(opposite.holes(partition, ids));
         if 1 < producers.len() && import.is_none() {
             // A mirror whose offsets were altered has started again without looking for other writers.
             mixed.push(start..last.target_end());

@@ -1,6 +1,6 @@
 //! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter.
 
-use super::{CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP};
+use super::{COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP};
 use crate::kind::Kind;
 
 /// One connector setting, as Connect's REST API describes it.
@@ -185,6 +185,13 @@ pub const DEFINITIONS: &[Definition] = &[
         "STRING",
         None,
         "The alias of the cluster that applications fail back to. Both directions have the same value.",
+    ),
+    define(
+        COPY_LATE,
+        SOURCE,
+        "LIST",
+        None,
+        "Regular expressions of the compacted topics whose records are copied even after newer ones.",
     ),
     define("groups", CHECKPOINT, "LIST", Some(".*"), "Regular expressions of the groups whose offsets are translated."),
     define(

@@ -5,9 +5,12 @@ mod clusters;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_mirroring::failback::{Claim, Copies};
+use ottla_mirroring::runs::{Page, Run, TopicIds};
 use ottla_mirroring::topics::follows_log_start;
+use ottla_mirroring::translation::Pages;
 use ottla_mirroring::{FAILBACK, Kind, Settings, validate};
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, ProducerId};
 use proptest::prelude::*;
 
 use crate::config;
@@ -108,6 +111,24 @@ proptest! {
         }
         for_all_groups(&clusters, &clusters, |needed, read| read == needed);
     }
+}
+
+#[test]
+fn a_claim_is_no_page_and_restarts_of_an_import_add_no_keys() {
+    let claim = |id| Claim { ids: TopicIds::default(), producer: ProducerId(id), is_import: true };
+    let [(key, value), (later_key, _)] = [1, 2].map(|id| claim(id).encode(&("orders".into(), 0)));
+    assert_eq!((Page::decode(&value), key), (None, later_key));
+}
+
+#[test]
+fn records_between_runs_that_no_task_has_inspected_are_returned() {
+    let (mut pages, name, ids) = (Pages::default(), ("orders".to_owned(), 0), TopicIds::default());
+    let runs =
+        [(0, 0), (10, 15)].map(|(source, target)| Run { source: Offset(source), target: Offset(target), count: 10 });
+    let (key, value) = Page { ids, number: 0, runs: runs.into() }.encode(&name);
+    pages.replay(&key, &value);
+    let copies = Copies::find(&pages, &name, ids).unwrap();
+    assert_eq!([0, 12, 15, 30].map(|position| copies.skip(Offset(position)).0), [10, 12, 25, 30]);
 }
 
 const BACK: &str = "source.cluster.alias=west\ntarget.cluster.alias=east\nottla.failback.to=east";

@@ -11,6 +11,7 @@ use ottla_mirroring::progress::Progress;
 use ottla_mirroring::recovery::Logs;
 use ottla_mirroring::runs::Run;
 use ottla_vocabulary::{Offset, ProducerId};
+use tokio::time::Instant;
 
 use super::{Facts, Located, Reason, Recoverer, Request};
 use crate::opposite::{Opposite, Twins};
@@ -29,7 +30,7 @@ impl Recoverer {
         };
         let all: Vec<Twins> = requests.iter().filter_map(twins).collect();
         let mut failures = opposite.verify((&mut self.source, &mut self.target), &all).await?;
-        let pages = opposite.pages().await?;
+        let pages = opposite.pages(Instant::now()).await?;
         let found = all.iter().filter_map(|twins| {
             let name = &twins.source.partition;
             let copies = Copies::find(&pages, name, twins.ids())?;
