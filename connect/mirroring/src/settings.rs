@@ -30,6 +30,10 @@ pub const IDENTICAL_OFFSETS: &str = "ottla.identical.offsets";
 pub const CUT_OVER: &str = "ottla.cutover.topics";
 /// The setting that names the source topics in whose copies translated offsets may pass the records of other writers.
 pub const SKIP_FOREIGN: &str = "ottla.skip.foreign.records.topics";
+/// The setting that pairs a mirror with the opposite one. It has the alias of the cluster that applications fail back to.
+pub const FAILBACK: &str = "ottla.failback.to";
+/// The setting that names the compacted source topics whose records a failback copies even after newer ones.
+pub const COPY_LATE: &str = "ottla.failback.late.records.topics";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -91,6 +95,8 @@ pub struct Settings {
     pub cut_over: Option<Patterns>,
     /// See [`SKIP_FOREIGN`].
     pub skip_foreign: Option<Patterns>,
+    /// See [`COPY_LATE`].
+    pub copy_late: Option<Patterns>,
     /// Whether runs and offset syncs are written.
     pub emits_syncs: bool,
     /// Whether the offset syncs are on the target cluster.
@@ -123,16 +129,26 @@ impl Settings {
         errors.into_iter().next().map_or(Ok(settings), Err)
     }
 
+    /// Returns whether the topic filter selects a source topic.
+    pub fn selects(&self, topic: &str) -> bool {
+        self.names(&self.topics.include, topic) && !self.names(&self.topics.exclude, topic)
+    }
+
     /// Returns the name that a source topic has on the target, or `None` if the topic is not mirrored.
     pub fn mirrored_name(&self, topic: &str) -> Option<String> {
-        let is_selected = self.topics.selects(topic) || (self.mirrors_heartbeats && self.policy.is_heartbeats(topic));
+        let is_selected = self.selects(topic) || (self.mirrors_heartbeats && self.policy.is_heartbeats(topic));
         let is_mirrored = is_selected && !self.policy.is_internal(topic) && !self.policy.is_cycle(topic);
         is_mirrored.then(|| self.policy.remote_topic(topic)).filter(|copy| !self.storage_topics.contains(copy))
     }
 
     /// Returns whether the user has asked to cut a source topic over.
     pub fn is_cut_over(&self, topic: &str) -> bool {
-        self.cut_over.as_ref().is_some_and(|topics| topics.matches(topic))
+        self.cut_over.as_ref().is_some_and(|topics| self.names(topics, topic))
+    }
+
+    /// Returns whether the records of a source topic may replace newer values in a compacted target.
+    pub fn copies_late(&self, topic: &str) -> bool {
+        self.copy_late.as_ref().is_some_and(|topics| self.names(topics, topic))
     }
 
     /// Returns whether groups may pass the records of other writers in the copy of a source topic.
@@ -144,6 +160,12 @@ impl Settings {
     pub fn syncs_topic(&self) -> String {
         let other = if self.has_syncs_on_target { &self.policy.source } else { &self.policy.target };
         self.policy.syncs_topic(other)
+    }
+
+    /// Returns whether patterns match a source topic. A copy that a failback returns also goes by the name of its original,
+    /// so that both mirrors can have the same patterns.
+    fn names(&self, patterns: &Patterns, topic: &str) -> bool {
+        patterns.matches(topic) || self.policy.original(topic).is_some_and(|original| patterns.matches(original))
     }
 }
 
@@ -171,6 +193,13 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
     if settings.skip_foreign.is_some() && kind != Kind::Checkpoint {
         errors.push(SettingError::new(SKIP_FOREIGN, "applies only to a checkpoint connector; move it there"));
     }
+    if settings.copy_late.is_some() && !(settings.policy.fails_back() && kind == Kind::Source) {
+        errors.push(SettingError::new(
+            COPY_LATE,
+            format!("applies only to a source connector with {FAILBACK}; remove it"),
+        ));
+    }
+    errors.extend(failback_error(&settings).map(|message| SettingError::new(FAILBACK, message)));
     errors.extend(support::all_unsupported(config));
     errors.sort_by(|one, other| one.key.cmp(&other.key));
     errors.dedup_by(|one, other| one.key == other.key);
@@ -208,6 +237,26 @@ pub fn list(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|entry| !entry.is_empty())
 }
 
+/// Returns why a mirror with these settings cannot take part in the failback that it asks for.
+fn failback_error(settings: &Settings) -> Option<String> {
+    let Policy { source, target, home, .. } = &settings.policy;
+    let home = home.as_ref()?;
+    if source == target {
+        return Some(format!("needs different aliases for the two clusters; got \"{source}\" for both"));
+    }
+    if home != source && home != target {
+        return Some(format!("must be the alias of the source or the target, {source} or {target}; got \"{home}\""));
+    }
+    let conflicts = [
+        (settings.starts_at_end, "auto.offset.reset=latest"),
+        (settings.start_group.is_some(), START_FROM_GROUP),
+        (settings.skip_foreign.is_some(), SKIP_FOREIGN),
+        (!settings.emits_syncs, "emit.offset-syncs.enabled=false"),
+    ];
+    let (_, setting) = conflicts.into_iter().find(|(is_set, _)| *is_set)?;
+    Some(format!("must account for every record, which {setting} prevents; remove that setting"))
+}
+
 /// Parses all settings. The result has an arbitrary value wherever there is an error.
 fn read(config: &Config) -> (Settings, Vec<SettingError>) {
     let consumer = client::config(Role::SourceConsumer, config, &Config::new());
@@ -221,6 +270,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         keeps_names: reader.text("replication.policy.class") == IDENTITY_POLICY,
         internal_separator: if separates_internal { separator.clone() } else { ".".to_owned() },
         separator,
+        home: Some(reader.text(FAILBACK).to_owned()).filter(|alias| !alias.is_empty()),
     };
     let settings = Settings {
         is_enabled: reader.boolean("enabled"),
@@ -242,6 +292,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         keeps_offsets: reader.boolean(IDENTICAL_OFFSETS),
         cut_over: (!reader.text(CUT_OVER).is_empty()).then(|| reader.patterns(CUT_OVER)),
         skip_foreign: (!reader.text(SKIP_FOREIGN).is_empty()).then(|| reader.patterns(SKIP_FOREIGN)),
+        copy_late: (!reader.text(COPY_LATE).is_empty()).then(|| reader.patterns(COPY_LATE)),
         emits_syncs: reader.boolean("emit.offset-syncs.enabled"),
         has_syncs_on_target: reader.is_target("offset-syncs.topic.location"),
         syncs_replication_factor: reader.replication_factor("offset-syncs.topic.replication.factor"),

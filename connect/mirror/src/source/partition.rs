@@ -12,17 +12,20 @@ use ottla_client::{ClientError, ErrorCode};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::batches::CopyError;
 use ottla_mirroring::copier::{Copier, Snapshot};
+use ottla_mirroring::failback::{Copies, Lookout};
 use ottla_mirroring::formats::OffsetSync;
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::runs::TopicIds;
 use ottla_records::{BatchError, Codec, Decompressor};
-use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
+use ottla_vocabulary::{LeaderEpoch, Offset};
 use tokio::time::Instant;
 
 use super::meters::Meters;
 use super::recover::{Reason, Request};
 use super::save::Unsaved;
+use super::screen::Fetching;
+use super::side::Side;
 use super::survey::Subject;
 use crate::Context;
 use crate::report::{Failure, now};
@@ -55,21 +58,8 @@ pub(super) struct Partition {
     /// The first and the last record that were written since offset syncs were last taken.
     syncs: [Option<(Offset, Offset)>; 2],
     has_written: bool,
+    lookout: Lookout,
     meters: Meters,
-}
-
-/// A partition on one of the clusters.
-pub(super) struct Side {
-    pub(super) name: PartitionName,
-    /// The attempt that failures on this side are reported as.
-    attempt: String,
-    route: Option<Route>,
-    /// The broker that has a request for the partition.
-    asked: Option<NodeId>,
-    /// Whether the partition waits for a lookup of leaders.
-    has_failed: bool,
-    /// When the current series of failures began.
-    failing_since: Option<Instant>,
 }
 
 enum State {
@@ -77,61 +67,6 @@ enum State {
     Waiting(Stored, Reason, Instant),
     Recovering(Stored, Reason),
     Copying(Box<Copier>),
-}
-
-impl Side {
-    fn new(name: PartitionName, verb: &str, cluster: &str) -> Side {
-        let attempt = format!("{verb} partition {} of topic {} in {cluster}", name.1, name.0);
-        Side { name, attempt, route: None, asked: None, has_failed: true, failing_since: None }
-    }
-
-    pub(super) fn leader(&self) -> Option<NodeId> {
-        self.route.as_ref().map(|route| route.leader)
-    }
-
-    pub(super) fn has_failed(&self) -> bool {
-        self.has_failed
-    }
-
-    /// Ends a request. Returns `false` if the partition no longer waits for this broker.
-    pub(super) fn end_request(&mut self, broker: NodeId) -> bool {
-        self.asked.take_if(|asked| *asked == broker).is_some()
-    }
-
-    fn is_ready(&self) -> bool {
-        !self.has_failed && self.asked.is_none() && self.route.is_some()
-    }
-
-    fn begin_request(&mut self) -> Route {
-        self.asked = self.leader();
-        self.route.clone().expect("a partition that is ready has a route")
-    }
-
-    /// Takes the result of a lookup. A request to a broker that has lost the partition is no longer waited for.
-    fn follow(&mut self, relay: &Relay) -> Result<(), ClientError> {
-        let route = relay.route(&self.name);
-        self.has_failed = route.is_err();
-        self.route = None;
-        let route = self.route.insert(route?);
-        self.asked.take_if(|asked| *asked != route.leader);
-        Ok(())
-    }
-
-    fn report(&mut self, context: &Context, failure: Failure) {
-        self.failing_since.get_or_insert_with(Instant::now);
-        context.report.fail(&self.attempt, failure);
-    }
-
-    fn report_error(&mut self, context: &Context, error: &ClientError) {
-        self.has_failed = true;
-        self.report(context, Failure::of(&self.attempt, error));
-    }
-
-    fn resolve(&mut self, context: &Context) {
-        if self.failing_since.take().is_some() {
-            context.report.resolve(&self.attempt);
-        }
-    }
 }
 
 impl Partition {
@@ -150,6 +85,7 @@ impl Partition {
             conflicts: 0,
             syncs: [None; 2],
             has_written: false,
+            lookout: Lookout::default(),
             meters,
         }
     }
@@ -218,10 +154,16 @@ impl Partition {
         (self.source.begin_request(), Position { offset, last_epoch: self.last_epoch })
     }
 
+    /// Describes a partition that wants records, for the screening of its fetch.
+    pub(super) fn fetching(&self) -> Fetching {
+        let (copier, target) = self.copier().zip(self.target.route.clone()).expect("the partition wants records");
+        Fetching { source: self.source.name.clone(), target, cursor: copier.cursor() }
+    }
+
     pub(super) fn on_found(
         &mut self,
         context: &Context,
-        found: Found,
+        (found, copies): (Found, Option<&Copies>),
         bytes_max: usize,
         decompressor: &mut Decompressor,
     ) {
@@ -230,13 +172,27 @@ impl Partition {
             Found::Batches(fetched) => fetched,
             Found::Truncated(end) => return self.recover(Reason::Truncated(end.offset), Duration::ZERO),
         };
-        let accepted = fetched.visible(decompressor).map_err(Into::into).and_then(|visible| {
+        let visible = fetched.visible(decompressor);
+        let has_records = visible.as_ref().is_ok_and(|visible| !visible.batches.is_empty());
+        let is_new = self.saved.is_none() && copier.cursor().position == Offset::ZERO && copier.first().is_none();
+        if context.settings.policy.fails_back() && has_records && self.lookout.on_records(copies, is_new) {
+            self.recover(Reason::Uncertain, Duration::ZERO);
+            if is_new {
+                self.wait(Stored::Nothing, Reason::Uncertain, Duration::ZERO);
+            }
+            return;
+        }
+        let accepted = visible.map_err(Into::into).and_then(|mut visible| {
             let Some(next) = visible.next else { return Ok(false) };
+            visible.batches.retain(|batch| !copies.is_some_and(|copies| copies.contains(batch)));
             copier.accept((&visible.batches, next.offset), bytes_max, decompressor)?;
             // The epoch belongs to the end of the fetch, which the copier may not have reached.
             self.last_epoch = if copier.fetch_offset() == next.offset { next.last_epoch } else { LeaderEpoch::NONE };
             if self.last_epoch != LeaderEpoch::NONE {
                 copier.note_epoch(Offset(next.offset.0 - 1)..next.offset, self.last_epoch);
+            }
+            if copies.is_some() {
+                copier.pass_copies();
             }
             if let Some(batch) = visible.batches.first() {
                 context.report.measure(self.meters.age, now().0.saturating_sub(batch.header().max_timestamp.0) as f64);
@@ -265,11 +221,8 @@ impl Partition {
                     }
                     _ => "to skip the batch, stop the connector and alter its offsets",
                 };
-                self.source.report(
-                    context,
-                    Failure::lasting(format!("cannot {attempt} at offset {offset}: {error}; {remedy}")),
-                );
-                self.source.has_failed = true;
+                let text = format!("cannot {attempt} at offset {offset}: {error}; {remedy}");
+                self.source.fail(context, Failure::lasting(text));
             }
         }
     }
@@ -379,7 +332,12 @@ impl Partition {
             self.source.name.0
         );
         context.report.on_record_failure();
-        self.target.report(context, Failure::lasting(text));
+        self.refuse(context, Failure::lasting(text));
+    }
+
+    /// Reports why the next records cannot be written, and tries again after a pause.
+    pub(super) fn refuse(&mut self, context: &Context, failure: Failure) {
+        self.target.report(context, failure);
         self.recover(Reason::Uncertain, PROBLEM_PAUSE);
     }
 
@@ -422,7 +380,9 @@ impl Partition {
                 self.session += 1;
                 let start = if context.settings.keeps_offsets { Copier::identical } else { Copier::new };
                 self.last_epoch = progress.cursor().source_epoch;
-                let mut copier = Box::new(start(progress, self.saved, codec));
+                // A stored cursor may have no claim, so in a failback it is saved again before anything is written.
+                let saved = self.saved.filter(|_| !context.settings.policy.fails_back());
+                let mut copier = Box::new(start(progress, saved, codec));
                 if context.settings.starts_at_end {
                     copier.save_start();
                 }

@@ -6,10 +6,12 @@
 mod annotations;
 mod commands;
 mod conditions;
+mod failover;
 mod markdown;
 mod released;
 mod resources;
 mod sources;
 mod surface;
 mod tables;
+mod terminal;
 mod tutorial;
