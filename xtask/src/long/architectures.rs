@@ -64,13 +64,13 @@ fn start(target: &Target, folder: &Path, ports: [u16; 3]) -> Result<Process> {
     let mut command = Command::new("env");
     command.args(target.foreign_platform()?.map(|platform| platform.emulator));
     // Without this the broker executes itself again, which leaves the emulator.
-    command.env("MALLOC_ARENA_MAX", "2");
+    command.env_remove("RUST_LOG").env("MALLOC_ARENA_MAX", "2");
     command.arg(build::release("ottla-broker", "ottla-broker", target)?.path);
     for (option, port) in ["listen", "controller-listen", "metrics"].into_iter().zip(ports) {
         command.arg(format!("--{option}=127.0.0.1:{port}"));
     }
     let mut broker = Process::start("ottla-broker", command.arg("--dev").current_dir(folder), &folder.join("log"))?;
-    broker.wait_for_port(ports[0], WAIT_MAX)?;
+    broker.wait_for_output(" serving ", WAIT_MAX)?;
     Ok(broker)
 }
 
