@@ -14,10 +14,13 @@ mod walk;
 use ottla_vocabulary::{Offset, ProducerId};
 
 use crate::identical::IMPORT;
+use crate::kind::PartitionName;
 use crate::offsets::Stored;
-use crate::progress::Progress;
+use crate::progress::{Cursor, Progress};
 use crate::recovery::{Logs, begin_run};
-use crate::settings::COPY_LATE;
+use crate::runs::is_same_topic;
+use crate::settings::{COPY_LATE, FAILBACK};
+use crate::translation::Pages;
 pub use arrival::Arrival;
 pub use claim::Claim;
 pub use copies::{Copies, Lookout};
@@ -34,10 +37,13 @@ pub enum Refusal {
     Unrelated,
     /// A log no longer has what the runs describe.
     #[error(
-        "one of the clusters has lost records that were mirrored between them; save any records that only that cluster \
-         has, and delete its topic to have it copied again"
+        "one of the clusters has lost records that were mirrored between them; in the cluster that applications do not use, \
+         save any records that the other lacks, and delete the topic to have it copied again"
     )]
     Lost,
+    /// See [`Copies::echoes`].
+    #[error("the opposite mirror copies these records back, so that they arrive twice; add {FAILBACK} to it")]
+    Unpaired,
     /// See [`Arrival`].
     #[error(
         "the topic is compacted and has newer records than the next ones of the source, which would replace their values; \
@@ -60,24 +66,38 @@ pub enum Refusal {
 }
 
 /// Starts a partition that has no cursor, and returns `None` for any other. The records that the
-/// target already has count as originals, so that no translation passes them unchecked.
+/// target already has count as originals, so that no translation passes them unchecked. The exception is a position
+/// from Java's MirrorMaker, whose target has only copies unless it `is_original` or has an opposite mirror.
 ///
 /// # Errors
 /// If the source's records may be copies of the target's, but no opposite mirror says so.
 pub fn decide_first_start(
     stored: Stored,
     (logs, source_end): (Logs, Offset),
-    copies: Option<&Copies>,
+    (copies, is_original): (Option<&Copies>, bool),
     producer: ProducerId,
 ) -> Result<Option<Progress>, Refusal> {
     let have_records = logs.source_start < source_end && Offset::ZERO < logs.target_end;
+    let is_unrelated = have_records && copies.is_none_or(|copies| Some(logs.source_start) < copies.predecessor_end);
     let position = match stored {
-        Stored::Nothing if have_records && copies.is_none() => return Err(Refusal::Unrelated),
+        Stored::Cursor(cursor) if is_same_topic(cursor.ids.target, logs.ids.target) => return Ok(None),
+        Stored::Nothing | Stored::Cursor(_) if is_unrelated => return Err(Refusal::Unrelated),
         Stored::Nothing => None,
-        Stored::Position(position) => Some(position),
-        Stored::Cursor(_) => return Ok(None),
+        Stored::Position(position) if is_original || copies.is_some() => Some(position),
+        Stored::Position(_) | Stored::Cursor(_) => return Ok(None),
     };
     Ok(Some(begin_run(position, logs.target_end.0, logs, producer).after_gap(Offset::ZERO)))
+}
+
+/// Moves a cursor's end of the target past the originals whose copies precede its next record in the source. No earlier task
+/// can have written that record before them, and an idle mirror would otherwise search all of them for its tail.
+pub fn narrow_tail(stored: Stored, logs: Logs, opposite: &Pages, partition: &PartitionName) -> Stored {
+    let Stored::Cursor(cursor) = stored else { return stored };
+    let copies = Copies::find(opposite, partition, logs.ids).filter(|_| cursor.ids.agree(logs.ids));
+    let next = copies.map(|copies| copies.skip(cursor.position));
+    let passed = next.and_then(|next| opposite.mirrored_before(partition, logs.ids.reversed(), next));
+    let target_end = passed.unwrap_or(Offset::ZERO).min(logs.target_end).max(cursor.target_end);
+    Stored::Cursor(Cursor { target_end, ..cursor })
 }
 
 /// Returns the offset up to which two logs are known to be identical, if the opposite mirror has copied more recently than

@@ -47,6 +47,7 @@ pub struct Syncs(BTreeMap<PartitionName, Vec<Translation>>);
 #[derive(Debug)]
 struct StoredPage {
     slot: u8,
+    number: i64,
     ids: TopicIds,
     first: Run,
     last: Run,
@@ -74,7 +75,7 @@ impl Pages {
         let holes =
             page.runs.windows(2).map(|pair| pair[0].target_end()..pair[1].target).filter(|hole| !hole.is_empty());
         let holes = holes.reduce(|all, hole| all.start..hole.end);
-        pages.push(StoredPage { slot, ids: page.ids, first, last, holes, value: value.into() });
+        pages.push(StoredPage { slot, number: page.number, ids: page.ids, first, last, holes, value: value.into() });
     }
 
     /// Returns a source offset before which everything was mirrored into the target's offsets before `end`, if any is
@@ -142,12 +143,17 @@ impl Pages {
     /// Returns the target offsets before the last run that may have other records than copies of this source topic. They
     /// include the copies of an earlier source topic, such as that of a cluster that was lost and set up again.
     pub fn mixed(&self, partition: &PartitionName, ids: TopicIds) -> Vec<Range<Offset>> {
+        let inherited =
+            self.predecessor_end(partition, ids).max(self.foreign_end(partition, ids)).map(|end| Offset::ZERO..end);
+        self.foreign(partition, ids).chain(inherited).collect()
+    }
+
+    /// Returns the first target offset of the stored runs, if another source topic was copied into the partition too.
+    pub(crate) fn predecessor_end(&self, partition: &PartitionName, ids: TopicIds) -> Option<Offset> {
         let claimed = self.claims(partition).map(|claim| claim.ids);
         let mut writers = self.of_target(partition, ids).map(|page| page.ids).chain(claimed);
         let has_predecessor = writers.any(|other| is_same_topic(other.target, ids.target) && !other.agree(ids));
-        let start = self.extent(partition, ids).filter(|_| has_predecessor).map(|(start, _)| start);
-        let inherited = start.max(self.foreign_end(partition, ids)).map(|end| Offset::ZERO..end);
-        self.foreign(partition, ids).chain(inherited).collect()
+        self.extent(partition, ids).filter(|_| has_predecessor).map(|(start, _)| start)
     }
 
     /// Returns whether a record from the offset `target` on was copied from before the offset `source`.
@@ -166,9 +172,12 @@ impl Pages {
         })
     }
 
-    /// Returns the target offsets that the runs of each stored page leave out, whether or not a task has inspected them.
+    /// Returns the target offsets that consecutive runs leave out, whether or not a task has inspected them.
     pub(crate) fn holes(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Range<Offset>> {
-        self.of_target(partition, ids).filter_map(|page| page.holes.clone())
+        let pages = self.of_target(partition, ids);
+        let neighbors = pages.clone().zip(pages.clone().skip(1)).filter(|(page, next)| page.number == next.number - 1);
+        let between = neighbors.map(|(page, next)| page.last.target_end()..next.first.target);
+        pages.filter_map(|page| page.holes.clone()).chain(between.filter(|hole| !hole.is_empty()))
     }
 
     /// Returns the claims for a target partition, whichever topics they are for.

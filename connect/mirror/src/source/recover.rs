@@ -23,6 +23,7 @@ use ottla_mirroring::recovery::{
 use ottla_mirroring::runs::{Run, TopicIds};
 use ottla_mirroring::translation::Pages;
 use ottla_vocabulary::{Offset, ProducerId};
+use tokio::time::Instant;
 
 use super::isolation;
 use crate::connector::cut_over::imports;
@@ -91,6 +92,8 @@ pub(super) struct Facts {
     /// Whether each source topic does.
     importing_sources: Answers<bool>,
     copies: AllCopies,
+    /// A time just before the copies were found.
+    gathered_at: Instant,
     producer: ProducerId,
 }
 
@@ -190,6 +193,7 @@ impl Recoverer {
             importing_sources: importing_topics(policies),
             group_offsets,
             producer: self.target.new_producer_id().await.map_err(on_target)?,
+            gathered_at: Instant::now(),
             copies: Box::pin(self.find_copies(requests)).await?,
         })
     }

@@ -131,10 +131,10 @@ impl Saver {
 
     /// Returns the claims that the runs topic lacks. Every mirror writes them, because a failback may not be planned.
     fn new_claims(&self, unsaved: &[Unsaved]) -> BTreeMap<PartitionName, Claim> {
-        let is_import = self.context.settings.keeps_offsets;
+        let (is_import, fails_back) = (self.context.settings.keeps_offsets, self.context.settings.policy.fails_back());
         let claims = unsaved.iter().filter_map(|one| {
             let cursor = one.snapshot.cursor?;
-            let claim = Claim { ids: cursor.ids, producer: cursor.producer, is_import };
+            let claim = Claim { ids: cursor.ids, producer: cursor.producer, is_import, fails_back };
             (self.claims.get(&one.target) != Some(&claim)).then(|| (one.target.clone(), claim))
         });
         claims.collect()

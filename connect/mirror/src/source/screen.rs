@@ -93,6 +93,9 @@ impl Screen {
             });
             (copies, first.map(|batch| Arrival::new(batch, &one.cursor, &pages, &one.source)))
         };
+        if copies.as_ref().is_some_and(|copies| copies.echoes(one.cursor.run)) {
+            return Ok(Verdict::Refuse(self.opposite.refuse(&one.target.partition, Refusal::Unpaired)));
+        }
         if let Some(arrival) = arrival.filter(|_| !self.context.settings.copies_late(&one.source.0)) {
             let attempt = self.opposite.attempt(&one.target.partition);
             if self.target.lock().await.is_late(&one.target, arrival, &attempt).await? {

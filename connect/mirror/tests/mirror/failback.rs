@@ -340,3 +340,15 @@ async fn a_mirror_that_cannot_find_the_opposite_runs_copies_nothing() {
     back.copying.wait_for_problem("give both mirrors the same two aliases").await;
     holds(&pair.target, "orders", 0..5).await;
 }
+
+#[tokio::test]
+async fn an_opposite_mirror_without_the_setting_is_named() {
+    let mut pair = unprepared(IDENTITY, "orders").await;
+    let home = pair.config.remove(FAILBACK).unwrap();
+    let _there = mirror(&pair).await;
+    pair.turn();
+    pair.config.insert(FAILBACK.to_owned(), home);
+    write(&pair.source, "orders", 10..12).await;
+    mirror(&pair).await.copying.wait_for_problem("the opposite mirror copies these records back").await;
+    holds(&pair.target, "orders", 0..12).await;
+}

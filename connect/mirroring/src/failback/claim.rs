@@ -20,6 +20,8 @@ pub struct Claim {
     pub producer: ProducerId,
     /// Whether the mirror keeps offsets. Its batches then have no producer id, and `producer` changes with every start.
     pub is_import: bool,
+    /// Whether the mirror leaves out the copies of an opposite one.
+    pub fails_back: bool,
 }
 
 impl Claim {
@@ -27,7 +29,17 @@ impl Claim {
     pub fn encode(&self, partition: &PartitionName) -> KeyValue {
         let key = [&formats::partition(partition)[..], &[CLAIM], &self.slot().0.to_be_bytes()].concat();
         let (ids, producer) = (self.ids, self.producer.0.to_be_bytes());
-        (key, [&[CLAIM][..], &ids.source.0.0, &ids.target.0.0, &producer, &[self.is_import.into()]].concat())
+        (
+            key,
+            [
+                &[CLAIM][..],
+                &ids.source.0.0,
+                &ids.target.0.0,
+                &producer,
+                &[self.is_import.into(), self.fails_back.into()],
+            ]
+            .concat(),
+        )
     }
 
     /// Decodes the value of a record. Returns `None` if it is malformed or no claim.
@@ -35,7 +47,8 @@ impl Claim {
         let mut fields = Fields(value.strip_prefix(&[CLAIM])?);
         let ids = TopicIds { source: TopicId(Uuid(fields.array()?)), target: TopicId(Uuid(fields.array()?)) };
         let producer = ProducerId(i64::from_be_bytes(fields.array()?));
-        (0 <= producer.0).then_some(Claim { ids, producer, is_import: fields.array()? == [1] })
+        let [is_import, fails_back] = fields.array::<2>()?.map(|flag| flag == 1);
+        (0 <= producer.0).then_some(Claim { ids, producer, is_import, fails_back })
     }
 
     /// Returns the part of the key that sets a partition's claims apart. Imports share one, so that restarts add no keys.

@@ -23,6 +23,10 @@ pub struct Copies {
     import: Option<ProducerId>,
     /// The offsets that may have originals, besides those after `last`.
     mixed: Vec<Range<Offset>>,
+    /// The end of the copies of an earlier topic of the target, from which the current one may have been restored.
+    pub(super) predecessor_end: Option<Offset>,
+    /// Whether the opposite mirror is known to copy all records, including this mirror's copies.
+    is_unpaired: bool,
 }
 
 /// Notices when a fetch outdates the facts from which a partition was recovered.
@@ -49,7 +53,15 @@ impl Copies {
             // A mirror whose offsets were altered has started again without looking for other writers.
             mixed.push(start..last.target_end());
         }
-        Some(Copies { last, producers, import, mixed })
+        let is_unpaired = !producers.is_empty() && claims.iter().all(|claim| !claim.fails_back);
+        Some(Copies {
+            last,
+            producers,
+            import,
+            mixed,
+            predecessor_end: opposite.predecessor_end(partition, ids),
+            is_unpaired,
+        })
     }
 
     /// Returns whether a batch of the source is a copy.
@@ -67,6 +79,11 @@ impl Copies {
     /// Returns whether there may be copies after the last run that no claim identifies.
     pub fn may_have_imports(&self) -> bool {
         self.import.is_some() || self.producers.is_empty()
+    }
+
+    /// Returns whether the opposite mirror has copied records of this mirror's run back, and will go on doing so.
+    pub fn echoes(&self, own: Run) -> bool {
+        self.is_unpaired && 0 < own.count && own.target < self.last.source_end()
     }
 
     /// Returns the end of the saved copies, if all of them have kept their offsets.

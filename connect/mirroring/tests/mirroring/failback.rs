@@ -5,12 +5,14 @@ mod clusters;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_mirroring::failback::{Claim, Copies};
+use ottla_mirroring::failback::{Claim, Copies, Refusal, decide_first_start, narrow_tail};
+use ottla_mirroring::offsets::Stored;
+use ottla_mirroring::recovery::Logs;
 use ottla_mirroring::runs::{Page, Run, TopicIds};
 use ottla_mirroring::topics::follows_log_start;
 use ottla_mirroring::translation::Pages;
 use ottla_mirroring::{FAILBACK, Kind, Settings, validate};
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId, TopicId, Uuid};
 use proptest::prelude::*;
 
 use crate::config;
@@ -115,7 +117,7 @@ proptest! {
 
 #[test]
 fn a_claim_is_no_page_and_restarts_of_an_import_add_no_keys() {
-    let claim = |id| Claim { ids: TopicIds::default(), producer: ProducerId(id), is_import: true };
+    let claim = |id| Claim { ids: TopicIds::default(), producer: ProducerId(id), is_import: true, fails_back: false };
     let [(key, value), (later_key, _)] = [1, 2].map(|id| claim(id).encode(&("orders".into(), 0)));
     assert_eq!((Page::decode(&value), key), (None, later_key));
 }
@@ -129,6 +131,36 @@ fn records_between_runs_that_no_task_has_inspected_are_returned() {
     pages.replay(&key, &value);
     let copies = Copies::find(&pages, &name, ids).unwrap();
     assert_eq!([0, 12, 15, 30].map(|position| copies.skip(Offset(position)).0), [10, 12, 25, 30]);
+}
+
+#[test]
+fn a_start_repeats_neither_a_restored_topic_nor_the_copies_of_java() {
+    let (mut pages, name) = (Pages::default(), ("orders".to_owned(), 0));
+    let ids = |target| TopicIds { source: TopicId(Uuid([9; 16])), target: TopicId(Uuid([target; 16])) };
+    let logs = |target, end| Logs { ids: ids(target), source_start: Offset(0), initial: None, target_end: Offset(end) };
+    let start = |stored, logs, known: (Option<&Copies>, bool)| {
+        decide_first_start(stored, (logs, Offset(50)), known, ProducerId(1))
+    };
+    let of_java =
+        [false, true].map(|is_original| start(Stored::Position(Offset(50)), logs(1, 50), (None, is_original)));
+    assert!(matches!(of_java, [Ok(None), Ok(Some(_))]));
+
+    let write = |pages: &mut Pages, target, first, count| {
+        let runs = vec![Run { source: Offset(first), target: Offset(first), count }];
+        let (key, value) = Page { ids: ids(target).reversed(), number: first, runs }.encode(&name);
+        pages.replay(&key, &value);
+    };
+    let idle = Stored::Cursor(start(Stored::Nothing, logs(1, 0), (None, true)).unwrap().unwrap().cursor());
+    write(&mut pages, 1, 0, 50);
+    assert!(matches!(narrow_tail(idle, logs(1, 60), &pages, &name), Stored::Cursor(one) if one.target_end.0 == 50));
+
+    // The opposite mirror continues in the restored topic, which has a new id.
+    write(&mut pages, 2, 50, 0);
+    let copies = Copies::find(&pages, &name, ids(2));
+    for (stored, copies) in [(Stored::Nothing, copies.as_ref()), (idle, copies.as_ref()), (idle, None)] {
+        assert_eq!(start(stored, logs(2, 50), (copies, true)), Err(Refusal::Unrelated));
+        assert!(start(stored, logs(2, 0), (copies, true)).is_ok());
+    }
 }
 
 const BACK: &str = "source.cluster.alias=west\ntarget.cluster.alias=east\nottla.failback.to=east";

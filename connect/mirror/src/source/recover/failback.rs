@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ottla_client::Isolation;
 use ottla_client::relay::Route;
 use ottla_mirroring::PartitionName;
-use ottla_mirroring::failback::{Copies, Refusal, decide_first_start, identical_before_turn};
+use ottla_mirroring::failback::{Copies, Refusal, decide_first_start, identical_before_turn, narrow_tail};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::Progress;
 use ottla_mirroring::recovery::Logs;
@@ -62,12 +62,18 @@ impl Recoverer {
                 Some(Ok(false)) | None => {}
             }
         }
-        let first = decide_first_start(request.stored, (logs, source_end), copies.as_ref(), facts.producer);
+        let is_original = self.context.settings.policy.original(&request.source.0).is_some();
+        let first =
+            decide_first_start(request.stored, (logs, source_end), (copies.as_ref(), is_original), facts.producer);
         let mut progress = match first.map_err(refuse)? {
             Some(progress) => progress,
             None => match self.after_imports(opposite, request.stored, located).await? {
                 Some(progress) => progress,
-                None => self.resume(request, located, facts).await?,
+                None => {
+                    let stored =
+                        narrow_tail(request.stored, logs, &*opposite.pages(facts.gathered_at).await?, &request.source);
+                    self.resume(&Request { stored, ..request.clone() }, located, facts).await?
+                }
             },
         };
         let Some(copies) = copies else { return Ok(progress) };

@@ -3,7 +3,7 @@
 
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::copier::Copier;
-use ottla_mirroring::failback::{Claim, Copies, Walk, decide_first_start};
+use ottla_mirroring::failback::{Claim, Copies, Walk, decide_first_start, narrow_tail};
 use ottla_mirroring::formats::KeyValue;
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::Cursor;
@@ -149,7 +149,12 @@ impl Clusters {
                 let first = side.batches(gap.offsets.start).find(|batch| batch.header().producer_id != gap.producer)?;
                 Some(Foreign { topic: gap.ids.target, offsets: first.header().base_offset..gap.offsets.end })
             });
-            let claim = snapshot.cursor.map(|Cursor { ids, producer, .. }| Claim { ids, producer, is_import: false });
+            let claim = snapshot.cursor.map(|Cursor { ids, producer, .. }| Claim {
+                ids,
+                producer,
+                is_import: false,
+                fails_back: true,
+            });
             let notes = [foreign.map(|one| one.encode(&name())), claim.map(|one| one.encode(&name()))];
             for record in notes.into_iter().flatten().chain(snapshot.pages.iter().map(|page| page.encode(&name()))) {
                 side.pages.replay(&record.0, &record.1);
@@ -199,7 +204,9 @@ impl Clusters {
         let (stored, copies) = (side.stored.map_or(Stored::Nothing, Stored::Cursor), self.copies(target));
         let logs =
             Logs { ids: ids(target), source_start: Offset(source.start), initial: None, target_end: Offset(side.end) };
-        let first = decide_first_start(stored, (logs, Offset(source.end)), copies.as_ref(), producer).unwrap();
+        let first =
+            decide_first_start(stored, (logs, Offset(source.end)), (copies.as_ref(), target == 0), producer).unwrap();
+        let stored = narrow_tail(stored, logs, &source.pages, &name());
         let mut progress = first.unwrap_or_else(|| match decide_recovery(stored, logs, producer) {
             Recovery::Ready(progress, _) => progress,
             Recovery::Compare(cursor) => {
