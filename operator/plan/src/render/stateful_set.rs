@@ -14,7 +14,7 @@ use super::{claim, metadata, pod};
 use crate::model::{Cluster, Pool};
 use crate::parts;
 use crate::rules::upgrade::origin::{self, Origin};
-use crate::rules::{detached, reconfigure, relabel};
+use crate::rules::{detached, reconfigure};
 use crate::settings::Settings;
 use crate::world::World;
 
