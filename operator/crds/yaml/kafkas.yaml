@@ -1442,7 +1442,7 @@ spec:
                           type <tls | scram-sha-512 | oauth | custom> -required-: client certificates, passwords, access tokens, or listenerConfig
                           sasl <boolean>: custom: uses SASL
                           listenerConfig <Object>: custom: the listener's settings, by Kafka's keys without their prefix
-                          secrets <[]Object>: not supported: the listener stays closed; mount Secrets through the templates
+                          secrets <[]Object>: custom: mounted below /opt/kafka/custom-authn-secrets
                           accessTokenIsJwt <boolean>: oauth: false for opaque tokens, which need introspection
                           checkAccessTokenType <boolean>: oauth: requires the token type Bearer; true by default
                           checkAudience <boolean>: oauth: requires clientId among the audiences
@@ -1622,40 +1622,40 @@ spec:
                     - type
                     type: object
                   quotas:
-                    description: default quotas of each user
+                    description: quotas of clients
                     properties:
                       consumerByteRate:
-                        description: bytes per second that a user may read from each broker
+                        description: bytes per second read from each broker
                         minimum: 0
                         type: integer
                       controllerMutationRate:
-                        description: partitions created or deleted per second
+                        description: 'kafka: partitions created or deleted per second'
                         minimum: 0
                         type: number
                       excludedPrincipals:
-                        description: 'no effect: Strimzi''s quota plugin is not supported'
+                        description: 'strimzi: exempt principals, each as User:name'
                         items:
                           type: string
                         type: array
                       minAvailableBytesPerVolume:
-                        description: 'no effect: Strimzi''s quota plugin is not supported'
+                        description: 'strimzi: producers stop at this much free space on any volume'
                         minimum: 0
                         type: integer
                       minAvailableRatioPerVolume:
-                        description: 'no effect: Strimzi''s quota plugin is not supported'
+                        description: 'strimzi: the same, as a share of its size'
                         maximum: 1
                         minimum: 0
                         type: number
                       producerByteRate:
-                        description: bytes per second that a user may write to each broker
+                        description: bytes per second written to each broker
                         minimum: 0
                         type: integer
                       requestPercentage:
-                        description: share of one thread's time on each broker
+                        description: 'kafka: share of one thread''s time on each broker'
                         minimum: 0
                         type: integer
                       type:
-                        description: kafka; with strimzi the section has no effect
+                        description: kafka limits each user, strimzi all clients together
                         enum:
                         - kafka
                         - strimzi
