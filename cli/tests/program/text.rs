@@ -51,7 +51,11 @@ fn timestamps_survive_a_copy_and_the_brokers_own_changes_are_reported() {
     shell.run("ottla topics create c --config message.timestamp.type=LogAppendTime --config segment.ms=2d");
     shell.await_cells("ottla topics offsets c", "partition", "0");
     assert!(shell.run("ottla configs describe --topic c").contains("172800000"));
-    assert!(shell.run("ottla produce c --json --keep-timestamps < copy 2>&1").starts_with("topic c replaces the timestamps"));
+    assert!(
+        shell
+            .run("ottla produce c --json --keep-timestamps < copy 2>&1")
+            .starts_with("topic c replaces the timestamps")
+    );
 }
 
 #[test]
