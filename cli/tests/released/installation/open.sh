@@ -51,7 +51,7 @@ await prints 'shop.orders +0 +25 ' standby ottla groups describe billing
 
 seq -f %01000.0f 3501 5000 | ottla produce tiered
 consume tiered -n 5000 | cmp - <(seq -f %01000.0f 5000)
-consume __ottla_console_changes --end >"$2"
+consume __ottla_console_changes -n 1 >"$2"
 
 # A new backup builds on the release's, of which a copy is restored into a new cluster.
 cp -r backups released
