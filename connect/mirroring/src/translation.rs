@@ -113,16 +113,12 @@ impl Pages {
 
     /// Returns the first target offset from `start` on that no stored run covers.
     pub fn first_uncovered(&self, partition: &PartitionName, ids: TopicIds, start: Offset) -> Offset {
-        let mut pages: Vec<_> = self.of_target(partition, ids).filter(|page| start < page.last.target_end()).collect();
-        pages.sort_by_key(|page| page.first.target);
-        let mut next = start;
-        for run in pages.into_iter().filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs) {
-            if next < run.target {
-                break;
-            }
-            next = next.max(run.target_end());
-        }
-        next
+        end_of_runs(self.of_target(partition, ids), start)
+    }
+
+    /// Like [`Pages::first_uncovered`], but passes only the copies of this source topic.
+    pub(crate) fn end_of_copies(&self, partition: &PartitionName, ids: TopicIds, start: Offset) -> Offset {
+        end_of_runs(self.of_target(partition, ids).filter(|page| page.ids.agree(ids)), start)
     }
 
     /// Returns the end of the records that another source with the same alias has written among those of this source. The
@@ -189,6 +185,20 @@ impl Pages {
     fn of_target(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = &StoredPage> + Clone {
         self.pages.get(partition).into_iter().flatten().filter(move |page| is_same_topic(page.ids.target, ids.target))
     }
+}
+
+/// Returns the first target offset from `start` on that no run of these pages covers.
+fn end_of_runs<'a>(pages: impl Iterator<Item = &'a StoredPage>, start: Offset) -> Offset {
+    let mut pages: Vec<_> = pages.filter(|page| start < page.last.target_end()).collect();
+    pages.sort_by_key(|page| page.first.target);
+    let mut next = start;
+    for run in pages.into_iter().filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs) {
+        if next < run.target {
+            break;
+        }
+        next = next.max(run.target_end());
+    }
+    next
 }
 
 impl Syncs {

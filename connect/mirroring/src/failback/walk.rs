@@ -43,7 +43,7 @@ impl Walk {
             if self.reached == self.limit {
                 return None;
             }
-            match pages.first_uncovered(partition, ids, self.reached) {
+            match pages.end_of_copies(partition, ids, self.reached) {
                 uncovered if uncovered == self.reached => return Some(self.reached..self.limit),
                 uncovered => self.reached = uncovered,
             }

@@ -5,7 +5,7 @@ mod clusters;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_mirroring::failback::{Claim, Copies, Refusal, decide_first_start, narrow_tail};
+use ottla_mirroring::failback::{Claim, Copies, Refusal, Walk, decide_first_start, narrow_tail};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::recovery::Logs;
 use ottla_mirroring::runs::{Page, Run, TopicIds};
@@ -161,6 +161,19 @@ fn a_start_repeats_neither_a_restored_topic_nor_the_copies_of_java() {
         assert_eq!(start(stored, logs(2, 50), (copies, true)), Err(Refusal::Unrelated));
         assert!(start(stored, logs(2, 0), (copies, true)).is_ok());
     }
+}
+
+#[test]
+fn a_group_does_not_pass_the_copies_of_a_cluster_that_was_set_up_again() {
+    let (mut pages, name) = (Pages::default(), ("orders".to_owned(), 0));
+    let ids = |source| TopicIds { source: TopicId(Uuid([source; 16])), target: TopicId(Uuid([9; 16])) };
+    for (source, target, count) in [(1, 0, 10), (2, 15, 0)] {
+        let runs = vec![Run { source: Offset::ZERO, target: Offset(target), count }];
+        let (key, value) = Page { ids: ids(source), number: target, runs }.encode(&name);
+        pages.replay(&key, &value);
+    }
+    let mut walk = Walk::new(Offset::ZERO, Some(Offset(7)), Some(Offset(15)), pages.mixed(&name, ids(2)));
+    assert_eq!(walk.advance(&pages, &name, ids(2)), Some(Offset(7)..Offset(15)));
 }
 
 const BACK: &str = "source.cluster.alias=west\ntarget.cluster.alias=east\nottla.failback.to=east";
