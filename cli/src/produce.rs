@@ -30,7 +30,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Send all lines or none", "seq 100 | ottla produce orders --transactional-id importer"),
     (
         "Copy a topic with keys, headers and times",
-        "ottla consume orders --end --output json | ottla produce copy --json --keep-timestamps",
+        "ottla consume orders --end --output json | ottla produce copy --json",
     ),
 ];
 
@@ -59,12 +59,9 @@ pub(crate) struct Arguments {
     /// A key or value that is exactly this text is sent as null.
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
-    /// Each line is JSON with `key`, `value` and `headers`, as `ottla consume --output json` prints it.
+    /// Each line is JSON with `key`, `value`, `headers` and `timestamp`, as `ottla consume --output json` prints it.
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json: bool,
-    /// Give each record the `timestamp` in its JSON. Retention counts from it, so old records may be deleted at once.
-    #[arg(long, requires = "json", conflicts_with = "timestamp")]
-    keep_timestamps: bool,
     /// Keep a byte order mark and the carriage returns at the ends of lines, and do not convert UTF-16.
     #[arg(long, conflicts_with = "json")]
     raw: bool,
@@ -74,7 +71,8 @@ pub(crate) struct Arguments {
     /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
-    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: now].
+    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: that in
+    /// the JSON, or now].
     #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
     timestamp: Option<Timestamp>,
     #[command(flatten)]
@@ -166,8 +164,7 @@ impl Reader<'_> {
     fn record(&mut self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
         let Arguments { json, key_separator, key, null_marker, header, partition, timestamp, .. } = self.arguments;
         let (mut record, notes) = match json {
-            true => json::record(&line, self.arguments.keep_timestamps)
-                .with_context(|| format!("line {number} is not a record in JSON"))?,
+            true => json::record(&line).with_context(|| format!("line {number} is not a record in JSON"))?,
             false => (record(line, key_separator.as_deref(), number)?, Vec::new()),
         };
         for note in notes {

@@ -14,7 +14,7 @@ use crate::values;
 const ORIGIN: [&str; 3] = ["topic", "partition", "offset"];
 
 /// Returns the record in a line, and notes about the fields that it leaves out.
-pub(super) fn record(line: &[u8], keeps_timestamp: bool) -> Result<(NewRecord, Vec<String>)> {
+pub(super) fn record(line: &[u8]) -> Result<(NewRecord, Vec<String>)> {
     let line = str::from_utf8(line).ok().context("it is not UTF-8; save the file as UTF-8")?;
     let mut fields = object(Value::parse(line.trim_start_matches('\u{feff}'))?)?;
     let [key, value, headers, time] = ["key", "value", "headers", "timestamp"].map(|name| fields.shift_remove(name));
@@ -22,9 +22,6 @@ pub(super) fn record(line: &[u8], keeps_timestamp: bool) -> Result<(NewRecord, V
     let mut notes = Vec::from_iter(unknown(&fields, "key, value, headers and timestamp"));
     if (topic || partition) && !offset {
         notes.push("`topic` and `partition` are ignored; the command line chooses them".to_owned());
-    }
-    if time.is_some() && !keeps_timestamp {
-        notes.push("`timestamp` is ignored; --keep-timestamps uses it".to_owned());
     }
     let headers = match headers.unwrap_or(Value::Null) {
         Value::Null => Vec::new(),
@@ -37,7 +34,7 @@ pub(super) fn record(line: &[u8], keeps_timestamp: bool) -> Result<(NewRecord, V
         key: bytes(key).context("`key`")?,
         value: bytes(Some(value.context("`value` is missing")?)).context("`value`")?,
         headers,
-        timestamp: timestamp(time.as_ref().filter(|_| keeps_timestamp)).context("`timestamp`")?,
+        timestamp: timestamp(time.as_ref()).context("`timestamp`")?,
         partition: None,
     };
     Ok((record, notes))
@@ -119,7 +116,7 @@ mod tests {
             (r#"{"base64": "Zmln"}"#, "fig"),
             (r#"{"base64": "Zmln", "file": "f"}"#, r#"{"base64":"Zmln","file":"f"}"#),
         ] {
-            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes(), true).unwrap();
+            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes()).unwrap();
             assert_eq!([read.key.unwrap(), read.value.unwrap()], [expected.as_bytes(); 2], "{value}");
         }
     }
@@ -134,7 +131,7 @@ mod tests {
             ("0", Some(0)),
             ("null", None),
         ] {
-            let (read, _) = record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes(), true).unwrap();
+            let (read, _) = record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes()).unwrap();
             assert_eq!(read.timestamp, expected.map(Timestamp), "{time}");
         }
     }
@@ -148,17 +145,16 @@ mod tests {
             (br#"["b"]"#, "expected an object"),
             (b"{\"value\": \"\xe9\"}", "it is not UTF-8"),
         ] {
-            let error = format!("{:#}", record(line, true).unwrap_err());
+            let error = format!("{:#}", record(line).unwrap_err());
             assert!(error.starts_with(words), "{error}");
         }
         for (fields, note) in [
             (r#""KEY": "a""#, Some(r#"the field "KEY" is ignored"#)),
             (r#""headers": [{"key": "h", "val": "1"}]"#, Some(r#"the field "val" is ignored"#)),
-            (r#""timestamp": "soon""#, Some("`timestamp` is ignored")),
             (r#""partition": 1"#, Some("`topic` and `partition` are ignored")),
             (r#""partition": 1, "offset": 7"#, None),
         ] {
-            let (_, notes) = record(format!(r#"{{"value": "b", {fields}}}"#).as_bytes(), false).unwrap();
+            let (_, notes) = record(format!(r#"{{"value": "b", {fields}}}"#).as_bytes()).unwrap();
             assert_eq!(notes.first().and_then(|note| note.split(';').next()), note);
         }
     }

@@ -40,22 +40,15 @@ fn timestamps_survive_a_copy_and_the_brokers_own_changes_are_reported() {
     let produce = "echo x | ottla produce a --timestamp '2021-06-01T12:00:00.250[Asia/Tokyo]' 2>&1";
     assert_eq!(shell.run(produce), "created topic a\nsent 1 record to a\n");
     assert_eq!(shell.run(produce), "sent 1 record to a\n");
-    shell.run("ottla consume a -n 1 -o json | tee copy | ottla produce b --json --keep-timestamps");
+    shell.run("ottla consume a -n 1 -o json | tee copy | ottla produce b --json");
     assert_eq!(shell.run("ottla consume b -e --print timestamp"), "2021-06-01T03:00:00.250Z\tx\n");
     assert_eq!(shell.run("ottla consume b -e --since '2021-06-01 03:00:00 UTC'"), "x\n");
     assert_eq!(shell.run("ottla consume b -e --since yesterday"), "");
-    let plain = shell.run("cat copy copy | ottla produce b --json 2>&1");
-    assert_eq!(plain, "line 1: `timestamp` is ignored; --keep-timestamps uses it\nsent 2 records to b\n");
-    assert_eq!(shell.run("ottla consume b -e --since yesterday"), "x\nx\n");
 
     shell.run("ottla topics create c --config message.timestamp.type=LogAppendTime --config segment.ms=2d");
     shell.await_cells("ottla topics offsets c", "partition", "0");
     assert!(shell.run("ottla configs describe --topic c").contains("172800000"));
-    assert!(
-        shell
-            .run("ottla produce c --json --keep-timestamps < copy 2>&1")
-            .starts_with("topic c replaces the timestamps")
-    );
+    assert!(shell.run("ottla produce c --json < copy 2>&1").starts_with("topic c replaces the timestamps"));
 }
 
 #[test]
