@@ -44,7 +44,7 @@ fn exchange<'t>(targets: impl Iterator<Item = &'t Target>) -> Result<()> {
     let client =
         Client { ottla: build::release_binary("ottla-cli", "ottla")?, bootstrap: format!("127.0.0.1:{}", ports[0]) };
     for (turn, (target, is_killed)) in targets.zip(KILLS).enumerate() {
-        let mut broker = start(target, folder.path(), ports)?;
+        let mut broker = start(target, folder.path(), ports, turn)?;
         let what = format!("turn {turn} on {}", target.architecture());
         let step = progress::step(&what);
         for codec in CODECS {
@@ -60,7 +60,7 @@ fn exchange<'t>(targets: impl Iterator<Item = &'t Target>) -> Result<()> {
     Ok(())
 }
 
-fn start(target: &Target, folder: &Path, ports: [u16; 3]) -> Result<Process> {
+fn start(target: &Target, folder: &Path, ports: [u16; 3], turn: usize) -> Result<Process> {
     let mut command = Command::new("env");
     command.args(target.foreign_platform()?.map(|platform| platform.emulator));
     // Without this the broker executes itself again, which leaves the emulator.
@@ -69,7 +69,9 @@ fn start(target: &Target, folder: &Path, ports: [u16; 3]) -> Result<Process> {
     for (option, port) in ["listen", "controller-listen", "metrics"].into_iter().zip(ports) {
         command.arg(format!("--{option}=127.0.0.1:{port}"));
     }
-    let mut broker = Process::start("ottla-broker", command.arg("--dev").current_dir(folder), &folder.join("log"))?;
+    // In a shared log, the previous broker would seem to be serving.
+    let log = folder.join(format!("turn-{turn}.log"));
+    let mut broker = Process::start("ottla-broker", command.arg("--dev").current_dir(folder), &log)?;
     broker.wait_for_output(" serving ", WAIT_MAX)?;
     Ok(broker)
 }
