@@ -16,7 +16,8 @@
 //! let mut open = vec![Task { resource: Arc::new(orders), siblings: Vec::new() }];
 //! let mut settled = Vec::new();
 //! let mut admin = ottla_administration::connect(&access).await?;
-//! topics::reconcile(&mut admin, None, &Default::default(), &mut open, &mut settled, || ottla_vocabulary::Timestamp(0)).await?;
+//! let now = || ottla_vocabulary::Timestamp(0);
+//! topics::reconcile(&mut admin, &mut None, None, &Default::default(), &mut open, &mut settled, now).await?;
 //! for verdict in settled {
 //!     println!("{}: {:?}", verdict.resource.name(), verdict.status);
 //! }
