@@ -6,6 +6,7 @@
 
 mod origins;
 mod others;
+mod resets;
 mod walks;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,7 @@ use crate::report::{Failure, MeterId, Unit, is_denied};
 use crate::{Context, SettingError};
 use origins::{Origin, Origins};
 use others::Others;
+use resets::{Receipts, Resets, Rewound};
 use walks::{Pending, Walker};
 
 /// How often unchanged offsets are compared with the target again, where their group may have been deleted.
@@ -51,6 +53,7 @@ struct Observed {
     groups: BTreeMap<String, Commits>,
     /// In a failback, the partitions that the opposite mirror writes.
     origins: BTreeMap<PartitionName, Origin>,
+    rewound: Rewound,
 }
 
 /// A checkpoint that is before the previous one.
@@ -66,6 +69,7 @@ struct Followers {
     syncs: Follower<Syncs>,
     checkpoints: Follower<Checkpoints>,
     others: Others,
+    receipts: Option<Receipts>,
 }
 
 /// The half of the task that writes to the target.
@@ -78,9 +82,7 @@ struct Translator<'a> {
     latencies: BTreeMap<(String, PartitionName), MeterId>,
     /// The translated offsets of each group that the target has already reached, and since when they are remembered.
     synced: (BTreeMap<String, Commits>, Instant),
-    /// In a failback, the last offsets that were synced for each group. They may be an echo of the group's own offsets on the
-    /// target, so committing them again would undo a reset there.
-    delivered: BTreeMap<String, Commits>,
+    resets: Resets,
 }
 
 /// Runs the task until the future is dropped.
@@ -92,13 +94,8 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
     let followers = Followers {
         pages: Follower::new(settings.policy.runs_topic(), target.clone(), Pages::replay),
         syncs: Follower::new(settings.syncs_topic(), syncs, Syncs::replay),
-        checkpoints: Follower::new(
-            settings.policy.checkpoints_topic(),
-            target.clone(),
-            |all: &mut Checkpoints, key, value| {
-                all.extend(Checkpoint::decode(key, value).map(|one| (identity(&one), one)));
-            },
-        ),
+        checkpoints: Follower::new(settings.policy.checkpoints_topic(), target.clone(), replay),
+        receipts: Receipts::new(context)?,
         others: Others::default(),
     };
     let translator = Translator {
@@ -109,7 +106,7 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
         walker: Walker::new(context)?,
         latencies: BTreeMap::new(),
         synced: (BTreeMap::new(), Instant::now()),
-        delivered: BTreeMap::new(),
+        resets: Resets::default(),
     };
     let source = LazyAdmin::new(context.endpoint(Role::SourceAdmin)?);
     let target_admin = LazyAdmin::new(context.endpoint(Role::TargetAdmin)?);
@@ -120,7 +117,12 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
         followers.syncs.run(report),
         followers.checkpoints.run(report),
         Box::pin(followers.others.run(context, target_admin, &target)),
-        observe(context, source, origins, &sender, interval),
+        Box::pin(async {
+            if let Some(receipts) = &followers.receipts {
+                receipts.0.run(report).await;
+            }
+        }),
+        observe(context, source, (origins, followers.receipts.as_ref()), &sender, interval),
         translator.run(observed, interval),
     );
     Ok(())
@@ -130,13 +132,14 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
 async fn observe(
     context: &Context,
     mut source: LazyAdmin,
-    mut origins: Option<Origins<'_>>,
+    (mut origins, receipts): (Option<Origins<'_>>, Option<&Receipts>),
     latest: &watch::Sender<Observed>,
     interval: Duration,
 ) -> Infallible {
     let groups = assigned_groups(&context.config);
     let mut topics = BTreeSet::new();
     loop {
+        let reached = if let Some(receipts) = receipts { receipts.reached().await } else { BTreeMap::new() };
         let read = async {
             let source = source.get().await?;
             let known = topics.clone();
@@ -151,6 +154,9 @@ async fn observe(
         let mut observed = read.await.map_err(failure);
         if let (Ok(reading), Some(origins)) = (&mut observed, &mut origins) {
             observed = Box::pin(origins.add_to(reading)).await.and(observed);
+        }
+        if let (Ok(reading), Some(receipts)) = (&mut observed, receipts) {
+            reading.rewound = receipts.rewound(&context.settings.policy, &reached, reading).await;
         }
         if let Some(observed) = context.report.outcome("group offsets", observed) {
             latest.send_replace(observed);
@@ -192,6 +198,10 @@ async fn topic_ids(
     Ok(topics.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?.id))).collect())
 }
 
+fn replay(all: &mut Checkpoints, key: &[u8], value: &[u8]) {
+    all.extend(Checkpoint::decode(key, value).map(|one| (identity(&one), one)));
+}
+
 fn identity(checkpoint: &Checkpoint) -> (String, PartitionName) {
     (checkpoint.group.clone(), checkpoint.partition.clone())
 }
@@ -222,6 +232,7 @@ impl Translator<'_> {
         let names: Vec<String> = observed.borrow().ids.keys().map(|topic| policy.remote_topic(topic)).collect();
         let target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
         let (mut translated, shared, pending) = self.translate_all(&observed.borrow(), &target_ids);
+        let rewound = observed.borrow().rewound.clone();
         self.hold_back(&mut translated, shared).await?;
         translated.extend(Box::pin(self.walker.complete(self.context, &self.followers.pages, pending)).await);
         let (mut changed, mut retreats) = (Vec::new(), BTreeMap::<&str, Vec<Retreat<'_>>>::new());
@@ -236,9 +247,14 @@ impl Translator<'_> {
                         let lowest = if policy.fails_back() { old.target } else { new.target.next() };
                         retreats.entry(&new.group).or_default().push(Retreat { to: new, from: lowest..=old.target });
                     }
+                    // `deliver` writes it after the commit.
+                    _ if self.followers.receipts.is_some() => {}
                     _ => changed.push(new),
                 }
             }
+        }
+        if self.followers.receipts.is_some() {
+            Box::pin(self.follow_resets(&translated, &rewound)).await?;
         }
         // Only the old checkpoint shows that the group must go back, so it stays until that is done.
         for (group, retreats) in retreats {
@@ -248,12 +264,17 @@ impl Translator<'_> {
                 changed.extend(retreats.iter().map(|retreat| retreat.to));
             }
         }
-        let records: Vec<_> = changed.iter().map(|one| one.encode()).collect();
+        self.write(&changed, started).await?;
+        Ok(translated.into_iter().map(|(checkpoint, _)| checkpoint).collect())
+    }
+
+    async fn write(&mut self, checkpoints: &[&Checkpoint], started: Instant) -> Result<(), ClientError> {
+        let records: Vec<_> = checkpoints.iter().map(|one| one.encode()).collect();
         self.writer.write(records).await?;
-        for checkpoint in changed {
+        for checkpoint in checkpoints {
             self.on_written(checkpoint, started.elapsed());
         }
-        Ok(translated.into_iter().map(|(checkpoint, _)| checkpoint).collect())
+        Ok(())
     }
 
     fn translate_all(
@@ -375,24 +396,23 @@ impl Translator<'_> {
 
     /// Commits translated offsets on the target.
     async fn sync_groups(&mut self, translated: Vec<Checkpoint>) {
+        if RECHECK_INTERVAL < self.synced.1.elapsed() {
+            self.synced = (BTreeMap::new(), Instant::now());
+        }
+        if self.followers.receipts.is_some() {
+            return Box::pin(self.deliver(&translated)).await;
+        }
         let mut groups: BTreeMap<String, Commits> = BTreeMap::new();
         for Checkpoint { group, partition, target, metadata, .. } in translated {
             groups.entry(group).or_default().insert(partition, (target, metadata));
-        }
-        if RECHECK_INTERVAL < self.synced.1.elapsed() {
-            self.synced = (BTreeMap::new(), Instant::now());
         }
         for (group, commits) in groups {
             if self.synced.0.get(&group) == Some(&commits) {
                 continue;
             }
-            let delivered = self.delivered.get(&group);
-            let advanced = async { advance_group(self.target.get().await?, &group, &commits, delivered).await }.await;
+            let advanced = async { advance_group(self.target.get().await?, &group, &commits).await }.await;
             let is_synced = advanced.is_ok();
             if self.is_settled(&group, advanced) && is_synced {
-                if self.context.settings.policy.fails_back() {
-                    self.delivered.entry(group.clone()).or_default().extend(commits.clone());
-                }
                 self.synced.0.insert(group, commits);
             }
         }
@@ -435,17 +455,9 @@ async fn group_offsets(target: &mut Admin, group: &str) -> Result<Offsets, Clien
 }
 
 /// Commits those offsets that are ahead of the group's. Its consumers may have read on since they switched clusters.
-async fn advance_group(
-    target: &mut Admin,
-    group: &str,
-    translated: &Commits,
-    delivered: Option<&Commits>,
-) -> Result<(), ClientError> {
+async fn advance_group(target: &mut Admin, group: &str, translated: &Commits) -> Result<(), ClientError> {
     let current = group_offsets(target, group).await?;
     let mut ahead = translated.clone();
-    ahead.retain(|partition, (offset, _)| {
-        let is_new = delivered.and_then(|all| all.get(partition)).is_none_or(|(known, _)| known != offset);
-        current.get(partition).is_none_or(|current| *current < *offset && is_new)
-    });
+    ahead.retain(|partition, (offset, _)| current.get(partition).is_none_or(|current| *current < *offset));
     if ahead.is_empty() { Ok(()) } else { target.set_group_commits(group, &ahead).await }
 }

@@ -122,11 +122,17 @@ pub(crate) struct Follower<T> {
     endpoint: Endpoint,
     /// Applies a record's key and value.
     replay: fn(&mut T, &[u8], &[u8]),
+    is_required: bool,
 }
 
 impl<T: Default> Follower<T> {
     pub(crate) fn new(topic: String, endpoint: Endpoint, replay: fn(&mut T, &[u8], &[u8])) -> Follower<T> {
-        Follower { contents: Mutex::new(None), topic, endpoint, replay }
+        Follower { contents: Mutex::new(None), topic, endpoint, replay, is_required: false }
+    }
+
+    /// Makes `run` report a forbidden topic as a failure, instead of counting it as empty.
+    pub(crate) fn required(self) -> Follower<T> {
+        Follower { is_required: true, ..self }
     }
 
     /// Reads the topic until the future is dropped.
@@ -134,13 +140,14 @@ impl<T: Default> Follower<T> {
         loop {
             let Err(error) = self.read(report).await;
             let failure = Failure::of(format_args!("read topic {}", self.topic), &error);
-            if error.is_unknown_topic() || is_denied(&error) {
+            let is_excused = is_denied(&error) && !self.is_required;
+            if error.is_unknown_topic() || is_excused {
                 self.contents.lock().get_or_insert_default();
             }
             if error.is_unknown_topic() {
                 report.resolve(&self.topic);
             } else {
-                report.fail(&self.topic, if is_denied(&error) { failure.logged() } else { failure });
+                report.fail(&self.topic, if is_excused { failure.logged() } else { failure });
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }

@@ -1,5 +1,7 @@
 //! Applications fail over from the cluster `a` to `b`, and back. A record is known by the number in its key.
 
+mod resets;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 
