@@ -71,8 +71,8 @@ pub(crate) struct Arguments {
     /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
-    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: that in
-    /// the JSON, or now].
+    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m. Without it, a
+    /// `timestamp` in the JSON comes first [default: now].
     #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
     timestamp: Option<Timestamp>,
     #[command(flatten)]
