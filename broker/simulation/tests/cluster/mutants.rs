@@ -15,12 +15,13 @@ use crate::directories::{partition, started_apart, write};
 /// Any change to a node shifts what a seed does, so the seeds after the named one may find its bug instead.
 const FOUND_WITHIN: u64 = 50;
 
-/// Returns the seed that finds a bug. Three bugs need coincidences that seeds rarely hit, so the tests below arrange
+/// Returns the seed that finds a bug. Four bugs need coincidences that seeds rarely hit, so the tests below arrange
 /// them.
 fn seed(mutant: Mutant) -> Option<u64> {
     match mutant {
-        Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold => None,
-        Mutant::UncleanStopsForgiven => Some(70),
+        Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold | Mutant::UncleanStopsForgiven => {
+            None
+        }
         Mutant::MetadataUnsynced => Some(21),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
@@ -123,6 +124,33 @@ fn ask_for_the_end_after_a_restart(seed: u64, mutant: Option<Mutant>) -> Kept<bo
         ledger.list_end(&mut cluster, 3, 0)?;
     }
     Ok(true)
+}
+
+/// The last two in-sync replicas stop together. One loses power and its unsynced records, and returns first.
+fn restart_the_last_replicas(seed: u64, mutant: Option<Mutant>) -> Kept<bool> {
+    let (mut cluster, mut ledger) = started_apart(seed);
+    if let Some(mutant) = mutant {
+        cluster.plant(mutant);
+    }
+    cluster.end(3, Death::Kill);
+    cluster.pass(20_000)?;
+    write(&mut cluster, &mut ledger, 5);
+    cluster.end(4, Death::Kill);
+    assert!(cluster.begin_loss(5, false));
+    cluster.end(5, Death::PowerLoss);
+    cluster.pass(20_000)?;
+    for broker in [5, 4, 3] {
+        cluster.start(broker);
+        cluster.pass(20_000)?;
+    }
+    Ok(true)
+}
+
+#[test]
+fn a_controller_that_forgives_an_unclean_stop_is_found() {
+    let is_found = |seed: &u64| restart_the_last_replicas(*seed, Some(Mutant::UncleanStopsForgiven)).is_err();
+    let seed = (0..20).find(is_found).unwrap();
+    assert!(restart_the_last_replicas(seed, None).unwrap());
 }
 
 #[test]
