@@ -7,7 +7,7 @@ const OF_PROCESSES: &str = "without effect, because the nodes are processes";
 /// The placeholder for a hidden value.
 const ANY: &str = "…";
 
-/// Returns a status with its addresses, ids and times hidden, and without the conditions that only one driver has.
+/// Returns a status with its addresses, ids and times hidden, and without the fields and conditions that only one driver has.
 #[must_use]
 pub fn comparable(status: &Value) -> Value {
     let mut status = status.clone();
@@ -28,7 +28,8 @@ pub fn comparable(status: &Value) -> Value {
         hide(listener, "certificates");
     }
     if let Some(fields) = status.as_object_mut() {
-        fields.retain(|_, value| !value.is_null());
+        // Local processes are those of the running `ottla`, and have no release of their own.
+        fields.retain(|name, value| !value.is_null() && name != "release");
     }
     status
 }
@@ -56,6 +57,7 @@ mod tests {
         let status = json!({
             "clusterId": "a",
             "phase": "Ready",
+            "release": "1.0.0",
             "conditions": [{"type": "Ready", "lastTransitionTime": "now"}, warning],
             "listeners": [{"name": "plain", "addresses": [], "bootstrapServers": "b", "certificates": ["c"]}],
         });
