@@ -41,6 +41,8 @@ pub struct FetchRequest<'a> {
     pub include_held: bool,
     /// Versions 12+, tag 10001 in 12+, ignorable.
     pub loads_of: Array<'a, LoadPartition>,
+    /// Versions 12+, tag 10002 in 12+, ignorable.
+    pub accepts_pointers: bool,
 }
 
 impl Default for FetchRequest<'_> {
@@ -60,6 +62,7 @@ impl Default for FetchRequest<'_> {
             rack_id: Cow::Borrowed(""),
             include_held: false,
             loads_of: Array::default(),
+            accepts_pointers: false,
         }
     }
 }
@@ -81,6 +84,7 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             rack_id: if form.version >= 11 { reader.string(form)? } else { Cow::Borrowed("") },
             include_held: false,
             loads_of: Array::default(),
+            accepts_pointers: false,
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -89,6 +93,7 @@ impl<'a> Element<'a> for FetchRequest<'a> {
                     1 if form.version >= 15 => value.replica_state = ReplicaState::decode(reader, form)?,
                     10000 => value.include_held = reader.bool()?,
                     10001 => value.loads_of = reader.array(form)?,
+                    10002 => value.accepts_pointers = reader.bool()?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -141,6 +146,12 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             }
             if !self.loads_of.is_empty() {
                 tags.field(10001, |writer| writer.array(&self.loads_of, form))?;
+            }
+            if self.accepts_pointers {
+                tags.field(10002, |writer| {
+                    writer.bool(self.accepts_pointers);
+                    Ok(())
+                })?;
             }
         }
         Ok(())

@@ -27,6 +27,8 @@ pub struct FetchResponse<'a> {
     pub held_micros: i32,
     /// Versions 12+, tag 10001 in 12+, ignorable.
     pub loads: Array<'a, PartitionLoad<'a>>,
+    /// Versions 12+, tag 10002 in 12+, ignorable.
+    pub pointers: Array<'a, ParcelPointer>,
 }
 
 impl Default for FetchResponse<'_> {
@@ -39,6 +41,7 @@ impl Default for FetchResponse<'_> {
             node_endpoints: Array::default(),
             held_micros: -1,
             loads: Array::default(),
+            pointers: Array::default(),
         }
     }
 }
@@ -53,6 +56,7 @@ impl<'a> Element<'a> for FetchResponse<'a> {
             node_endpoints: Array::default(),
             held_micros: -1,
             loads: Array::default(),
+            pointers: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -60,6 +64,7 @@ impl<'a> Element<'a> for FetchResponse<'a> {
                     0 if form.version >= 16 => value.node_endpoints = reader.array(form)?,
                     10000 => value.held_micros = reader.int32()?,
                     10001 => value.loads = reader.array(form)?,
+                    10002 => value.pointers = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -95,6 +100,9 @@ impl<'a> Element<'a> for FetchResponse<'a> {
             }
             if !self.loads.is_empty() {
                 tags.field(10001, |writer| writer.array(&self.loads, form))?;
+            }
+            if !self.pointers.is_empty() {
+                tags.field(10002, |writer| writer.array(&self.pointers, form))?;
             }
         }
         Ok(())
@@ -456,5 +464,56 @@ impl<'a> Element<'a> for PartitionLoad<'a> {
         writer.bytes(&self.history, form)?;
         writer.unsigned_varint(0);
         Ok(())
+    }
+}
+
+/// Of [`FetchResponse`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ParcelPointer {
+    /// Versions 12+.
+    pub topic_id: Uuid,
+    /// Versions 12+.
+    pub partition: i32,
+    /// Versions 12+.
+    pub parcel_hour: i32,
+    /// Versions 12+.
+    pub parcel_id: Uuid,
+    /// Versions 12+.
+    pub position: u32,
+    /// Versions 12+.
+    pub length: u32,
+    /// Versions 12+.
+    pub checksum: u32,
+}
+
+impl<'a> Element<'a> for ParcelPointer {
+    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            topic_id: reader.uuid()?,
+            partition: reader.int32()?,
+            parcel_hour: reader.int32()?,
+            parcel_id: reader.uuid()?,
+            position: reader.uint32()?,
+            length: reader.uint32()?,
+            checksum: reader.uint32()?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+        writer.uuid(self.topic_id);
+        writer.int32(self.partition);
+        writer.int32(self.parcel_hour);
+        writer.uuid(self.parcel_id);
+        writer.uint32(self.position);
+        writer.uint32(self.length);
+        writer.uint32(self.checksum);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+
+    fn width(_form: Form) -> Width {
+        Width::BeforeTags(16 + 4 + 4 + 16 + 4 + 4 + 4)
     }
 }
