@@ -18,7 +18,8 @@ pub fn pages() -> Vec<(&'static str, String)> {
             "topic.md",
             one_table(TOPIC, catalogue::TOPIC, true)
                 + &table(SCHEMAS, catalogue::SCHEMA_VALIDATION, false)
-                + &table(IMPORTS, catalogue::IMPORT, false),
+                + &table(IMPORTS, catalogue::IMPORT, false)
+                + &table(DISKLESS, catalogue::DISKLESS, false),
         ),
         ("group.md", one_table(GROUP, catalogue::GROUP, true)),
         ("client-metrics.md", one_table(CLIENT_METRICS, catalogue::CLIENT_METRICS, false)),
@@ -37,6 +38,12 @@ const IMPORTS: &str = "
 ## Imports
 
 Apache Kafka does not have this key either.
+";
+
+const DISKLESS: &str = "
+## Diskless topics
+
+Apache Kafka 4.4 does not have the key of [diskless topics](../../run/diskless.md).
 ";
 
 const SCHEMAS: &str = "

@@ -3,6 +3,7 @@
 
 use crate::broker::authorization;
 use crate::catalogue;
+use crate::diskless;
 use crate::error::ConfigError;
 use crate::key::Update;
 use crate::layers::{bare_key, listener_key};
@@ -76,7 +77,7 @@ fn needs_a_broker(name: &str) -> bool {
 
 /// Validates a value. Unknown keys are accepted unchanged, like those of plug-ins in Kafka.
 fn check_value(name: &str, text: &str) -> Result<(), ConfigError> {
-    catalogue::broker_key(bare_key(name)).map_or(Ok(()), |key| key.parse(text).map(drop))
+    catalogue::broker_key(bare_key(name)).map_or_else(|| diskless::check(name, text), |key| key.parse(text).map(drop))
 }
 
 /// Listener-specific keys that may nevertheless be set for all brokers.

@@ -34,6 +34,7 @@ pub mod broker;
 pub mod catalogue;
 pub mod claims;
 pub mod describe;
+pub mod diskless;
 pub mod document;
 pub mod dynamic;
 pub mod emptied;

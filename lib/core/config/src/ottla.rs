@@ -4,6 +4,7 @@ use std::num::{NonZeroU32, NonZeroU64};
 
 use ottla_vocabulary::Principal;
 
+use crate::diskless::{self, DisklessConfig};
 use crate::emptied::{self, Emptied};
 use crate::endpoint::HostPort;
 use crate::error::ConfigError;
@@ -40,6 +41,8 @@ pub struct OttlaConfig {
     pub emptied: Emptied,
     /// `ottla.lag.*`: the metrics of topics and consumer lag; `None` if they are off.
     pub lag: Option<LagConfig>,
+    /// `ottla.diskless.*`: how the records of diskless topics go through the object store.
+    pub diskless: DisklessConfig,
     /// The settings of schema validation.
     pub schemas: SchemaConfig,
     /// `ottla.accept.metadata.loss`: whether a node gives up committed metadata that the controllers have lost.
@@ -93,6 +96,27 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "Whether a node that has stopped because the controllers lack committed metadata gives that metadata up at its next start. \
          Its copy of the metadata log and the partitions that the controllers do not know are renamed to `*-stray`. Remove the key \
          afterwards.",
+    ),
+    (
+        diskless::PARCEL_MIN_BYTES,
+        "0 to 8388608",
+        "131072",
+        "The fewest bytes of [diskless topics](../../run/diskless.md) in one window that a leader uploads. It sends less than that \
+         to its followers directly. It can be changed dynamically.",
+    ),
+    (
+        diskless::TIMEOUT_MS,
+        "1 to 10000",
+        "1000",
+        "The time limit of each upload and download for diskless topics. After it, the leader sends the records directly. It can be \
+         changed dynamically.",
+    ),
+    (
+        diskless::WINDOW_MS,
+        "1 to 2000",
+        "250",
+        "How long a leader collects the records of diskless topics before it uploads them. A longer window means fewer requests to \
+         the store, and more latency. It can be changed dynamically.",
     ),
     (
         emptied::KEY,
@@ -213,12 +237,14 @@ pub fn is_known(name: &str) -> bool {
 
 /// Returns whether this is one of our own keys, and changing it needs a restart.
 pub(crate) fn is_fixed(name: &str) -> bool {
-    is_known(name) && ![RATE_PER_IP, MOVE_RATE_MIN, emptied::KEY, schema_validation::MODE].contains(&name)
+    let dynamic = [RATE_PER_IP, MOVE_RATE_MIN, emptied::KEY, schema_validation::MODE];
+    is_known(name) && !dynamic.contains(&name) && !diskless::KEYS.contains(&name)
 }
 
 impl OttlaConfig {
     pub(crate) fn read(properties: &Properties, file: &Properties, problems: &mut Vec<ConfigError>) -> OttlaConfig {
         let mut config = OttlaConfig { lag: LagConfig::read(properties, problems), ..OttlaConfig::default() };
+        config.diskless = DisklessConfig::read(properties, problems);
         let mut refuse = |key: &str, value: &str| {
             let allowed = KEYS.iter().find(|(name, ..)| *name == key).map(|(_, allowed, ..)| (*allowed).to_owned());
             let message = format!("Invalid value {value} for configuration {key}");

@@ -23,6 +23,7 @@ fn tables() -> Vec<&'static [Key]> {
             catalogue::TOPIC,
             catalogue::SCHEMA_VALIDATION,
             catalogue::IMPORT,
+            catalogue::DISKLESS,
             catalogue::GROUP,
             catalogue::CLIENT_METRICS,
         ])
@@ -211,6 +212,9 @@ fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
         accepted,
         [
             "enable_schema_id_validation",
+            "ottla.diskless.parcel.min.bytes",
+            "ottla.diskless.timeout.ms",
+            "ottla.diskless.window.ms",
             "ottla.emptied.log.dirs",
             "ottla.max.connection.creation.rate.per.ip",
             "ottla.move.rate.min"
@@ -327,6 +331,26 @@ fn keys_of_schema_validation_are_described_only_when_set_and_must_agree() {
 
 const TIERED: &str = "remote.log.storage.system.enable=true\nrsm.config.storage.backend.class=AzureBlobStorage\n\
                       rsm.config.storage.azure.container.name=old\nrsm.config.storage.azure.account.key=hunter2\n";
+
+#[test]
+fn the_keys_of_diskless_topics_take_effect_and_are_described_only_when_set() {
+    let (config, _) = load("").expect("a good file");
+    let on: Properties = [(catalogue::DISKLESS_KEY, "TRUE")].into_iter().collect();
+    let of_topic = |overrides: &Properties| {
+        let entry = describe_topic(&config, overrides).into_iter().find(|one| one.name == catalogue::DISKLESS_KEY);
+        (config.topic_defaults.with_overrides(overrides).0.is_diskless, entry.and_then(|one| one.value))
+    };
+    assert_eq!([of_topic(&Properties::new()), of_topic(&on)], [(false, None), (true, Some("true".to_owned()))]);
+
+    let of_broker = |config: &BrokerConfig| {
+        let entries = describe_broker(config).into_iter().filter(|one| one.name.contains("diskless"));
+        (config.ottla.diskless.parcel_bytes_min, entries.map(|one| (one.value, one.read_only)).collect::<Vec<_>>())
+    };
+    let dynamic: Properties = [("ottla.diskless.parcel.min.bytes", "5")].into_iter().collect();
+    let (changed, _) = config.with_dynamic(dynamic, Properties::new()).expect("a good value");
+    assert_eq!(of_broker(&config), (131_072, vec![]));
+    assert_eq!(of_broker(&changed), (5, vec![(Some("5".to_owned()), false)]));
+}
 
 #[test]
 fn tiered_storage_names_what_it_cannot_do_and_hides_its_credentials() {

@@ -60,6 +60,14 @@ pub const IMPORT: &[Key] = &[boolean(IMPORT_KEY, false).cluster_wide().internal(
     "Whether only a mirror or a restore may write to the topic. Their records keep their offsets and timestamps.",
 )];
 
+/// The topic key that sends a topic's records to other racks through the object store.
+pub const DISKLESS_KEY: &str = "diskless.enable";
+
+/// The keys of diskless topics, which Kafka does not have.
+pub const DISKLESS: &[Key] = &[boolean(DISKLESS_KEY, false).cluster_wide().internal().by("replication").doc(
+    "Whether records reach followers in other racks through the object store. This adds latency, and saves traffic between zones.",
+)];
+
 /// The keys of a group, sorted by name.
 pub const GROUP: &[Key] = group_level::GROUP;
 
@@ -106,14 +114,14 @@ pub fn is_dynamic_only(name: &str) -> bool {
     find(REPLICATION_QUOTA, name).is_some()
 }
 
-/// Returns all keys of a topic: Kafka's, then those of schema validation and imports.
+/// Returns all keys of a topic: Kafka's, then those of schema validation, imports and diskless topics.
 pub fn topic_keys() -> impl Iterator<Item = &'static Key> {
-    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(IMPORT)
+    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(IMPORT).chain(DISKLESS)
 }
 
 /// Looks up a topic key.
 pub fn topic_key(name: &str) -> Option<&'static Key> {
-    find(TOPIC, name).or_else(|| find(SCHEMA_VALIDATION, name)).or_else(|| find(IMPORT, name))
+    [TOPIC, SCHEMA_VALIDATION, IMPORT, DISKLESS].into_iter().find_map(|rows| find(rows, name))
 }
 
 /// Looks up a group key.

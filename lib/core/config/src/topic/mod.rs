@@ -31,6 +31,8 @@ pub struct TopicConfig {
     pub compression_zstd_level: i32,
     /// `delete.retention.ms`.
     pub delete_retention_ms: i64,
+    /// `diskless.enable`.
+    pub is_diskless: bool,
     /// `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
     /// `flush.messages`.
@@ -183,6 +185,7 @@ impl TopicConfig {
             compression_lz4_level: 0,
             compression_zstd_level: 0,
             delete_retention_ms: 0,
+            is_diskless: false,
             file_delete_delay_ms: 0,
             flush_messages: 0,
             flush_ms: 0,
@@ -235,6 +238,7 @@ impl TopicConfig {
                 self.follower_throttled_replicas.clone_from(list);
             }
             ("errors.deadletterqueue.group.enable", Value::Boolean(on)) => self.takes_dead_letters = *on,
+            (catalogue::DISKLESS_KEY, Value::Boolean(on)) => self.is_diskless = *on,
             (catalogue::IMPORT_KEY, Value::Boolean(on)) => self.imports = *on,
             ("unclean.leader.election.enable", Value::Boolean(on)) => self.unclean_leader_election = *on,
             ("remote.storage.enable", Value::Boolean(on)) => self.tiering.is_enabled = *on,
