@@ -3,6 +3,7 @@
 //! A [`Session`] holds one client's partitions. It reads those that may have new data and watches the others, so the
 //! cost of a fetch depends on the number of changed partitions. `fetch_sessions` stores it between requests.
 
+mod pointed;
 mod position;
 mod throttled;
 
@@ -92,6 +93,8 @@ pub struct Limits {
     /// Whether a follower's fetch returns as soon as the high watermark advances. Consumers that read from followers
     /// see records only up to it.
     pub reports_committed: bool,
+    /// Whether a follower downloads the records of diskless topics from the store.
+    pub accepts_pointers: bool,
 }
 
 /// A summary of the data that a session has collected for a response.
@@ -99,6 +102,8 @@ pub struct Limits {
 pub struct Progress {
     /// The length of the records in bytes.
     pub bytes: u64,
+    /// The length of the records that a follower will download.
+    pointed_bytes: u64,
     spans: usize,
     /// The limits of the reads that wait for each disk. Disks whose numbers differ by a multiple of 16 share an entry.
     queued_bytes: [u32; 16],
@@ -266,12 +271,12 @@ impl<F: Files> Session<F> {
                 self.to_read.push_front(key);
                 break;
             }
-            let before = progress.bytes;
+            let before = progress.bytes + progress.pointed_bytes;
             let stays = position.read(replicas, (limits, near), &find, &mut progress, (&self.inbox, of_committed, key));
             self.was_read.insert(key);
             position.is_queued = stays;
             match stays {
-                true if before < progress.bytes => gave.push(key),
+                true if before < progress.bytes + progress.pointed_bytes => gave.push(key),
                 true => self.to_read.push_back(key),
                 false => {}
             }
@@ -308,7 +313,8 @@ impl<F: Files> Session<F> {
             let is_of_follower = self.follower.is_some();
             let (read, span) = found.unwrap_or_else(|| (position.unread(is_of_follower), None));
             let has_error = read.code != ErrorCode::None;
-            let must_send = has_error || 0 < read.length || read.diverging.is_some() || read.preferred.is_some();
+            let has_records = 0 < read.length || !read.pointers.is_empty();
+            let must_send = has_error || has_records || read.diverging.is_some() || read.preferred.is_some();
             let marks = (read.high_watermark, read.log_start);
             if is_incremental && !must_send && position.last_sent == Some(marks) {
                 continue;

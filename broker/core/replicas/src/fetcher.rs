@@ -6,6 +6,7 @@
 //! appends what arrives.
 
 mod lanes;
+mod pointers;
 mod receive;
 mod seat;
 mod session;
@@ -87,6 +88,8 @@ struct Fetcher<F: Files> {
     patrol: (Bound<Key>, Instant),
     /// The partitions whose load the next fetches ask for, and when all are due again.
     loads: (BTreeSet<Key>, Instant),
+    /// Until when the lane accepts no pointers.
+    bytes_until: Instant,
 }
 
 impl<F: Files> Fetcher<F> {
@@ -104,6 +107,7 @@ impl<F: Files> Fetcher<F> {
             pauses: BTreeMap::new(),
             patrol: (Bound::Unbounded, Instant::default()),
             loads: (BTreeSet::new(), Instant::default()),
+            bytes_until: Instant::default(),
         }
     }
 
@@ -209,6 +213,7 @@ impl<F: Files> Fetcher<F> {
             max_bytes: bytes(response_max.min(self.step_of_moves())),
             include_held: self.lane.traffic != Traffic::CatchUp,
             loads_of,
+            accepts_pointers: self.accepts_pointers(),
             ..self.session.request(&self.wanted, bytes(partition_max))
         };
         let sent = self.now();
@@ -218,15 +223,19 @@ impl<F: Files> Fetcher<F> {
         accepted(response.error_code).map_err(PeerError::Refused)?;
         self.session.on_answer(response.session_id);
         self.replicas.inherit_loads(&response);
+        let downloaded = self.download(&response).await;
         let (mut appending, mut largest, mut total) = (Vec::new(), 0, 0);
         for topic in &response.responses {
-            for received in &topic.partitions {
+            for mut received in &topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(received.partition_index));
                 let Some((partition, asked)) = self.wanted.get(&key) else { continue };
                 self.unsettled.insert(key, Arc::clone(partition));
                 let length = received.records.as_ref().map_or(0, Records::len);
                 (largest, total) = (largest.max(length), total + length);
-                if 0 < length {
+                if let Some(records) = downloaded.get(&key) {
+                    received.records = Some(Records::Bytes(records));
+                }
+                if 0 < length || downloaded.contains_key(&key) {
                     self.session.on_records(key);
                 }
                 match self.replicas.take(partition, *asked, &received) {
@@ -245,7 +254,7 @@ impl<F: Files> Fetcher<F> {
         // Apache Kafka does not tell how long it has waited for records, so then only the time of the appends counts.
         let held = u64::try_from(response.held_micros).map_or(elapsed, Duration::from_micros);
         self.wait_for(appending).await;
-        if 0 < total && self.lane.traffic != Traffic::CatchUp {
+        if 0 < total && matches!(self.lane.traffic, Traffic::InSync | Traffic::Synced) {
             self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held));
         }
         Ok(())

@@ -9,7 +9,7 @@
 //! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `schema_log`, [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
-//! - Tiered storage: `tiered`.
+//! - The object store: `tiered`, `diskless`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
 mod agenda;
@@ -19,6 +19,7 @@ pub mod counts;
 mod delete_records;
 pub mod directory;
 mod directory_health;
+mod diskless;
 mod fetch_session;
 pub mod fetch_sessions;
 mod fetcher;
@@ -40,4 +41,5 @@ pub mod testing;
 mod throttle;
 mod tiered;
 
+pub use diskless::DisklessMetrics;
 pub use replicas::{Replicas, Volumes};

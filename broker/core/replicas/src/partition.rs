@@ -7,6 +7,7 @@
 //! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
 
 mod compact;
+mod diskless;
 mod followers;
 mod import;
 mod moving;
@@ -27,9 +28,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use ottla_commit_log::{Files, Log};
+use ottla_parcels::Ledger;
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
 use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Woken, Work, ranks};
 use ottla_wire::ErrorCode;
+use parking_lot::Mutex;
 
 pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
@@ -70,6 +73,8 @@ pub struct Partition<F: Files> {
     moving: Moving,
     /// Which fetcher replicates the partition.
     pub(crate) seat: Seat,
+    /// Set once a follower has asked for pointers. No other lock is taken while it is held.
+    ledger: Mutex<Option<Box<Ledger>>>,
     pub(crate) entries: Entries<F>,
     /// Held while the log is opened, so that closing waits for it. Unlike `log`, nothing else needs this lock.
     opening: Lock<()>,
@@ -306,6 +311,7 @@ impl<F: Files> Partition<F> {
             remote,
             moving: Moving::new(&followers),
             seat: Seat::default(),
+            ledger: Mutex::default(),
             entries: Entries::new(),
             opening: Lock::new(ranks::RECOVERY, ()),
             log: Lock::new(ranks::LOG, None),

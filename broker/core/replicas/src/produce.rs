@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
+use ottla_config::diskless::DisklessConfig;
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
@@ -116,7 +117,7 @@ impl<F: Files> Replicas<F> {
         let appended = appended.and_then(Result::transpose);
         let waits = |appended: &Appended| match options.acks {
             Acks::None => false,
-            Acks::Leader => !partition.is_accepted(appended.last_offset),
+            Acks::Leader => !partition.is_accepted(appended.last_offset) || partition.delays_followers(),
             Acks::All => !partition.is_committed(appended.last_offset, appended.led_since),
         };
         match appended {
@@ -146,7 +147,10 @@ impl<F: Files> Replicas<F> {
                 }
             };
             let written = this.acknowledge(&partition, appended, &options, now).await;
-            this.record_latency(now);
+            // The time in the store says nothing about the load of this broker.
+            if !partition.delays_followers() {
+                this.record_latency(now);
+            }
             written
         }));
         Produced { is_appended, outcome }
@@ -182,6 +186,11 @@ impl<F: Files> Replicas<F> {
         if options.acks == Acks::All {
             let committed = partition.committed(appended.last_offset, appended.led_since);
             before(within(options.timeout), committed).await.ok_or(ErrorCode::RequestTimedOut)??;
+        } else if options.acks == Acks::Leader && partition.delays_followers() {
+            // Every planned change of the leader would otherwise lose the records that wait for their parcel.
+            let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
+            let committed = partition.committed(appended.last_offset, appended.led_since);
+            before(within(options.timeout.min(window + timeout * 2)), committed).await.transpose()?;
         }
         Ok(appended.written)
     }

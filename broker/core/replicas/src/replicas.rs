@@ -33,6 +33,7 @@ use crate::assign::Assignments;
 use crate::cleaner::Schedule;
 use crate::counts::TrafficCounts;
 use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
+use crate::diskless::Courier;
 use crate::fetcher::Fetchers;
 use crate::load::SavedLoads;
 use crate::moves::Moves;
@@ -91,6 +92,7 @@ pub struct Replicas<F: Files> {
     pub(crate) moves: Moves,
     pub(crate) saved_loads: SavedLoads,
     pub(crate) tier: Option<Arc<Tier<F>>>,
+    pub(crate) courier: Option<Arc<Courier<F>>>,
     pub(crate) wall_clock: Arc<WallClock>,
     pub(crate) cleaner: Lock<Schedule<F>>,
 }
@@ -156,6 +158,7 @@ impl<F: Files> Replicas<F> {
             moves,
             saved_loads: Lock::new(ranks::TABLE, BTreeMap::new()),
             tier: None,
+            courier: None,
             wall_clock: Arc::default(),
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         };
@@ -311,7 +314,7 @@ impl<F: Files> Replicas<F> {
         described: &ottla_metadata::image::Partition,
     ) -> Option<Arc<Partition<F>>> {
         let partition = self.place(config, image, topic, index, described)?;
-        self.route(config, topic.id, &partition);
+        self.route(config, image, topic.id, &partition);
         self.moves.on_partition_changed();
         self.check_assigned(image, topic.id, &partition, described);
         if let Some(rate_max) = described.move_rate_max.and_then(|_| partition.census().rate_max) {
@@ -399,7 +402,7 @@ impl<F: Files> Replicas<F> {
         for index in topic.partitions.keys() {
             if let Ok(partition) = self.get(topic.id, *index) {
                 partition.set_settings(&self.disks, settings.clone());
-                self.route(config, topic.id, &partition);
+                self.route(config, image, topic.id, &partition);
             }
         }
     }

@@ -21,6 +21,8 @@ pub(crate) struct TopicSettings {
     pub(crate) schemas: Option<SchemaRules>,
     /// `ottla.import`: batches keep their offsets, and ordinary producers are rejected.
     pub(crate) imports: bool,
+    /// `diskless.enable`, if this broker has a store.
+    pub(crate) is_diskless: bool,
     pub(crate) log: Arc<LogSettings>,
     pub(crate) tiering: TopicTiering,
     /// `flush.messages`: with this many unsynced records, the log is synced before they are acknowledged.
@@ -125,6 +127,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         rules,
         schemas: None,
         imports: topic.imports && !name.is_internal(),
+        is_diskless: topic.is_diskless && config.tiered.is_some() && !topic.imports && !name.is_internal(),
         log: Arc::new(log),
         // Coordinators load their logs from the disk. A topic can become compacted through the broker's default.
         tiering: TopicTiering {

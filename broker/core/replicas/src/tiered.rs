@@ -30,6 +30,7 @@ use parking_lot::Mutex;
 use self::cache::Cache;
 pub(crate) use self::cache::{Miss, Notify};
 pub(crate) use self::read::Batches;
+use crate::diskless::Courier;
 use crate::metrics::TieredMetrics;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
@@ -108,7 +109,7 @@ enum Failure {
 }
 
 impl<F: Files> Replicas<F> {
-    /// Sets the store for tiered storage. Call it before partitions are added.
+    /// Sets the store for tiered storage and diskless topics. Call it before partitions are added.
     #[must_use]
     pub fn with_store(mut self, store: Option<Arc<dyn ObjectStore>>) -> Replicas<F> {
         self.tier = store.zip(self.view.config().tiered.as_ref()).map(|(store, config)| {
@@ -125,6 +126,8 @@ impl<F: Files> Replicas<F> {
                 overdue: Mutex::default(),
             })
         });
+        self.courier =
+            self.tier.as_ref().map(|tier| Arc::new(Courier::new(&self, Arc::clone(&tier.store), tier.root.clone())));
         self
     }
 

@@ -161,8 +161,9 @@ impl Fetch {
         };
         let is_rack_aware = context.view.config.replication.rack_aware;
         let scope = Scope { isolation, any_replica: follower.is_none() && ANY_REPLICA <= context.version() };
+        let accepts_pointers = request.accepts_pointers && BY_ID <= context.version();
         Fetch {
-            limits: Limits { scope, bytes_max, follower, reports_committed: is_rack_aware },
+            limits: Limits { scope, bytes_max, follower, reports_committed: is_rack_aware, accepts_pointers },
             bytes_min: u64::try_from(request.min_bytes).unwrap_or(0).min(u64::from(bytes_max)),
             wait_max: millis(request.max_wait_ms),
             rack: Some(request.rack_id.to_string())

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_vocabulary::NodeId;
+use ottla_vocabulary::{NodeId, Offset};
 use ottla_waiting::{Disks, Inbox};
 use ottla_wire::ErrorCode;
 
@@ -60,6 +60,9 @@ impl<F: Files> Position<F> {
             self.found = Some((Read { preferred: Some(preferred), ..partition.unread() }, None));
             return true;
         }
+        if let Some(stays) = self.read_pointers(replicas, &partition, limits, progress, (inbox, of_committed, key)) {
+            return stays;
+        }
         let allowance = replicas.allowance(&partition, limits.follower, self.asked.offset, progress.bytes);
         let (disks, must_wait) = (&replicas.disks, allowance.pause.is_some());
         progress.pause = progress.pause.into_iter().chain(allowance.pause).min();
@@ -85,7 +88,8 @@ impl<F: Files> Position<F> {
             self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
         }
         if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
-            let is_new = self.on_follower(disks, &partition, follower, &mut read, (of_committed, key));
+            let is_new =
+                self.on_follower(disks, &partition, (follower, Offset(i64::MAX)), &mut read, (of_committed, key));
             progress.is_urgent |= limits.reports_committed && is_new;
         }
         let length = u64::from(read.length);
@@ -106,11 +110,11 @@ impl<F: Files> Position<F> {
 
     /// Records a follower's progress, which may raise the high watermark of `read`. Returns whether that is higher than
     /// the one last sent.
-    fn on_follower(
+    pub(super) fn on_follower(
         &mut self,
         disks: &Disks,
         partition: &Arc<Partition<F>>,
-        follower: Follower,
+        follower: (Follower, Offset),
         read: &mut Read,
         (inbox, key): (&Arc<Inbox>, u32),
     ) -> bool {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
 use ottla_records::crc::crc32c;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_waiting::{Lock, ranks};
@@ -30,6 +31,8 @@ pub(super) enum Traffic {
     InSync,
     /// Likewise, but their writes wait for syncs.
     Synced,
+    /// Likewise, but their records come from the object store.
+    Diskless,
     /// Moved and restarted replicas, whose responses are large and come from the leader's disk.
     CatchUp,
 }
@@ -68,19 +71,25 @@ impl<F: Files> Fetchers<F> {
 
 impl<F: Files> Replicas<F> {
     /// Chooses the lane of a partition after its role or its settings have changed.
-    pub(crate) fn route(&self, config: &BrokerConfig, topic: TopicId, partition: &Arc<Partition<F>>) {
-        let role = partition.status().role;
+    pub(crate) fn route(&self, config: &BrokerConfig, image: &Image, topic: TopicId, partition: &Arc<Partition<F>>) {
+        let (role, settings) = (partition.status().role, partition.settings.load());
+        let rack = |node: NodeId| image.cluster.broker(node)?.rack.as_deref();
+        let is_far = || role.leader.and_then(rack).zip(rack(config.node_id)).is_some_and(|(its, own)| its != own);
         let traffic = match role.is_in_sync {
-            true if partition.settings.load().syncs_writes() => Traffic::Synced,
+            true if settings.is_diskless && is_far() => Traffic::Diskless,
+            true if settings.syncs_writes() => Traffic::Synced,
             true => Traffic::InSync,
             false => Traffic::CatchUp,
         };
-        let count = config.replication.fetchers.unwrap_or(match traffic {
+        let count = match (traffic, config.replication.fetchers) {
+            // Each further lane would pay for requests of its own to the store.
+            (Traffic::Diskless, _) => 1,
+            (_, Some(count)) => count,
             // Disks and throttles limit these replicas, so more lanes would only take more memory.
-            Traffic::CatchUp => 1,
+            (Traffic::CatchUp, None) => 1,
             // Lanes beyond the processors would only split the same records over more requests.
-            Traffic::InSync | Traffic::Synced => (self.disks.runtime().processors() as u32 / 2).clamp(2, 8),
-        });
+            (Traffic::InSync | Traffic::Synced, None) => (self.disks.runtime().processors() as u32 / 2).clamp(2, 8),
+        };
         let number = spread((topic, partition.index()), count);
         let leader = role.leader.filter(|_| !role.is_leader);
         self.fetchers.assign(topic, partition, leader.map(|leader| (Lane { leader, traffic, number }, role.epoch)));

@@ -301,6 +301,11 @@ impl Followers {
         self.described.isr.contains(&node) || is_asked || self.joining.contains(&node)
     }
 
+    /// Returns the nodes that have a replica.
+    pub(crate) fn replicas(&self) -> &[NodeId] {
+        &self.described.replicas
+    }
+
     /// Returns this node's role for the partition.
     pub(crate) fn role(&self) -> Role {
         Role {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::producer_state::ProducerEntry;
 use ottla_commit_log::{Files, Log, ReadError, ReadLimits, SpanOf};
+use ottla_parcels::Pointer;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, Timestamp, TopicPartition, Uuid};
 use ottla_waiting::{Inbox, Seen, Ticket};
 use ottla_wire::ErrorCode;
@@ -95,6 +96,8 @@ pub struct Read {
     pub aborted: Option<Vec<(i64, Offset)>>,
     /// The length of the records in bytes.
     pub length: u32,
+    /// The runs of parcels that a follower downloads instead of receiving records.
+    pub pointers: Vec<Pointer>,
 }
 
 impl Read {

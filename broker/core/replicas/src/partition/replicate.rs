@@ -168,12 +168,18 @@ impl<F: Files> Partition<F> {
 
 /// The leader's side.
 impl<F: Files> Partition<F> {
-    /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark.
-    pub(crate) fn on_follower(self: &Arc<Self>, disks: &Disks, follower: Follower, asked: &PartitionRequest) -> Seen {
+    /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark. The follower
+    /// has caught up when it reaches `offered_end` or the log end.
+    pub(crate) fn on_follower(
+        self: &Arc<Self>,
+        disks: &Disks,
+        (follower, offered_end): (Follower, Offset),
+        asked: &PartitionRequest,
+    ) -> Seen {
         let (status, seen) = self.read_and_mark();
         let now = disks.runtime().now().instant;
         let (committed, start) = self.followers.with(|followers| {
-            followers.on_fetch(follower, asked, (status.led_from(), status.log_end), now);
+            followers.on_fetch(follower, asked, (status.led_from(), status.log_end.min(offered_end)), now);
             let committed = followers.committed(status.accepted, self.settings.load().in_sync_min);
             (committed, followers.start_in_sync(status.log_start))
         });

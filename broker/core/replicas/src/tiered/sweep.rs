@@ -1,4 +1,5 @@
-//! Deleting the objects of deleted topics. Any broker may do it, so it happens even if all replicas were down.
+//! Deleting the objects of deleted topics, and abandoned parcels. Any broker may do it, so it happens even if all
+//! replicas were down.
 //!
 //! A topic that an image lacks may also be newer than the image. So its folder has a mark with a metadata offset at
 //! which it existed, and only an image from there on proves that it was deleted.
@@ -8,6 +9,7 @@ use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Offset, TopicId, TopicName};
 
 use super::Tier;
+use crate::diskless;
 
 const MARK: &str = "exists";
 const INHERITED: &str = "inherited";
@@ -44,7 +46,8 @@ impl<F: Files> Tier<F> {
 
     pub(super) async fn sweep(&self) -> Result<(), StoreError> {
         let image = self.view.image();
-        for name in self.store.list(&self.root).await? {
+        let names = self.store.list(&self.root).await?;
+        for name in &names {
             let Some(id) = name.parse().ok().map(TopicId).filter(|id| image.topics.get(*id).is_none()) else {
                 continue;
             };
@@ -66,6 +69,9 @@ impl<F: Files> Tier<F> {
             }
             self.store.delete_folder(&folder).await?;
             tracing::info!(topic = name, "deleted the objects of a deleted topic from tiered storage");
+        }
+        if names.iter().any(|name| name == ottla_parcels::FOLDER) {
+            diskless::sweep(self.store.as_ref(), &self.root, self.now().wall).await?;
         }
         Ok(())
     }

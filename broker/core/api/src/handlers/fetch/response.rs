@@ -37,6 +37,7 @@ pub(super) fn answer<F: Files>(
     let mut leaders: Vec<NodeId> = Vec::new();
     let mut responses: Vec<(TopicKey, Vec<PartitionData<'static>>)> = Vec::new();
     let mut spans = Vec::new();
+    let pointers = answers.iter().flat_map(PartitionAnswer::pointers).collect();
     for PartitionAnswer { place, read, span } in answers {
         if let Some((leader, _)) = read.leader
             && !leaders.contains(&leader)
@@ -77,6 +78,7 @@ pub(super) fn answer<F: Files>(
         error_code: ErrorCode::None.code(),
         responses: responses.collect(),
         node_endpoints: node_endpoints.collect(),
+        pointers,
         ..head
     })?;
     Ok(encoded.with_spans::<F>(spans))

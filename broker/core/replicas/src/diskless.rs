@@ -1,0 +1,184 @@
+//! Diskless topics: the object store carries their records to followers in other racks. The crate `parcels` holds the
+//! decisions, and docs/internals/design/diskless.md the reasons.
+//!
+//! A fetch that finds new records lists its partition with the [`Courier`], which [`upload`]s all listed partitions once
+//! per window. The follower's fetcher then has it [`download`] the pointers. Appending knows nothing of this.
+
+mod download;
+mod upload;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_config::diskless::DisklessConfig;
+use ottla_parcels::{Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, is_abandoned};
+use ottla_peers::ClusterView;
+use ottla_store::{ObjectStore, StoreError, Stored};
+use ottla_vocabulary::{Duration, Now, Timestamp};
+use ottla_waiting::{Disks, Entropy, before};
+use parking_lot::Mutex;
+
+use crate::partition::Partition;
+use crate::replicas::Replicas;
+
+/// The pause between two probes of a store that is bypassed.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A broker's requests for parcels since its start. Probes are not counted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DisklessMetrics {
+    /// The uploads that have succeeded.
+    pub uploads: u64,
+    /// Their bytes.
+    pub uploaded_bytes: u64,
+    /// The uploads that have failed or timed out.
+    pub failed_uploads: u64,
+    /// The downloads that have succeeded.
+    pub downloads: u64,
+    /// Their bytes.
+    pub downloaded_bytes: u64,
+    /// The downloads that have failed, timed out, or returned other bytes than the leader's.
+    pub failed_downloads: u64,
+    /// Whether the broker sends and asks for bytes, because the store keeps failing.
+    pub is_bypassed: bool,
+}
+
+/// A broker's access to parcels.
+pub(crate) struct Courier<F: Files> {
+    store: Arc<dyn ObjectStore>,
+    /// The cluster's folder.
+    root: String,
+    disks: Disks,
+    view: Arc<ClusterView>,
+    entropy: Arc<Entropy>,
+    /// The partitions of the next packing. `None` while no task packs.
+    listed: Mutex<Option<Vec<Arc<Partition<F>>>>>,
+    /// The bytes of the parcels that are being uploaded.
+    uploading_bytes: AtomicU64,
+    breaker: Mutex<Breaker>,
+    counts: Mutex<DisklessMetrics>,
+}
+
+impl<F: Files> Replicas<F> {
+    /// Returns the counters of diskless topics.
+    pub fn diskless_metrics(&self) -> DisklessMetrics {
+        let Some(courier) = &self.courier else { return DisklessMetrics::default() };
+        let is_bypassed = courier.breaker.lock().is_bypassed();
+        DisklessMetrics { is_bypassed, ..*courier.counts.lock() }
+    }
+}
+
+impl<F: Files> Courier<F> {
+    pub(crate) fn new(replicas: &Replicas<F>, store: Arc<dyn ObjectStore>, root: String) -> Courier<F> {
+        Courier {
+            store,
+            root,
+            disks: replicas.disks.clone(),
+            view: Arc::clone(&replicas.view),
+            entropy: Arc::clone(&replicas.entropy),
+            listed: Mutex::default(),
+            uploading_bytes: AtomicU64::new(0),
+            breaker: Mutex::default(),
+            counts: Mutex::default(),
+        }
+    }
+
+    /// Returns whether records should travel through the store now.
+    pub(crate) fn admits(&self) -> bool {
+        let now = self.now().instant;
+        self.breaker.lock().admit(now)
+    }
+
+    fn config(&self) -> DisklessConfig {
+        self.view.config().ottla.diskless
+    }
+
+    fn now(&self) -> Now {
+        self.disks.runtime().now()
+    }
+
+    fn new_id(&self) -> ParcelId {
+        ParcelId::new(self.now().wall, self.entropy.uuid())
+    }
+
+    /// Gives up on a request long before the store's own timeout, because producers wait for it.
+    async fn in_time<T>(&self, key: &str, request: Stored<T>) -> Result<T, StoreError> {
+        let timeout = self.config().timeout;
+        let late = || Err(StoreError(format!("{key}: no response within {timeout:?}")));
+        before(self.disks.sleep(timeout), request).await.unwrap_or_else(late)
+    }
+
+    /// Writes a parcel, and deletes it after its use. Even a write that has failed may take effect.
+    async fn put(&self, parcel: ParcelId, bytes: Vec<u8>) -> Result<(), StoreError> {
+        let (key, store) = (parcel.key(&self.root), Arc::clone(&self.store));
+        let written = self.in_time(&key, store.put(&key, bytes)).await;
+        let life = self.disks.sleep(PARCEL_LIFE);
+        self.disks.runtime().spawn(Box::pin(async move {
+            life.await;
+            if let Err(error) = store.delete(&key).await {
+                tracing::debug!("leaving a parcel to the sweep: {error}");
+            }
+        }));
+        written
+    }
+
+    /// Counts a request with its bytes, and bypasses the store if it keeps failing.
+    fn on_result(self: &Arc<Self>, direction: Direction, result: Result<u64, &StoreError>) {
+        {
+            let counts = &mut *self.counts.lock();
+            let (requests, bytes, failures) = match direction {
+                Direction::Upload => (&mut counts.uploads, &mut counts.uploaded_bytes, &mut counts.failed_uploads),
+                Direction::Download => {
+                    (&mut counts.downloads, &mut counts.downloaded_bytes, &mut counts.failed_downloads)
+                }
+            };
+            *(if result.is_ok() { requests } else { failures }) += 1;
+            *bytes += result.unwrap_or(0);
+        }
+        let now = self.now().instant;
+        let begins_bypass = self.breaker.lock().on_result(direction, result.is_ok(), now);
+        match result {
+            Ok(_) => {}
+            Err(error) if begins_bypass => {
+                tracing::warn!("the store keeps failing, so the records of diskless topics cross zones: {error}");
+                self.disks.runtime().spawn(Box::pin(Arc::clone(self).probe_until_usable()));
+            }
+            Err(error) => tracing::debug!("the records of a parcel cross zones: {error}"),
+        }
+    }
+
+    async fn probe_until_usable(self: Arc<Self>) {
+        loop {
+            self.disks.sleep(PROBE_INTERVAL).await;
+            let (works, now) = (self.probe().await, self.now().instant);
+            if self.breaker.lock().on_probe(works, now) {
+                if works {
+                    tracing::info!("the store carries the records of diskless topics again");
+                }
+                return;
+            }
+        }
+    }
+
+    /// Returns whether a small parcel can be written and read back.
+    async fn probe(&self) -> bool {
+        let parcel = self.new_id();
+        let (key, bytes) = (parcel.key(&self.root), parcel.id.0.to_vec());
+        self.put(parcel, bytes.clone()).await.is_ok()
+            && self.in_time(&key, self.store.get_range(&key, 0..bytes.len() as u64)).await == Ok(Some(bytes))
+    }
+
+    fn uploading_bytes(&self) -> u64 {
+        self.uploading_bytes.load(Ordering::Relaxed)
+    }
+}
+
+/// Deletes the parcels that their writers have left behind in the cluster's folder `root`.
+pub(crate) async fn sweep(store: &dyn ObjectStore, root: &str, now: Timestamp) -> Result<(), StoreError> {
+    let folder = format!("{root}/{FOLDER}");
+    for name in store.list(&folder).await?.iter().filter(|name| is_abandoned(name, now)) {
+        store.delete_folder(&format!("{folder}/{name}")).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,117 @@
+//! A leader's side: once per window, it reads the new batches of the listed partitions and uploads them.
+//!
+//! Packings follow each other, and uploads overlap. Whatever fails, the waiting fetches are woken and get bytes.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_parcels::{Direction, Parcel, Run, pack};
+use ottla_vocabulary::{LeaderEpoch, Offset};
+use ottla_waiting::{BoxFuture, MaybeReady, Woken, all, before};
+
+use super::Courier;
+use crate::partition::Partition;
+
+/// The most bytes in the parcels of a broker that are being uploaded. Records beyond it travel as bytes. With the default
+/// window and a store that answers within one, it suffices for 256 MiB/s.
+const UPLOADING_BYTES_MAX: u64 = 64 << 20;
+
+/// A partition during a packing.
+struct Packed<F: Files> {
+    partition: Arc<Partition<F>>,
+    epoch: LeaderEpoch,
+    from: Offset,
+    end: Offset,
+}
+
+impl<F: Files> Courier<F> {
+    /// Adds a partition to the next packing. If no task packs, the window begins now.
+    pub(crate) fn list(self: &Arc<Self>, partition: &Arc<Partition<F>>) {
+        let is_first = {
+            let mut listed = self.listed.lock();
+            let is_first = listed.is_none();
+            listed.get_or_insert_default().push(Arc::clone(partition));
+            is_first
+        };
+        if is_first {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).pack_until_idle()));
+        }
+    }
+
+    async fn pack_until_idle(self: Arc<Self>) {
+        let mut began = self.now().instant;
+        loop {
+            self.disks.runtime().sleep_until(began + self.config().window).await;
+            began = self.now().instant;
+            let Some(partitions) = self.take_listed() else { return };
+            self.pack(partitions).await;
+        }
+    }
+
+    fn take_listed(&self) -> Option<Vec<Arc<Partition<F>>>> {
+        let mut listed = self.listed.lock();
+        listed.take_if(|partitions| partitions.is_empty());
+        listed.as_mut().map(std::mem::take)
+    }
+
+    async fn pack(self: &Arc<Self>, mut partitions: Vec<Arc<Partition<F>>>) {
+        // The runs that one follower needs then lie together, and it downloads few ranges.
+        partitions.sort_by_cached_key(|partition| partition.replica_set());
+        let now = self.now().instant;
+        let begin = |partition: Arc<Partition<F>>| {
+            let high_watermark = partition.read_and_mark().1.mark;
+            let (epoch, from) = partition.with_ledger(|ledger| ledger.begin_packing(high_watermark, now));
+            // The end is read last, so that it covers every fetch that has found the partition listed.
+            Arc::new(Packed { epoch, from, end: partition.log_end(), partition })
+        };
+        let packed: Vec<Arc<Packed<F>>> = partitions.into_iter().map(begin).collect();
+        let parcels = pack(self.read(&packed).await, self.config().parcel_bytes_min, || self.new_id());
+        for (one, offsets, pointer) in parcels.iter().flat_map(|parcel| &parcel.runs) {
+            one.partition.with_ledger(|ledger| ledger.add(one.epoch, offsets.clone(), *pointer));
+        }
+        for one in &packed {
+            one.partition.with_ledger(|ledger| ledger.end_packing(one.epoch, one.end));
+        }
+        wake(packed.iter());
+        for parcel in parcels {
+            self.uploading_bytes.fetch_add(parcel.bytes.len() as u64, Ordering::Relaxed);
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).upload(parcel)));
+        }
+    }
+
+    /// Reads the new batches. A slow disk delays the others by one window at most, and its records travel as bytes.
+    async fn read(&self, packed: &[Arc<Packed<F>>]) -> Vec<(Arc<Packed<F>>, Run)> {
+        let room = Arc::new(AtomicU64::new(UPLOADING_BYTES_MAX.saturating_sub(self.uploading_bytes())));
+        let deadline = self.now().instant + self.config().window;
+        let read = |one: &Arc<Packed<F>>| -> BoxFuture<Vec<Run>> {
+            let (epoch, offsets, room) = (one.epoch, one.from..one.end, Arc::clone(&room));
+            match one.partition.soon(&self.disks, move |partition| partition.read_runs(epoch, offsets, &room)) {
+                MaybeReady::Now(runs) => Box::pin(std::future::ready(runs)),
+                MaybeReady::Later(reading) => {
+                    let late = self.disks.runtime().sleep_until(deadline);
+                    Box::pin(async move { before(late, reading).await.unwrap_or_default() })
+                }
+            }
+        };
+        let runs = all(packed.iter().map(read).collect()).await;
+        packed.iter().zip(runs).flat_map(|(one, runs)| runs.into_iter().map(|run| (Arc::clone(one), run))).collect()
+    }
+
+    async fn upload(self: Arc<Self>, Parcel { id, bytes, runs }: Parcel<Arc<Packed<F>>>) {
+        let length = bytes.len() as u64;
+        let written = self.put(id, bytes).await;
+        self.uploading_bytes.fetch_sub(length, Ordering::Relaxed);
+        self.on_result(Direction::Upload, written.as_ref().map(|()| length));
+        let stored_at = written.ok().map(|()| self.now().instant);
+        for (one, ..) in &runs {
+            one.partition.with_ledger(|ledger| ledger.on_uploaded(id, stored_at));
+        }
+        wake(runs.iter().map(|(one, ..)| one));
+    }
+}
+
+/// Wakes the fetches of all partitions together, so that a follower gets its pointers into a parcel in one response.
+fn wake<'a, F: Files>(packed: impl Iterator<Item = &'a Arc<Packed<F>>>) {
+    drop(packed.map(|one| one.partition.wake_followers()).fold(Woken::default(), Woken::and));
+}

@@ -1,0 +1,63 @@
+//! Answers a follower of a diskless topic with pointers, or holds its records back until their parcel is stored.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_parcels::{Pointer, Route};
+use ottla_waiting::Inbox;
+use ottla_wire::fetch_response::ParcelPointer;
+
+use super::{Limits, PartitionAnswer, Position, Progress};
+use crate::partition::{Isolation, Partition, TopicKey};
+use crate::replicas::Replicas;
+
+/// The bytes after which a response gets no further pointer. The follower holds them in memory. Its own limits do not
+/// apply, because they suit a round trip of milliseconds and not that of a store.
+const POINTED_BYTES_MAX: u64 = 32 << 20;
+
+impl<F: Files> Position<F> {
+    /// Like [`Position::read`]. Returns `None` if the records must be read and sent.
+    pub(super) fn read_pointers(
+        &mut self,
+        replicas: &Replicas<F>,
+        partition: &Arc<Partition<F>>,
+        limits: Limits,
+        progress: &mut Progress,
+        (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
+    ) -> Option<bool> {
+        let follower = limits.follower.filter(|_| limits.accepts_pointers && self.reading.is_none())?;
+        let (route, mut read, seen) = partition.route(replicas, &self.asked)?;
+        let (mut pointers, offered_end) = match route {
+            Route::Bytes => return None,
+            Route::Later => (Vec::new(), self.asked.offset),
+            Route::Parcels(pointers, end) => (pointers, end),
+        };
+        if self.watch.is_none() {
+            self.watch = Some(partition.watch(Isolation::Replicate, seen, inbox, key));
+        }
+        // A follower does not lag by the records that its leader holds back.
+        let committed = (of_committed, key);
+        let is_new = self.on_follower(&replicas.disks, partition, (follower, offered_end), &mut read, committed);
+        let has_records = !pointers.is_empty();
+        progress.is_urgent |= has_records || (limits.reports_committed && is_new);
+        pointers.retain(|pointer| {
+            let fits = progress.pointed_bytes < POINTED_BYTES_MAX;
+            progress.pointed_bytes += if fits { u64::from(pointer.length) } else { 0 };
+            fits
+        });
+        read.pointers = pointers;
+        self.found = Some((read, None));
+        Some(has_records)
+    }
+}
+
+impl<F: Files> PartitionAnswer<F> {
+    /// Returns its pointers as a response lists them.
+    pub fn pointers(&self) -> impl Iterator<Item = ParcelPointer> {
+        self.read.pointers.iter().filter_map(|&Pointer { parcel, position, length, checksum }| {
+            let TopicKey::Id(topic_id) = self.place.topic else { return None };
+            let (partition, parcel_hour, parcel_id) = (self.place.partition.0, parcel.hour, parcel.id);
+            Some(ParcelPointer { topic_id, partition, parcel_hour, parcel_id, position, length, checksum })
+        })
+    }
+}

@@ -1,0 +1,45 @@
+//! Turns the pointers of a response into records, in the lane of diskless topics.
+
+use std::collections::BTreeMap;
+
+use ottla_commit_log::Files;
+use ottla_parcels::{ParcelId, Pointer, unpack};
+use ottla_vocabulary::{Duration, PartitionIndex, TopicId};
+use ottla_wire::FetchResponse;
+
+use super::lanes::Traffic;
+use super::{Fetcher, Key};
+
+/// How long a lane asks for bytes after a failed download. One response may not hold all records of that parcel, and a
+/// second attempt at it would delay their producers by another timeout.
+const BYTES_AFTER_FAILURE: Duration = Duration::from_secs(1);
+
+impl<F: Files> Fetcher<F> {
+    /// Returns whether the next fetch accepts pointers.
+    pub(super) fn accepts_pointers(&self) -> bool {
+        self.lane.traffic == Traffic::Diskless
+            && self.bytes_until <= self.now()
+            && self.replicas.courier.as_ref().is_some_and(|courier| courier.admits())
+    }
+
+    /// Returns the records that a response points to. The leader offers the missing ones again.
+    pub(super) async fn download(&mut self, response: &FetchResponse<'_>) -> BTreeMap<Key, Vec<u8>> {
+        let courier = self.replicas.courier.as_ref().filter(|_| !response.pointers.is_empty());
+        let Some(courier) = courier else { return BTreeMap::new() };
+        let (mut pointers, mut indexes) = (Vec::new(), BTreeMap::<Key, Vec<usize>>::new());
+        for one in &response.pointers {
+            indexes.entry((TopicId(one.topic_id), PartitionIndex(one.partition))).or_default().push(pointers.len());
+            let parcel = ParcelId { hour: one.parcel_hour, id: one.parcel_id };
+            pointers.push(Pointer { parcel, position: one.position, length: one.length, checksum: one.checksum });
+        }
+        let runs = courier.download(&pointers).await;
+        if !runs.is_complete() {
+            self.bytes_until = self.now() + BYTES_AFTER_FAILURE;
+        }
+        let records = |(key, indexes): (Key, Vec<usize>)| {
+            let (_, asked) = self.wanted.get(&key)?;
+            Some((key, unpack(indexes.into_iter().map(|index| runs.get(index)), asked.offset)))
+        };
+        indexes.into_iter().filter_map(records).collect()
+    }
+}

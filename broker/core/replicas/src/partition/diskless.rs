@@ -1,0 +1,87 @@
+//! A leader's partition of a diskless topic: how its records travel, and reading them for a parcel.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_commit_log::{Files, ReadLimits};
+use ottla_parcels::{Ledger, PARCEL_BYTES_MAX, Route, Run};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
+use ottla_waiting::{Seen, Woken};
+use ottla_wire::ErrorCode;
+
+use super::{Partition, PartitionRequest, Phase, Read};
+use crate::replicas::Replicas;
+
+impl<F: Files> Partition<F> {
+    /// Decides how the records that a follower asks for travel, and lists new ones for the next packing. Also returns
+    /// a read without records, and the state to watch from. Returns `None` if the store has no part in this fetch.
+    pub(crate) fn route(
+        self: &Arc<Self>,
+        replicas: &Replicas<F>,
+        asked: &PartitionRequest,
+    ) -> Option<(Route, Read, Seen)> {
+        let appended = self.appended.seen(); // taken first, so that no later append or upload is missed
+        let (status, Seen { mark: high_watermark, .. }) = self.read_and_mark();
+        let epoch = status.role.epoch;
+        let leads = status.phase == Phase::Open && !status.has_failed && status.role.is_leader;
+        // Only the log can tell whether a follower with another last epoch has diverged.
+        let agrees = asked.current_epoch == epoch && asked.last_fetched_epoch == status.last_epoch;
+        let is_recent = (high_watermark.max(status.local_start)..status.log_end).contains(&asked.offset);
+        if !(leads && agrees && is_recent && self.settings.load().is_diskless) {
+            return None;
+        }
+        let courier = replicas.courier.as_ref().filter(|courier| courier.admits())?;
+        let now = replicas.disks.runtime().now().instant;
+        let (must_list, route) = self.with_ledger(|ledger| {
+            (ledger.on_fetch(epoch, asked.offset..status.log_end), ledger.route(epoch, asked.offset, now))
+        });
+        if must_list {
+            courier.list(self);
+        }
+        Some((route, status.empty(high_watermark), appended))
+    }
+
+    /// Returns whether followers may get new records late, and a commit can follow when they have them.
+    pub(crate) fn delays_followers(&self) -> bool {
+        let settings = self.settings.load();
+        settings.is_diskless && {
+            let role = self.status().role;
+            settings.in_sync_min.min(role.in_sync_cap).max(2) <= role.in_sync
+        }
+    }
+
+    pub(crate) fn with_ledger<T>(&self, act: impl FnOnce(&mut Ledger) -> T) -> T {
+        act(self.ledger.lock().get_or_insert_default())
+    }
+
+    /// Returns the nodes that have a replica, sorted.
+    pub(crate) fn replica_set(&self) -> Vec<NodeId> {
+        let mut nodes = self.followers.with(|followers| followers.replicas().to_vec());
+        nodes.sort();
+        nodes
+    }
+
+    /// Returns the fetches that wait for records.
+    pub(crate) fn wake_followers(&self) -> Woken {
+        self.appended.update_and_wake(|()| ()).1
+    }
+
+    /// Reads offsets as the leader of an epoch, and takes their bytes from `room`. Stops when that is used up, and at an
+    /// error, which the read of the follower's fetch then reports. Blocks on the disk.
+    pub(crate) fn read_runs(&self, epoch: LeaderEpoch, offsets: Range<Offset>, room: &AtomicU64) -> Vec<Run> {
+        let limits = ReadLimits { upper_bound: offsets.end, bytes_max: PARCEL_BYTES_MAX, at_least_one: true };
+        let read = |from: Offset| {
+            let span = self.serve(epoch, |state, _| Ok::<_, ErrorCode>(state.log.read(from, limits))).ok()?.ok()??;
+            room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(span.length.into()))
+                .ok()?;
+            Run::new(from, span.read().ok()?)
+        };
+        let (mut runs, mut from) = (Vec::new(), offsets.start);
+        while let Some(run) = (from < offsets.end).then(|| read(from)).flatten() {
+            from = run.end();
+            runs.push(run);
+        }
+        runs
+    }
+}
