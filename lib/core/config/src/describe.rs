@@ -130,17 +130,16 @@ fn described(key: &'static Key, value: &Value, synonyms: Vec<Synonym>) -> Descri
 /// Describes a broker key by the name under which it is set, which may have a prefix or be unknown. Unknown keys are
 /// treated as sensitive.
 fn describe_by_name(broker: &BrokerConfig, name: &str, text: &str) -> Described {
-    let exact = catalogue::broker_key(name);
+    let exact = catalogue::broker_key(name).or_else(|| crate::diskless::key(name));
     let key = exact.or_else(|| synonyms(name, true).into_iter().find_map(catalogue::broker_key));
-    let is_of_diskless = crate::diskless::KEYS.contains(&name);
-    // The operator must be able to read the list that it keeps, and the values that it applies without a restart.
-    let sensitive = name != crate::emptied::KEY && !is_of_diskless && key.is_none_or(Key::is_sensitive);
+    // The operator must be able to read the list that it keeps.
+    let sensitive = name != crate::emptied::KEY && key.is_none_or(Key::is_sensitive);
     let chain = broker_chain(&broker.layers, name, sensitive);
     debug_assert!(exact.is_some() || key.is_none() || listener_key(name).is_some());
     Described {
         name: name.to_owned(),
         value: (!sensitive).then(|| text.to_owned()),
-        read_only: !is_of_diskless && exact.is_none_or(|key| key.update == Update::ReadOnly),
+        read_only: exact.is_none_or(|key| key.update == Update::ReadOnly),
         source: first_source(&chain),
         sensitive,
         synonyms: chain,

@@ -2,13 +2,12 @@
 //!
 //! The key of a topic is in [`crate::catalogue`], and the store's keys are in [`crate::broker::tiered`].
 
-use core::ops::RangeInclusive;
-
 use ottla_vocabulary::Duration;
 
 use crate::error::ConfigError;
+use crate::key::{Key, int};
 use crate::properties::Properties;
-use crate::unlisted::Keys;
+use crate::value::Value;
 
 /// The key of [`DisklessConfig::parcel_bytes_min`].
 pub const PARCEL_MIN_BYTES: &str = "ottla.diskless.parcel.min.bytes";
@@ -17,8 +16,21 @@ pub const TIMEOUT_MS: &str = "ottla.diskless.timeout.ms";
 /// The key of [`DisklessConfig::window`].
 pub const WINDOW_MS: &str = "ottla.diskless.window.ms";
 
-/// All keys, sorted by name. Each can be changed dynamically.
-pub const KEYS: [&str; 3] = [PARCEL_MIN_BYTES, TIMEOUT_MS, WINDOW_MS];
+/// The keys, sorted by name. Kafka does not have them, so they are described only where they are set.
+pub const KEYS: &[Key] = &[PARCEL_MIN, TIMEOUT, WINDOW];
+
+const PARCEL_MIN: Key = dynamic(PARCEL_MIN_BYTES, "131072").between(0, 8 << 20).doc(
+    "The fewest bytes of diskless topics in one window that a leader uploads. It sends less than that to its followers \
+     directly. It can be changed dynamically.",
+);
+const TIMEOUT: Key = dynamic(TIMEOUT_MS, "1000").between(1, 10_000).doc(
+    "The time limit of each upload and download for diskless topics. After it, the leader sends the records directly. It \
+     can be changed dynamically.",
+);
+const WINDOW: Key = dynamic(WINDOW_MS, "250").between(1, 2000).doc(
+    "How long a leader collects the records of diskless topics before it uploads them. A longer window means fewer \
+     requests to the store, and more latency. It can be changed dynamically.",
+);
 
 /// A broker's settings for diskless topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,32 +52,28 @@ impl Default for DisklessConfig {
 impl DisklessConfig {
     /// Reads the keys. Invalid values are added to `problems`.
     pub fn read(properties: &Properties, problems: &mut Vec<ConfigError>) -> DisklessConfig {
-        let mut keys = Keys { properties, problems };
-        let mut number = |key, allowed: RangeInclusive<u32>| {
-            keys.parse(key, |text| {
-                let number = text.trim().parse().ok().filter(|number| allowed.contains(number));
-                number.ok_or_else(|| format!("{} to {}", allowed.start(), allowed.end()))
-            })
+        let mut number = |key: Key| {
+            let set = properties.get(key.name).and_then(|text| key.parse(text).map_err(|bad| problems.push(bad)).ok());
+            match set.unwrap_or_else(|| key.default_value()) {
+                Value::Integer(number) => u32::try_from(number).expect("the bounds are within u32"),
+                _ => unreachable!("{} is an integer with a default", key.name),
+            }
         };
         DisklessConfig {
-            window: Duration::from_millis(number(WINDOW_MS, 1..=2000).unwrap_or(250).into()),
-            parcel_bytes_min: number(PARCEL_MIN_BYTES, 0..=8 << 20).unwrap_or(128 << 10),
-            timeout: Duration::from_millis(number(TIMEOUT_MS, 1..=10_000).unwrap_or(1000).into()),
+            window: Duration::from_millis(number(WINDOW).into()),
+            parcel_bytes_min: number(PARCEL_MIN),
+            timeout: Duration::from_millis(number(TIMEOUT).into()),
         }
     }
 }
 
-/// Validates the value of one of [`KEYS`]. Any other key is accepted.
-///
-/// # Errors
-/// If the value is not a number within the key's bounds.
-pub fn check(name: &str, text: &str) -> Result<(), ConfigError> {
-    let mut problems = Vec::new();
-    DisklessConfig::read(&[(name, text)].into_iter().collect(), &mut problems);
-    let Some(problem) = problems.pop() else { return Ok(()) };
-    // A response carries only the message.
-    let message = format!("{}: Value must be from {}", problem.message, problem.allowed.as_deref().unwrap_or_default());
-    Err(ConfigError::new(name, message))
+/// Looks up one of [`KEYS`].
+pub fn key(name: &str) -> Option<&'static Key> {
+    KEYS.iter().find(|key| key.name == name)
+}
+
+const fn dynamic(name: &'static str, default: &'static str) -> Key {
+    int(name, default).cluster_wide().internal().by("replication")
 }
 
 #[cfg(test)]
@@ -87,14 +95,18 @@ mod tests {
     }
 
     #[test]
-    fn values_beyond_the_bounds_are_refused() {
-        for (key, least, most) in [(WINDOW_MS, 1, 2000), (PARCEL_MIN_BYTES, 0, 8_388_608), (TIMEOUT_MS, 1, 10_000)] {
-            let is_valid = |number: i64| check(key, &number.to_string()).is_ok();
-            assert_eq!([least - 1, least, most, most + 1].map(is_valid), [false, true, true, false], "{key}");
+    fn values_beyond_the_documented_bounds_are_refused() {
+        for key in KEYS {
+            let (_, allowed, default, _) = crate::ottla::KEYS.iter().find(|(name, ..)| *name == key.name).unwrap();
+            assert_eq!(Some(*default), key.default.text());
+            let (least, most) = allowed.split_once(" to ").unwrap();
+            let [least, most] = [least, most].map(|bound| bound.parse::<i64>().unwrap());
+            let is_valid = |number: i64| {
+                let mut problems = Vec::new();
+                DisklessConfig::read(&Properties::parse(&format!("{}={number}", key.name)).unwrap(), &mut problems);
+                problems.is_empty()
+            };
+            assert_eq!([least - 1, least, most, most + 1].map(is_valid), [false, true, true, false], "{}", key.name);
         }
-        assert_eq!(
-            check(WINDOW_MS, "1s").unwrap_err().message,
-            "Invalid value 1s for configuration ottla.diskless.window.ms: Value must be from 1 to 2000"
-        );
     }
 }

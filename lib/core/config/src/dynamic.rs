@@ -77,7 +77,8 @@ fn needs_a_broker(name: &str) -> bool {
 
 /// Validates a value. Unknown keys are accepted unchanged, like those of plug-ins in Kafka.
 fn check_value(name: &str, text: &str) -> Result<(), ConfigError> {
-    catalogue::broker_key(bare_key(name)).map_or_else(|| diskless::check(name, text), |key| key.parse(text).map(drop))
+    let key = catalogue::broker_key(bare_key(name)).or_else(|| diskless::key(name));
+    key.map_or(Ok(()), |key| key.parse(text).map(drop))
 }
 
 /// Listener-specific keys that may nevertheless be set for all brokers.

@@ -97,27 +97,9 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
          Its copy of the metadata log and the partitions that the controllers do not know are renamed to `*-stray`. Remove the key \
          afterwards.",
     ),
-    (
-        diskless::PARCEL_MIN_BYTES,
-        "0 to 8388608",
-        "131072",
-        "The fewest bytes of [diskless topics](../../run/diskless.md) in one window that a leader uploads. It sends less than that \
-         to its followers directly. It can be changed dynamically.",
-    ),
-    (
-        diskless::TIMEOUT_MS,
-        "1 to 10000",
-        "1000",
-        "The time limit of each upload and download for diskless topics. After it, the leader sends the records directly. It can be \
-         changed dynamically.",
-    ),
-    (
-        diskless::WINDOW_MS,
-        "1 to 2000",
-        "250",
-        "How long a leader collects the records of diskless topics before it uploads them. A longer window means fewer requests to \
-         the store, and more latency. It can be changed dynamically.",
-    ),
+    (diskless::PARCEL_MIN_BYTES, "0 to 8388608", "131072", diskless::KEYS[0].documentation),
+    (diskless::TIMEOUT_MS, "1 to 10000", "1000", diskless::KEYS[1].documentation),
+    (diskless::WINDOW_MS, "1 to 2000", "250", diskless::KEYS[2].documentation),
     (
         emptied::KEY,
         "`broker` and `broker:path` entries, separated by commas",
@@ -238,7 +220,7 @@ pub fn is_known(name: &str) -> bool {
 /// Returns whether this is one of our own keys, and changing it needs a restart.
 pub(crate) fn is_fixed(name: &str) -> bool {
     let dynamic = [RATE_PER_IP, MOVE_RATE_MIN, emptied::KEY, schema_validation::MODE];
-    is_known(name) && !dynamic.contains(&name) && !diskless::KEYS.contains(&name)
+    is_known(name) && !dynamic.contains(&name) && diskless::key(name).is_none()
 }
 
 impl OttlaConfig {

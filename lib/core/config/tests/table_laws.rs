@@ -24,6 +24,7 @@ fn tables() -> Vec<&'static [Key]> {
             catalogue::SCHEMA_VALIDATION,
             catalogue::IMPORT,
             catalogue::DISKLESS,
+            ottla_config::diskless::KEYS,
             catalogue::GROUP,
             catalogue::CLIENT_METRICS,
         ])
