@@ -10,6 +10,7 @@ use ottla_config::{Properties, catalogue, validate_topic_configs};
 use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord};
 
+use super::diskless::check_diskless;
 use super::group_settings::{GroupBudget, check_group};
 use super::subscription::check_client_metrics;
 use super::{Context, Decision, Record, Refusal};
@@ -168,6 +169,9 @@ fn alter(
     check_whole(context, resource, &before, &after)?;
     if !is_new {
         check_existence(context, resource)?;
+        if resource.kind == ResourceType::TOPIC {
+            check_diskless(context, &resource.name, &before, &after)?;
+        }
     }
     Ok(records)
 }

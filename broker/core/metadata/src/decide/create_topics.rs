@@ -4,12 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::Placer;
+use ottla_config::Properties;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId, TopicName, Uuid};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
 use ottla_wire::{ErrorCode, TopicRecord};
 
 use super::configs::{ConfigChange, alter_new_topic};
+use super::diskless::check_diskless;
 use super::effective::effective;
 use super::place::{Random, place, placer};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
@@ -93,6 +95,8 @@ fn create_topic(
     let config_records = alter_new_topic(context, &Resource::topic(name.as_str()), &changes)?;
     let partitions =
         if topic.assignments.is_empty() { placed(context, topic, placer, random)? } else { assigned(context, topic)? };
+    // After the placement, so that a cluster that is still starting reports its missing brokers, which clients retry.
+    check_diskless(context, name.as_str(), &Properties::new(), &settings.iter().collect())?;
     admit(partitions.len())?;
     let id = draw_id(random, |id| context.image.topics.get(TopicId(id)).is_none() && ids.insert(id));
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));

@@ -13,6 +13,7 @@ pub mod create_partitions;
 pub mod create_topics;
 pub mod delete_acls;
 pub mod delete_topics;
+mod diskless;
 pub mod effective;
 pub mod elect;
 pub mod features;
