@@ -6,10 +6,10 @@
 
 use crc_fast::{CrcAlgorithm, Digest};
 use ottla_records::{
-    Attributes, BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker,
-    HEADER_BYTES, PREFIX_BYTES,
+    BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker, HEADER_BYTES,
+    PREFIX_BYTES, import,
 };
-use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_vocabulary::Offset;
 
 use crate::files::{FileError, LogFile};
 use crate::producer_state::Marker;
@@ -213,18 +213,5 @@ pub(crate) fn marker_of(batch: &BatchView<'_>) -> Option<Marker> {
 
 /// Returns a header for a message of format 0 or 1 whose checksum is wrong. It counts as its last offset alone.
 fn damaged_header(last_offset: Offset, length: usize, crc: u32) -> BatchHeader {
-    BatchHeader {
-        base_offset: last_offset,
-        batch_length: length as i32,
-        partition_leader_epoch: LeaderEpoch::NONE,
-        crc,
-        attributes: Attributes::default(),
-        last_offset_delta: 0,
-        base_timestamp: Timestamp::NONE,
-        max_timestamp: Timestamp::NONE,
-        producer_id: ProducerId::NONE,
-        producer_epoch: ProducerEpoch::NONE,
-        base_sequence: Sequence::NONE,
-        records_count: 1,
-    }
+    BatchHeader { batch_length: length as i32, crc, records_count: 1, ..import::empty(last_offset, 0) }
 }
