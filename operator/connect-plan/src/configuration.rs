@@ -51,7 +51,7 @@ pub(crate) fn build(
 ) -> Configuration {
     let sources = workers.sources.iter().map(|source| (Some(source.alias.as_str()), &source.connection));
     let clusters: Vec<_> = [(None, &workers.connection)].into_iter().chain(sources).collect();
-    let mut credentials = Credentials::new(workers.workload(), &clusters, platform, references);
+    let mut credentials = Credentials::new(workers, &clusters, platform, references);
     let mut properties = properties::of(workers);
     // The settings without a prefix come first, so that a message names the one that users know.
     let mut prefixed: Properties =

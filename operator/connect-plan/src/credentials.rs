@@ -20,7 +20,7 @@ pub const LOCAL_DIRECTORY: &str = "credentials";
 
 /// The files that the settings of workers and connectors refer to.
 pub struct Credentials<'a> {
-    workload: Workload<'a>,
+    workload: &'a Workload,
     /// The directory in which the clients find the files.
     pub directory: &'static str,
     /// The content of each file, by name.
@@ -30,7 +30,7 @@ pub struct Credentials<'a> {
 impl<'a> Credentials<'a> {
     /// Collects the trusted certificates of all clusters that the clients connect to. Sources of a mirror have an alias.
     pub fn new(
-        workload: Workload<'a>,
+        workload: &'a Workload,
         clusters: &[(Option<&str>, &Connection)],
         platform: &Platform,
         references: &mut References<'_>,
@@ -64,7 +64,7 @@ impl<'a> Credentials<'a> {
                 rest = after;
             }
             *value = resolved + rest;
-            if let Some(Rack::Variable(name)) = self.workload.rack {
+            if let Some(Rack::Variable(name)) = &self.workload.rack {
                 *value = value.replace(names::RACK, &format!("${{strimzienv:{name}}}"));
             }
         }
@@ -107,7 +107,7 @@ impl<'a> Credentials<'a> {
         is_jaas_value: bool,
         references: &mut References<'_>,
     ) -> String {
-        let (namespace, name) = secret.split_once('/').unwrap_or((self.workload.namespace, secret));
+        let (namespace, name) = secret.split_once('/').unwrap_or((&self.workload.namespace, secret));
         if namespace != self.workload.namespace {
             let message = format!(
                 "{field}: the Secret must be in the namespace of this resource (got {secret}); copy it there, or read it \

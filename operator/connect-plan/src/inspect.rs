@@ -17,13 +17,13 @@ use crate::workload::Workload;
 /// Refuses the resource if its objects are invalid, or if foreign objects are in the way.
 pub fn check(
     resource: &WorkerResource,
-    workload: &Workload<'_>,
+    workload: &Workload,
     objects: &[Object],
     job: Option<&Object>,
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
 ) {
-    let (names, world) = (workload.names, inquiry.world);
+    let (names, world) = (workload.names(), inquiry.world);
     let wanted = objects.iter().chain(job).map(|object| (object.key.clone(), inquiry.object(&object.key)));
     // Strimzi's objects have the cluster's label, so they need no question.
     let others = (0..workload.replicas).map(|ordinal| ObjectKind::Pod.named(names.pod(ordinal)));
@@ -85,8 +85,8 @@ fn has_image_volumes(set: &Value) -> bool {
 }
 
 /// Returns whether an object belongs to the resource. One that an earlier resource of this name has left is adopted.
-fn is_ours(workload: &Workload<'_>, key: &ObjectKey, body: &Value) -> bool {
-    let Workload { names, owner, .. } = workload;
+fn is_ours(workload: &Workload, key: &ObjectKey, body: &Value) -> bool {
+    let (names, owner) = (workload.names(), &workload.owner);
     let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     let is_of_resource = owners.all(|other| other["kind"] == owner.kind.as_str() && other["name"] == names.resource);
     // The cluster label of a KafkaUser names its Kafka.

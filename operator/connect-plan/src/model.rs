@@ -8,13 +8,13 @@ mod process;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Deref;
 
 use k8s_openapi::api::core::v1 as core;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use ottla_crds::Kind;
-use ottla_model::names::Keys;
-use ottla_plan::model::{ContainerTemplate, Metadata, PodTemplate, Probes, Rack, ServiceTemplate};
+use ottla_plan::model::{ContainerTemplate, Metadata, PodTemplate, ServiceTemplate};
 use serde::{Deserialize, Serialize};
+
+use crate::workload::Workload;
 
 pub use connection::{Authentication, Certificates, Connection, OAuth, SecretEntry, TrustedCertificate};
 pub use connector::{AutoRestart, Connector, State};
@@ -27,18 +27,8 @@ pub type Properties = BTreeMap<String, String>;
 /// A cluster of workers.
 #[derive(Clone, Debug)]
 pub struct Workers {
-    /// The kind of its resource, one of [`Kind::WORKERS`].
-    pub kind: Kind,
-    /// The name of its resource.
-    pub name: String,
-    /// The namespace of all its objects.
-    pub namespace: String,
-    /// The resource, which owns all objects.
-    pub owner: OwnerReference,
-    /// The labels of the resource that its objects inherit.
-    pub inherited_labels: Keys,
-    /// The number of workers. It may be zero.
-    pub replicas: i32,
+    /// The parts that servers have too. Its kind is one of [`ottla_crds::Kind::WORKERS`].
+    pub workload: Workload,
     /// The program that the workers run. It is always Java for Kafka Connect.
     pub runtime: Runtime,
     /// Why they run this program, as a sentence for a condition.
@@ -63,10 +53,6 @@ pub struct Workers {
     pub mounted_plugins: Vec<MountedPlugin>,
     /// The plugins that are downloaded.
     pub build: Option<Build>,
-    /// CPU and memory of a worker.
-    pub resources: Option<core::ResourceRequirements>,
-    /// The user's probe settings.
-    pub probes: Probes,
     /// The options of the JVM. They are empty for the native runtime.
     pub jvm: JvmOptions,
     /// JMX access, if it is enabled. It never is for the native runtime.
@@ -77,16 +63,18 @@ pub struct Workers {
     pub metrics: Option<Metrics>,
     /// Whether records are traced with OpenTelemetry.
     pub has_tracing: bool,
-    /// The source of the workers' racks, if they have any.
-    pub rack: Option<Rack>,
     /// The variables of `externalConfiguration.env`.
     pub external_environment: Vec<core::EnvVar>,
     /// The volumes of `externalConfiguration.volumes`, under the user's names. Each has a Secret or a ConfigMap.
     pub external_volumes: Vec<core::Volume>,
-    /// How many workers may be down at once for maintenance.
-    pub workers_down_max: i32,
-    /// The user's templates for the objects.
-    pub templates: Templates,
+}
+
+impl Deref for Workers {
+    type Target = Workload;
+
+    fn deref(&self) -> &Workload {
+        &self.workload
+    }
 }
 
 /// The program that workers run.

@@ -209,7 +209,7 @@ fn decide(
     let started = if stop.is_some() { 0 } else { workers.replicas };
     let mut objects = Vec::from_iter(build.account.clone());
     objects.extend(render::objects(&wanted, template.clone(), started));
-    inspect::check(resource, &workers.workload(), &objects, build.job.as_ref(), inquiry, findings);
+    inspect::check(resource, workers, &objects, build.job.as_ref(), inquiry, findings);
 
     let (mut planned, obstacle) = if is_frozen {
         let objects = build.account.into_iter().chain(interim::frozen_objects(workers, &objects, world));
@@ -283,7 +283,7 @@ fn decide_for_pods(
         ottla_plan::rules::roll::propagate_request(&workers.names().component(), pods.iter().copied(), world);
     // A pod that restarted while the StatefulSet still had the request would be asked again.
     let (restart, awaited) = roll::decide_step(workers, template, is_changing || !requests.is_empty(), world);
-    let (given, restarted) = (workers.workload().given_metadata(), restart.as_ref().map(Action::target));
+    let (given, restarted) = (workers.given_metadata(), restart.as_ref().map(Action::target));
     let labels = pods.iter().filter_map(|pod| relabel::decide_for_pod(pod, &given, world));
     let baselines = roll::pods(workers.names(), world).into_iter();
     let baselines = baselines.filter_map(|(name, pod)| revisions::decide_baseline(name, pod, template));

@@ -20,9 +20,7 @@ pub use self::process::WantedWorker;
 pub(crate) use self::process::{missing_ports, processes};
 use crate::configuration::Configuration;
 use crate::model::Workers;
-use crate::names::Names;
 use crate::references::Entries;
-use crate::workload::Workload;
 
 /// The entries of the JMX Secret: the user name and the password.
 pub(crate) const JMX_ENTRIES: [&str; 2] = ["jmx-username", "jmx-password"];
@@ -48,9 +46,8 @@ pub(crate) struct Wanted<'a> {
 /// Renders all objects, in the order in which they are applied. The StatefulSet gets `template` and `started` replicas.
 pub(crate) fn objects(wanted: &Wanted<'_>, template: Value, started: i32) -> Vec<Object> {
     let Wanted { workers, settings, configuration, .. } = wanted;
-    let workload = workers.workload();
-    let mut objects = workload.pod_inputs(&configuration.files, &wanted.build_record, &configuration.credentials);
-    let jmx = |entries| workload.secret(&workers.names().jmx_secret(), &workers.templates.jmx_secret, entries);
+    let mut objects = workers.pod_inputs(&configuration.files, &wanted.build_record, &configuration.credentials);
+    let jmx = |entries| workers.secret(&workers.names().jmx_secret(), &workers.templates.jmx_secret, entries);
     objects.extend(wanted.jmx.as_ref().map(jmx));
     objects.extend([network::headless_service(workers), network::api_service(workers)]);
     // Without connector resources, users' own programs call the REST API, and only users know which.
@@ -58,34 +55,11 @@ pub(crate) fn objects(wanted: &Wanted<'_>, template: Value, started: i32) -> Vec
         objects.push(network::policy(workers, settings));
     }
     if settings.disruption_budgets {
-        objects.push(workload.disruption_budget());
+        objects.push(workers.disruption_budget());
     }
     objects.push(stateful_set(workers, template, started));
     objects.iter_mut().for_each(parts::mark);
     objects
-}
-
-impl Workers {
-    /// Returns the names of its objects.
-    pub fn names(&self) -> Names<'_> {
-        Names { kind: self.kind, resource: &self.name }
-    }
-
-    /// Returns the parts that do not depend on the program in the pods.
-    pub(crate) fn workload(&self) -> Workload<'_> {
-        Workload {
-            names: self.names(),
-            namespace: &self.namespace,
-            owner: &self.owner,
-            inherited_labels: &self.inherited_labels,
-            replicas: self.replicas,
-            down_max: self.workers_down_max,
-            resources: self.resources.as_ref(),
-            probes: &self.probes,
-            rack: self.rack.as_ref(),
-            templates: &self.templates,
-        }
-    }
 }
 
 fn stateful_set(workers: &Workers, template: Value, started: i32) -> Object {
@@ -99,7 +73,7 @@ fn stateful_set(workers: &Workers, template: Value, started: i32) -> Object {
         selector: parts::selector(names.selector()),
         ..StatefulSetSpec::default()
     };
-    let metadata = workers.workload().metadata(&names.component(), &workers.templates.stateful_set);
+    let metadata = workers.metadata(&names.component(), &workers.templates.stateful_set);
     let mut set = Object::new(ObjectKind::StatefulSet, &StatefulSet { metadata, spec: Some(spec), status: None });
     set.body["spec"]["template"] = template;
     parts::mark_fixed(&mut set);

@@ -85,7 +85,7 @@ pub(crate) fn decide_step(
 ) -> (Option<Action>, Vec<Wait>) {
     let names = workers.names();
     let is_seen = world.stateful_set(&names.component()).is_some_and(|set| set.is_observed());
-    let (restart, mut waits) = decide_restart(&workers.workload(), template, is_seen && !is_changing, world);
+    let (restart, mut waits) = decide_restart(workers, template, is_seen && !is_changing, world);
     if !is_seen && !is_changing {
         waits.insert(0, Wait::StatefulSetObserved(names.component()));
     }
@@ -93,13 +93,8 @@ pub(crate) fn decide_step(
 }
 
 /// Decides which of the numbered pods restarts next, if any `may`. Returns the restart with the waits for pods.
-pub fn decide_restart(
-    workload: &Workload<'_>,
-    template: &Value,
-    may: bool,
-    world: &World,
-) -> (Option<Action>, Vec<Wait>) {
-    let names = workload.names;
+pub fn decide_restart(workload: &Workload, template: &Value, may: bool, world: &World) -> (Option<Action>, Vec<Wait>) {
+    let names = workload.names();
     let wanted: Vec<String> = (0..workload.replicas).map(|ordinal| names.pod(ordinal)).collect();
     let mut waits = Vec::new();
     let set = json!({"spec": {"template": template}});

@@ -39,6 +39,7 @@ pub use runtime::RUNTIME;
 use crate::applied::{Applied, Storage};
 use crate::model::{Connection, Connector, JvmOptions, Properties, Runtime, Source, StorageTopics, Workers};
 use crate::names::Names;
+use crate::workload::Workload;
 
 /// The annotation with which a KafkaConnect asks the operator to manage its connectors.
 pub const USE_CONNECTOR_RESOURCES: &str = "strimzi.io/use-connector-resources";
@@ -161,13 +162,10 @@ fn read(
     let (mounted_plugins, build) = plugins::read(kind, spec, has_pods, findings);
     let (external_environment, external_volumes) = process::external(kind, spec, findings);
     let templates = templates::read(kind, spec, has_pods, jmx, findings);
+    let manages_connectors = kind.is_mirror() || uses_connector_resources(resource, findings);
+    let common = workload(resource, spec, has_pods, settings, findings);
     Workers {
-        kind,
-        name: resource.name().to_owned(),
-        namespace: resource.namespace().to_owned(),
-        owner: shared::owner(&resource.metadata, kind),
-        inherited_labels: shared::inherited(&resource.metadata, settings),
-        replicas: role.replicas,
+        workload: Workload { replicas: role.replicas, rack, templates, ..common },
         runtime,
         runtime_reason,
         image,
@@ -175,23 +173,41 @@ fn read(
         group_id: role.group_id,
         topics: role.topics,
         config: role.config,
-        manages_connectors: kind.is_mirror() || uses_connector_resources(resource, findings),
+        manages_connectors,
         sources: role.sources,
         connectors: role.connectors,
         mounted_plugins,
         build,
-        resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
-        probes: if has_pods { template::probes(spec, WORKERS, findings) } else { Probes::default() },
         jvm: if is_java { process::jvm(&spec.field("jvmOptions"), findings) } else { JvmOptions::default() },
         jmx,
         logging: process::logging(&spec.field("logging"), findings),
         metrics,
         has_tracing,
-        rack,
         external_environment,
         external_volumes,
-        workers_down_max: if has_pods { template::nodes_down_max(&spec.field("template")) } else { 1 },
-        templates,
+    }
+}
+
+/// Reads the parts of a workload that all kinds read alike. The caller sets the replicas, the rack and the templates.
+pub fn workload(
+    resource: &WorkerResource,
+    spec: &Place<'_>,
+    has_pods: bool,
+    settings: &Settings,
+    findings: &mut Findings,
+) -> Workload {
+    Workload {
+        kind: resource.kind,
+        name: resource.name().to_owned(),
+        namespace: resource.namespace().to_owned(),
+        owner: shared::owner(&resource.metadata, resource.kind),
+        inherited_labels: shared::inherited(&resource.metadata, settings),
+        resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
+        probes: if has_pods { template::probes(spec, WORKERS, findings) } else { Probes::default() },
+        down_max: if has_pods { template::nodes_down_max(&spec.field("template")) } else { 1 },
+        replicas: 0,
+        rack: None,
+        templates: Default::default(),
     }
 }
 
@@ -248,4 +264,17 @@ fn required(place: &Place<'_>, why: &str, subject: &Subject, findings: &mut Find
 /// Takes an optional string.
 fn optional(place: &Place<'_>) -> Option<String> {
     place.text().map(str::to_owned)
+}
+
+/// Reads the name of an object of this kind.
+fn object_name(place: &Place<'_>, kind: &str, subject: &Subject, findings: &mut Findings) -> String {
+    let name = optional(place).unwrap_or_default();
+    if !ottla_model::names::is_valid(&name) {
+        findings.refuse(
+            subject,
+            place.path(),
+            format!("must be the name of a {kind} in this namespace (got {name:?})"),
+        );
+    }
+    name
 }

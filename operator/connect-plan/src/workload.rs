@@ -5,9 +5,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{
-    ConfigMap, ConfigMapVolumeSource, Container, DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction,
-    ObjectFieldSelector, PodSpec, Probe, ResourceRequirements, Secret, SecretVolumeSource, ServiceAccount, Volume,
-    VolumeMount,
+    ConfigMap, Container, PodSpec, Probe, ResourceRequirements, Secret, ServiceAccount, Volume, VolumeMount,
 };
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
@@ -35,28 +33,30 @@ const PROBE_TIMEOUT_SECONDS: i32 = 15;
 const RACK_SECONDS_MAX: u32 = 120;
 
 /// The parts of a validated resource that do not depend on the program in its pods.
-#[derive(Clone, Copy, Debug)]
-pub struct Workload<'a> {
-    /// The kind and name of the resource.
-    pub names: Names<'a>,
+#[derive(Clone, Debug)]
+pub struct Workload {
+    /// The kind of the resource.
+    pub kind: Kind,
+    /// The name of the resource.
+    pub name: String,
     /// The namespace of all objects.
-    pub namespace: &'a str,
+    pub namespace: String,
     /// The resource, which owns all objects.
-    pub owner: &'a OwnerReference,
+    pub owner: OwnerReference,
     /// The labels of the resource that its objects inherit.
-    pub inherited_labels: &'a Keys,
-    /// The number of pods.
+    pub inherited_labels: Keys,
+    /// The number of pods. It may be zero.
     pub replicas: i32,
     /// How many pods may be down at once for maintenance.
     pub down_max: i32,
     /// CPU and memory of a container.
-    pub resources: Option<&'a ResourceRequirements>,
+    pub resources: Option<ResourceRequirements>,
     /// The user's probe settings.
-    pub probes: &'a Probes,
+    pub probes: Probes,
     /// The source of the pods' racks.
-    pub rack: Option<&'a Rack>,
+    pub rack: Option<Rack>,
     /// The user's templates.
-    pub templates: &'a Templates,
+    pub templates: Templates,
 }
 
 /// The parts of a pod that only some programs need.
@@ -81,27 +81,25 @@ pub struct Health {
     pub readiness: &'static str,
 }
 
-impl Workload<'_> {
+impl Workload {
+    /// Returns the names of its objects.
+    pub fn names(&self) -> Names<'_> {
+        Names { kind: self.kind, resource: &self.name }
+    }
+
     /// Returns the metadata of an object.
     pub fn metadata(&self, name: &str, template: &Metadata) -> ObjectMeta {
         let mut labels = self.inherited_labels.clone();
         labels.extend(template.labels.clone());
-        labels.extend(self.names.labels());
-        ObjectMeta {
-            name: Some(name.to_owned()),
-            namespace: Some(self.namespace.to_owned()),
-            labels: Some(labels),
-            annotations: Some(template.annotations.clone()).filter(|annotations| !annotations.is_empty()),
-            owner_references: Some(vec![self.owner.clone()]),
-            ..ObjectMeta::default()
-        }
+        labels.extend(self.names().labels());
+        parts::metadata(name, &self.namespace, labels, template.annotations.clone(), self.owner.clone())
     }
 
     /// Returns the user's labels and annotations for pods.
     pub fn given_metadata(&self) -> Metadata {
         let mut labels = self.inherited_labels.clone();
         labels.extend(self.templates.pod.labels.clone());
-        let own = self.names.labels();
+        let own = self.names().labels();
         labels.retain(|key, _| !own.contains_key(key));
         Metadata { labels, annotations: self.templates.pod.annotations.clone() }
     }
@@ -109,15 +107,15 @@ impl Workload<'_> {
     /// Renders the objects that every pod refers to: its ServiceAccount, its ConfigMap with `annotations`, and the Secret
     /// with its credentials.
     pub fn pod_inputs(&self, files: &Keys, annotations: &Keys, credentials: &Entries) -> Vec<Object> {
-        let metadata = self.metadata(&self.names.component(), &self.templates.service_account);
+        let metadata = self.metadata(&self.names().component(), &self.templates.service_account);
         let account = ServiceAccount { metadata, ..ServiceAccount::default() };
         let template = Metadata { labels: Keys::new(), annotations: annotations.clone() };
-        let metadata = self.metadata(&self.names.config(), &template);
+        let metadata = self.metadata(&self.names().config(), &template);
         let config = ConfigMap { metadata, data: Some(files.clone()), ..ConfigMap::default() };
         vec![
             Object::new(ObjectKind::ServiceAccount, &account),
             Object::new(ObjectKind::ConfigMap, &config),
-            self.secret(&self.names.credentials(), &Metadata::default(), credentials),
+            self.secret(&self.names().credentials(), &Metadata::default(), credentials),
         ]
     }
 
@@ -134,10 +132,10 @@ impl Workload<'_> {
     pub fn disruption_budget(&self) -> Object {
         let spec = PodDisruptionBudgetSpec {
             min_available: Some(IntOrString::Int(self.replicas.saturating_sub(self.down_max).max(0))),
-            selector: Some(parts::selector(self.names.selector())),
+            selector: Some(parts::selector(self.names().selector())),
             ..PodDisruptionBudgetSpec::default()
         };
-        let metadata = self.metadata(&self.names.component(), &self.templates.disruption_budget);
+        let metadata = self.metadata(&self.names().component(), &self.templates.disruption_budget);
         Object::new(ObjectKind::PodDisruptionBudget, &PodDisruptionBudget { metadata, spec: Some(spec), status: None })
     }
 
@@ -145,12 +143,13 @@ impl Workload<'_> {
     pub fn container(&self, image: &str, health: Health, settings: &Settings) -> Container {
         // The startup probe runs every second and suspends the other two, so that no probe needs an initial delay.
         let startup = Probe { failure_threshold: Some(STARTUP_PROBES_MAX), ..Probe::default() };
+        let probe = |laid, path, period| Some(parts::probe(laid, health.port, path, PROBE_TIMEOUT_SECONDS, period));
         Container {
-            resources: self.resources.cloned(),
-            startup_probe: Some(probe(&startup, health.port, health.liveness, 1)),
-            liveness_probe: Some(probe(&self.probes.liveness, health.port, health.liveness, 20)),
-            readiness_probe: Some(probe(&self.probes.readiness, health.port, health.readiness, 2)),
-            ..base_container(&self.names.component(), image, &self.templates.container, settings)
+            resources: self.resources.clone(),
+            startup_probe: probe(&startup, health.liveness, 1),
+            liveness_probe: probe(&self.probes.liveness, health.liveness, 20),
+            readiness_probe: probe(&self.probes.readiness, health.readiness, 2),
+            ..base_container(&self.names().component(), image, &self.templates.container, settings)
         }
     }
 
@@ -158,15 +157,14 @@ impl Workload<'_> {
     /// user's template overrides that.
     pub fn pod_spec(&self, container: Container, extras: Extras, settings: &Settings) -> PodSpec {
         let laid = &self.templates.pod_spec;
-        let config_volume = match self.names.kind {
+        let config_volume = match self.kind {
             Kind::KafkaBridge => "kafka-bridge-configurations",
             Kind::SchemaRegistry => "schema-registry-configurations",
             _ => "kafka-connect-configurations",
         };
-        let config = ConfigMapVolumeSource { name: self.names.config(), ..ConfigMapVolumeSource::default() };
         let mut volumes = vec![
-            Volume { name: config_volume.to_owned(), config_map: Some(config), ..Volume::default() },
-            secret_volume(CREDENTIALS_VOLUME, &self.names.credentials()),
+            parts::config_volume(config_volume, self.names().config()),
+            parts::secret_volume(CREDENTIALS_VOLUME, &self.names().credentials(), &[]),
             parts::tmp_volume(laid.tmp_size_limit.as_deref().unwrap_or(TMP_SIZE)),
         ];
         let mut mounts = vec![
@@ -177,14 +175,8 @@ impl Workload<'_> {
         volumes.extend(extras.volumes);
         mounts.extend(extras.mounts);
         let (mut init_containers, mut spec) = (extras.init_containers, parts::pod_spec(&laid.spec, settings));
-        if let Some(Rack::Label(key)) = self.rack {
-            let items = Some(vec![parts::label_file(names::RACK_FILE, key)]);
-            let source = DownwardAPIVolumeSource { items, default_mode: None };
-            volumes.push(Volume {
-                name: parts::POD_VOLUME.to_owned(),
-                downward_api: Some(source),
-                ..Volume::default()
-            });
+        if let Some(Rack::Label(key)) = &self.rack {
+            volumes.push(parts::pod_volume(vec![parts::label_file(names::RACK_FILE, key)]));
             mounts.push(mount(parts::POD_VOLUME, names::RACK_PATH, true));
             init_containers.push(self.rack_container(settings));
             parts::require_machine_label(key, spec.affinity.get_or_insert_default());
@@ -196,7 +188,7 @@ impl Workload<'_> {
             containers: vec![Container { volume_mounts: Some(mounts), ..container }],
             volumes: Some(volumes),
             // Its token stays mounted: users grant it rights for config providers, and cloud identities build on it.
-            service_account_name: Some(self.names.component()),
+            service_account_name: Some(self.names().component()),
             ..spec
         };
         ottla_plan::surroundings::adapt(spec, settings)
@@ -215,17 +207,10 @@ impl Workload<'_> {
         Container {
             command: Some(vec!["/bin/sh".to_owned(), "-c".to_owned(), script]),
             // A namespace whose quota requires limits rejects containers without them.
-            resources: self.resources.cloned(),
+            resources: self.resources.clone(),
             ..container
         }
     }
-}
-
-/// Returns a variable with the value of one of the pod's own fields, such as `metadata.name`.
-pub fn pod_variable(name: &str, field: &str) -> EnvVar {
-    let field = ObjectFieldSelector { field_path: field.to_owned(), api_version: None };
-    let source = EnvVarSource { field_ref: Some(field), ..EnvVarSource::default() };
-    EnvVar { name: name.to_owned(), value: None, value_from: Some(source) }
 }
 
 /// Returns a container with the settings that all containers share.
@@ -240,30 +225,5 @@ pub(crate) fn base_container(name: &str, image: &str, template: &ContainerTempla
         // The end of the log tells the status why a container has failed.
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         ..Container::default()
-    }
-}
-
-/// Returns a volume with a whole Secret.
-pub(crate) fn secret_volume(name: &str, secret: &str) -> Volume {
-    let source = SecretVolumeSource { secret_name: Some(secret.to_owned()), ..SecretVolumeSource::default() };
-    Volume { name: name.to_owned(), secret: Some(source), ..Volume::default() }
-}
-
-/// Returns an HTTP probe. The user's values override the defaults.
-fn probe(laid: &Probe, port: &str, path: &str, period_seconds: i32) -> Probe {
-    let request = HTTPGetAction {
-        path: Some(path.to_owned()),
-        port: IntOrString::String(port.to_owned()),
-        scheme: Some("HTTP".to_owned()),
-        ..HTTPGetAction::default()
-    };
-    Probe {
-        http_get: Some(request),
-        initial_delay_seconds: laid.initial_delay_seconds,
-        timeout_seconds: laid.timeout_seconds.or(Some(PROBE_TIMEOUT_SECONDS)),
-        period_seconds: laid.period_seconds.or(Some(period_seconds)),
-        success_threshold: laid.success_threshold.or(Some(1)),
-        failure_threshold: laid.failure_threshold.or(Some(3)),
-        ..Probe::default()
     }
 }

@@ -182,7 +182,7 @@ fn render_user(servers: &Servers, wanted: &Attachment, kafka: &Kafka, authentica
         ];
         spec["authorization"] = json!({"type": "simple", "acls": acls});
     }
-    let mut metadata = servers.workload().metadata(&servers.names().component(), &Metadata::default());
+    let mut metadata = servers.metadata(&servers.names().component(), &Metadata::default());
     metadata.labels.get_or_insert_default().insert(names::CLUSTER.to_owned(), wanted.kafka.clone());
     let mut user = Object::new(ObjectKind::KafkaUser, &json!({"metadata": metadata, "spec": spec}));
     parts::mark(&mut user);

@@ -53,7 +53,7 @@ pub(crate) fn build(
     findings: &mut Findings,
 ) -> Configuration {
     let role = &servers.role;
-    let mut credentials = Credentials::new(servers.workload(), &[(None, &role.connection)], platform, references);
+    let mut credentials = Credentials::new(servers, &[(None, &role.connection)], platform, references);
     let mut all = role.properties.clone();
     let prefix = if servers.is_bridge() { "kafka." } else { "kafkastore." };
     all.extend(

@@ -1,14 +1,11 @@
 //! The validated description of the servers of a bridge or a registry, whatever the API version.
 
-use k8s_openapi::api::core::v1::ResourceRequirements;
+use std::ops::Deref;
+
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use ottla_connect_plan::model::{Connection, Logging, Metrics, Properties, SecretEntry, Templates, TrustedCertificate};
-use ottla_connect_plan::names::Names;
+use ottla_connect_plan::model::{Connection, Logging, Metrics, Properties, SecretEntry, TrustedCertificate};
 use ottla_connect_plan::workload::Workload;
 use ottla_crds::Kind;
-use ottla_model::names::Keys;
-use ottla_plan::model::{Probes, Rack};
 
 /// The name of the management port.
 pub(crate) const MANAGEMENT_PORT_NAME: &str = "rest-api-mgmt";
@@ -16,23 +13,20 @@ pub(crate) const MANAGEMENT_PORT_NAME: &str = "rest-api-mgmt";
 /// The servers of one resource.
 #[derive(Clone, Debug)]
 pub(crate) struct Servers {
-    /// One of [`Kind::SERVERS`].
-    pub(crate) kind: Kind,
-    pub(crate) name: String,
-    pub(crate) namespace: String,
-    pub(crate) owner: OwnerReference,
-    pub(crate) inherited_labels: Keys,
-    pub(crate) replicas: i32,
+    /// The parts that workers have too. Its kind is one of [`Kind::SERVERS`], and only a bridge has a rack.
+    pub(crate) workload: Workload,
     /// The user's own image.
     pub(crate) image: Option<String>,
     pub(crate) role: Role,
-    /// The source of the rack of a bridge's consumers.
-    pub(crate) rack: Option<Rack>,
-    pub(crate) resources: Option<ResourceRequirements>,
-    pub(crate) probes: Probes,
     pub(crate) logging: Logging,
-    pub(crate) down_max: i32,
-    pub(crate) templates: Templates,
+}
+
+impl Deref for Servers {
+    type Target = Workload;
+
+    fn deref(&self) -> &Workload {
+        &self.workload
+    }
 }
 
 /// The parts that a bridge and a registry read from different fields.
@@ -95,10 +89,6 @@ impl Servers {
         self.kind == Kind::KafkaBridge
     }
 
-    pub(crate) fn names(&self) -> Names<'_> {
-        Names { kind: self.kind, resource: &self.name }
-    }
-
     /// Returns the name of the Service of the API.
     pub(crate) fn service(&self) -> String {
         let component = self.names().component();
@@ -112,20 +102,5 @@ impl Servers {
 
     pub(crate) fn scheme(&self) -> &'static str {
         if self.role.https.is_some() { "https" } else { "http" }
-    }
-
-    pub(crate) fn workload(&self) -> Workload<'_> {
-        Workload {
-            names: self.names(),
-            namespace: &self.namespace,
-            owner: &self.owner,
-            inherited_labels: &self.inherited_labels,
-            replicas: self.replicas,
-            down_max: self.down_max,
-            resources: self.resources.as_ref(),
-            probes: &self.probes,
-            rack: self.rack.as_ref(),
-            templates: &self.templates,
-        }
     }
 }

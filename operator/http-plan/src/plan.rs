@@ -177,7 +177,7 @@ fn decide(
     let attached = cluster::attach(servers, inputs, inquiry, findings);
     let (servers, mut objects) = (&*servers, Vec::from_iter(attached.user));
     if attached.awaited.is_some() || !findings.refusals.is_empty() {
-        inspect::check(inputs.resource, &servers.workload(), &objects, None, inquiry, findings);
+        inspect::check(inputs.resource, servers, &objects, None, inquiry, findings);
         let plan = Plan { actions: difference::changes(&objects, world).actions, objects, ..Plan::default() };
         return (
             ServersPlan { plan, ..ServersPlan::default() },
@@ -197,13 +197,13 @@ fn decide(
     let must_stop = has_other_storage(servers, &template, world);
     let started = if must_stop { 0 } else { servers.replicas };
     objects.extend(render::objects(servers, &configuration, &template, started, world, settings));
-    inspect::check(inputs.resource, &servers.workload(), &objects, None, inquiry, findings);
+    inspect::check(inputs.resource, servers, &objects, None, inquiry, findings);
 
     let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
     if must_stop {
         waits.push(Wait::WorkersStopped("the cluster, the topic or the group has changed".to_owned()));
     } else if world.platform.machine().is_some() {
-        let (restart, awaited) = roll::decide_restart(&servers.workload(), &template, actions.is_empty(), world);
+        let (restart, awaited) = roll::decide_restart(servers, &template, actions.is_empty(), world);
         actions.extend(restart);
         waits.extend(awaited);
     } else {

@@ -10,11 +10,11 @@ use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec, DeploymentStrategy,
 use k8s_openapi::api::core::v1::{
     Container, Lifecycle, LifecycleHandler, Service, ServicePort, ServiceSpec, SleepAction,
 };
-use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyPeer, NetworkPolicySpec};
+use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_connect_plan::credentials::LOCAL_DIRECTORY;
 use ottla_connect_plan::model::Runtime;
-use ottla_connect_plan::workload::{Extras, Health, pod_variable};
+use ottla_connect_plan::workload::{Extras, Health};
 use ottla_connect_plan::{WantedWorker, names};
 use ottla_model::names::{self as shared, Keys};
 use ottla_model::{Object, ObjectKind};
@@ -36,9 +36,8 @@ const PROGRESS_SECONDS: i32 = 600;
 
 /// Renders the pod template, with the fingerprints by which outdated pods are recognized.
 pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, slot: Slot, settings: &Settings) -> Value {
-    let workload = servers.workload();
-    let base = workload.container(servers.image.as_ref().unwrap_or(&settings.http_image), HEALTH, settings);
-    let mut variables = Vec::from_iter((!servers.is_bridge()).then(|| pod_variable(POD_IP, "status.podIP")));
+    let base = servers.container(servers.image.as_ref().unwrap_or(&settings.http_image), HEALTH, settings);
+    let mut variables = Vec::from_iter((!servers.is_bridge()).then(|| parts::pod_variable(POD_IP, "status.podIP")));
     let is_free = |name: &str| servers.is_bridge() || name != POD_IP;
     variables
         .extend(servers.templates.container.environment.iter().filter(|variable| is_free(&variable.name)).cloned());
@@ -50,9 +49,9 @@ pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, slo
         lifecycle: drain(servers),
         ..base
     };
-    let mut spec = json!(workload.pod_spec(container, Extras::default(), settings));
+    let mut spec = json!(servers.pod_spec(container, Extras::default(), settings));
     slot.mount(servers.names(), &mut spec);
-    let given = workload.given_metadata();
+    let given = servers.given_metadata();
     let parts = [&spec, &json!(configuration.fingerprint), &json!(given)];
     let revision = surroundings::revision(&parts, &Metadata::default(), &servers.templates.service_account);
     let Metadata { mut labels, mut annotations } = given;
@@ -75,13 +74,12 @@ pub(crate) fn objects(
     world: &World,
     settings: &Settings,
 ) -> Vec<Object> {
-    let workload = servers.workload();
-    let inputs = workload.pod_inputs(&configuration.files, &Keys::new(), &configuration.credentials);
-    let mut objects = Slot::of_pod(workload.names, template).fill(workload.names, inputs, world);
+    let inputs = servers.pod_inputs(&configuration.files, &Keys::new(), &configuration.credentials);
+    let mut objects = Slot::of_pod(servers.names(), template).fill(servers.names(), inputs, world);
     objects.push(api_service(servers));
     objects.extend(servers.is_bridge().then(|| peers_service(servers)));
     objects.extend(servers.role.callers.clone().map(|callers| policy(servers, callers, settings)));
-    objects.extend(settings.disruption_budgets.then(|| workload.disruption_budget()));
+    objects.extend(settings.disruption_budgets.then(|| servers.disruption_budget()));
     objects.push(deployment(servers, template, started, settings));
     objects.iter_mut().for_each(parts::mark);
     objects
@@ -186,7 +184,7 @@ fn api_service(servers: &Servers) -> Object {
         ports: Some(ports),
         ..parts::service_spec(&template)
     };
-    let metadata = servers.workload().metadata(&servers.service(), &template.metadata);
+    let metadata = servers.metadata(&servers.service(), &template.metadata);
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -199,7 +197,7 @@ fn peers_service(servers: &Servers) -> Object {
         ports: Some(vec![service_port(ports(servers)[0])]),
         ..ServiceSpec::default()
     };
-    let metadata = servers.workload().metadata(&servers.peers_service(), &Metadata::default());
+    let metadata = servers.metadata(&servers.peers_service(), &Metadata::default());
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -209,14 +207,9 @@ fn policy(servers: &Servers, mut callers: Vec<NetworkPolicyPeer>, settings: &Set
     callers.extend([parts::peer(servers.names().selector(), None), parts::operator_peer(settings)]);
     callers.extend(parts::console_peer(settings).filter(|_| !servers.is_bridge()));
     let [(_, api), (_, management)] = ports(servers);
-    let spec = NetworkPolicySpec {
-        pod_selector: Some(parts::selector(servers.names().selector())),
-        policy_types: Some(vec!["Ingress".to_owned()]),
-        ingress: Some(vec![parts::ingress_rule(api, Some(callers)), parts::ingress_rule(management, None)]),
-        egress: None,
-    };
-    let metadata = servers.workload().metadata(&servers.names().component(), &Metadata::default());
-    Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
+    let ingress = vec![parts::ingress_rule(api, Some(callers)), parts::ingress_rule(management, None)];
+    let metadata = servers.metadata(&servers.names().component(), &Metadata::default());
+    parts::network_policy(metadata, servers.names().selector(), ingress)
 }
 
 fn deployment(servers: &Servers, template: &Value, started: i32, settings: &Settings) -> Object {
@@ -236,7 +229,7 @@ fn deployment(servers: &Servers, template: &Value, started: i32, settings: &Sett
         progress_deadline_seconds: settling_seconds.map(|seconds| seconds + PROGRESS_SECONDS),
         ..DeploymentSpec::default()
     };
-    let metadata = servers.workload().metadata(&servers.names().component(), &servers.templates.stateful_set);
+    let metadata = servers.metadata(&servers.names().component(), &servers.templates.stateful_set);
     let mut object = Object::new(ObjectKind::Deployment, &Deployment { metadata, spec: Some(spec), status: None });
     object.body["spec"]["template"] = template.clone();
     object

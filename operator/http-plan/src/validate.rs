@@ -5,17 +5,17 @@ mod bridge;
 mod registry;
 
 use ottla_connect_plan::model::{Authentication, Connection, Properties};
-use ottla_connect_plan::validate::{WORKERS, check_name, connection, process, replicas, templates, unread};
+use ottla_connect_plan::validate::{WORKERS, check_name, connection, process, replicas, templates, unread, workload};
+use ottla_connect_plan::workload::Workload;
 use ottla_connect_plan::{client, names};
 use ottla_crds::{Kind, ServerResource};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason};
 use ottla_plan::Settings;
 use ottla_plan::image::Image;
-use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::unread::report_with;
-use ottla_plan::validate::{self as shared, rack, template};
+use ottla_plan::validate::{self as shared, rack};
 
 pub(crate) use self::registry::storage;
 use crate::model::{Https, Servers, management_port};
@@ -66,22 +66,12 @@ pub(crate) fn servers(
     if rack.is_some() {
         role.properties.entry("kafka.consumer.client.rack".to_owned()).or_insert_with(|| names::RACK.to_owned());
     }
-    let servers = Servers {
-        kind,
-        name: resource.name().to_owned(),
-        namespace: resource.namespace().to_owned(),
-        owner: shared::owner(&resource.metadata, kind),
-        inherited_labels: shared::inherited(&resource.metadata, settings),
-        replicas: replicas(&spec.field("replicas"), 1, findings),
-        image: has_pods.then(|| image(&spec.field("image"), findings)).flatten(),
-        role,
-        rack,
-        resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
-        probes: if has_pods { template::probes(&spec, WORKERS, findings) } else { Probes::default() },
-        logging: process::logging(&spec.field("logging"), findings),
-        down_max: if has_pods { template::nodes_down_max(&spec.field("template")) } else { 1 },
-        templates: templates::read(kind, &spec, has_pods, None, findings),
-    };
+    let replicas = replicas(&spec.field("replicas"), 1, findings);
+    let image = has_pods.then(|| image(&spec.field("image"), findings)).flatten();
+    let common = workload(resource, &spec, has_pods, settings, findings);
+    let logging = process::logging(&spec.field("logging"), findings);
+    let templates = templates::read(kind, &spec, has_pods, None, findings);
+    let servers = Servers { workload: Workload { replicas, rack, templates, ..common }, image, role, logging };
     if !findings.refusals.is_empty() {
         return (None, all);
     }

@@ -1,16 +1,19 @@
-//! Parts of Kubernetes objects that brokers and Kafka Connect workers have in common. Whole objects are built in `render`.
+//! Parts of Kubernetes objects that brokers and Kafka Connect workers have in common. `render` assembles them.
 
 use k8s_openapi::api::core::v1::{
-    Affinity, Capabilities, ContainerPort, DownwardAPIVolumeFile, EmptyDirVolumeSource, LocalObjectReference,
-    NodeSelectorRequirement, NodeSelectorTerm, ObjectFieldSelector, PodSecurityContext, PodSpec, SeccompProfile,
-    SecurityContext, ServicePort, ServiceSpec, Volume, VolumeMount,
+    Affinity, Capabilities, ConfigMapVolumeSource, ContainerPort, DownwardAPIVolumeFile, DownwardAPIVolumeSource,
+    EmptyDirVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, KeyToPath, LocalObjectReference,
+    NodeSelectorRequirement, NodeSelectorTerm, ObjectFieldSelector, PodSecurityContext, PodSpec, Probe, SeccompProfile,
+    SecretVolumeSource, SecurityContext, ServicePort, ServiceSpec, Volume, VolumeMount,
 };
-use k8s_openapi::api::networking::v1::{NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort};
+use k8s_openapi::api::networking::v1::{
+    NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
+};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, OwnerReference};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_model::names::{self, Keys};
-use ottla_model::{Object, fingerprint};
+use ottla_model::{Object, ObjectKind, fingerprint};
 use serde_json::Value;
 
 use crate::model::ServiceTemplate;
@@ -44,6 +47,18 @@ pub fn mark_fixed(set: &mut Object) {
     set.body["metadata"]["annotations"][names::FIXED] = Value::String(fixed);
 }
 
+/// Returns the metadata of an object that a resource owns.
+pub fn metadata(name: &str, namespace: &str, labels: Keys, annotations: Keys, owner: OwnerReference) -> ObjectMeta {
+    ObjectMeta {
+        name: Some(name.to_owned()),
+        namespace: Some(namespace.to_owned()),
+        labels: Some(labels),
+        annotations: Some(annotations).filter(|annotations| !annotations.is_empty()),
+        owner_references: Some(vec![owner]),
+        ..ObjectMeta::default()
+    }
+}
+
 /// Returns the user's pod spec with the operator's defaults for the fields that it does not set.
 pub fn pod_spec(laid: &PodSpec, settings: &Settings) -> PodSpec {
     let default_secrets =
@@ -66,11 +81,42 @@ pub fn tmp_volume(size_limit: &str) -> Volume {
     Volume { name: TMP_VOLUME.to_owned(), empty_dir: Some(source), ..Volume::default() }
 }
 
+/// Returns a volume with these entries of a Secret, each with its path, or with all if there are none.
+pub fn secret_volume(name: &str, secret: &str, files: &[(&str, &str)]) -> Volume {
+    let item = |(key, path): &(&str, &str)| KeyToPath { key: (*key).to_owned(), path: (*path).to_owned(), mode: None };
+    let items = (!files.is_empty()).then(|| files.iter().map(item).collect());
+    let source = SecretVolumeSource { secret_name: Some(secret.to_owned()), items, ..SecretVolumeSource::default() };
+    Volume { name: name.to_owned(), secret: Some(source), ..Volume::default() }
+}
+
+/// Returns a volume with a whole ConfigMap.
+pub fn config_volume(name: &str, config_map: String) -> Volume {
+    let source = ConfigMapVolumeSource { name: config_map, ..ConfigMapVolumeSource::default() };
+    Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
+}
+
+/// Returns [`POD_VOLUME`] with these files.
+pub fn pod_volume(files: Vec<DownwardAPIVolumeFile>) -> Volume {
+    let source = DownwardAPIVolumeSource { items: Some(files), default_mode: None };
+    Volume { name: POD_VOLUME.to_owned(), downward_api: Some(source), ..Volume::default() }
+}
+
 /// Returns a file of [`POD_VOLUME`] with the value of a pod's label. It is empty until the pod has the label.
 pub fn label_file(path: &str, key: &str) -> DownwardAPIVolumeFile {
-    let label =
-        ObjectFieldSelector { field_path: format!("metadata.labels['{key}']"), ..ObjectFieldSelector::default() };
-    DownwardAPIVolumeFile { path: path.to_owned(), field_ref: Some(label), ..DownwardAPIVolumeFile::default() }
+    field_file(path, format!("metadata.labels['{key}']"))
+}
+
+/// Returns a file of [`POD_VOLUME`] with the value of one of the pod's own fields.
+pub(crate) fn field_file(path: &str, field_path: String) -> DownwardAPIVolumeFile {
+    let field = ObjectFieldSelector { field_path, api_version: None };
+    DownwardAPIVolumeFile { path: path.to_owned(), field_ref: Some(field), ..DownwardAPIVolumeFile::default() }
+}
+
+/// Returns a variable with the value of one of the pod's own fields, such as `metadata.name`.
+pub fn pod_variable(name: &str, field: &str) -> EnvVar {
+    let field = ObjectFieldSelector { field_path: field.to_owned(), api_version: None };
+    let source = EnvVarSource { field_ref: Some(field), ..EnvVarSource::default() };
+    EnvVar { name: name.to_owned(), value: None, value_from: Some(source) }
 }
 
 /// Returns the default security context of a pod.
@@ -106,6 +152,20 @@ pub fn container_port(name: &str, number: u16) -> ContainerPort {
         container_port: number.into(),
         protocol: Some("TCP".to_owned()),
         ..ContainerPort::default()
+    }
+}
+
+/// Returns an HTTP probe of a named port. The user's values override the defaults.
+pub fn probe(laid: &Probe, port: &str, path: &str, timeout_seconds: i32, period_seconds: i32) -> Probe {
+    let (path, port) = (Some(path.to_owned()), IntOrString::String(port.to_owned()));
+    Probe {
+        http_get: Some(HTTPGetAction { path, port, scheme: Some("HTTP".to_owned()), ..HTTPGetAction::default() }),
+        initial_delay_seconds: laid.initial_delay_seconds,
+        timeout_seconds: laid.timeout_seconds.or(Some(timeout_seconds)),
+        period_seconds: laid.period_seconds.or(Some(period_seconds)),
+        success_threshold: laid.success_threshold.or(Some(1)),
+        failure_threshold: laid.failure_threshold.or(Some(3)),
+        ..Probe::default()
     }
 }
 
@@ -153,6 +213,17 @@ pub fn service_port(name: &str, port: u16) -> ServicePort {
         protocol: Some("TCP".to_owned()),
         ..ServicePort::default()
     }
+}
+
+/// Returns a NetworkPolicy that admits only `ingress` to the pods with these labels.
+pub fn network_policy(metadata: ObjectMeta, pods: Keys, ingress: Vec<NetworkPolicyIngressRule>) -> Object {
+    let spec = NetworkPolicySpec {
+        pod_selector: Some(selector(pods)),
+        policy_types: Some(vec!["Ingress".to_owned()]),
+        ingress: Some(ingress),
+        egress: None,
+    };
+    Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
 }
 
 /// Returns a rule that opens a port to the given peers, or to everyone.

@@ -36,7 +36,7 @@ pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};
 
 use crate::model::{Cluster, Metadata, Restore, Spec};
-use crate::parts::mark;
+use crate::parts::{self, mark};
 use crate::rules::Pass;
 use crate::rules::certificates::Certificates;
 use crate::rules::evictions::Budget;
@@ -101,12 +101,5 @@ fn metadata(spec: &Spec, name: &str, labels: &Keys, template: &Metadata) -> Obje
     all.extend(template.labels.clone());
     all.extend(names::labels(&spec.name));
     all.extend(labels.clone());
-    ObjectMeta {
-        name: Some(name.to_owned()),
-        namespace: Some(spec.namespace.clone()),
-        labels: Some(all),
-        annotations: Some(template.annotations.clone()).filter(|annotations| !annotations.is_empty()),
-        owner_references: Some(vec![spec.owner.clone()]),
-        ..ObjectMeta::default()
-    }
+    parts::metadata(name, &spec.namespace, all, template.annotations.clone(), spec.owner.clone())
 }

@@ -3,10 +3,10 @@
 
 use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
 use ottla_model::names::Keys;
+use ottla_plan::parts::pod_variable;
 
 use super::{JMX_ENTRIES, Wanted};
 use crate::model::{JvmOptions, Metrics, Runtime, Workers};
-use crate::workload::pod_variable;
 
 /// The share of the container's memory for the heap, as in Strimzi.
 const HEAP_PERCENTAGE: &str = "75";

@@ -1,7 +1,6 @@
 //! The Services and the NetworkPolicy of a cluster of workers.
 
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
-use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
 use ottla_model::names::METRICS_PORT;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::model::Metadata;
@@ -21,7 +20,7 @@ pub(super) fn headless_service(workers: &Workers) -> Object {
         ports: Some(vec![parts::service_port(names::REST_PORT_NAME, names::REST_PORT)]),
         ..parts::service_spec(template)
     };
-    let metadata = workers.workload().metadata(&workers.names().component(), &template.metadata);
+    let metadata = workers.metadata(&workers.names().component(), &template.metadata);
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -32,7 +31,7 @@ pub(super) fn api_service(workers: &Workers) -> Object {
     ports.extend(workers.jmx.map(|_| parts::service_port(names::JMX_PORT_NAME, names::JMX_PORT)));
     let spec =
         ServiceSpec { selector: Some(workers.names().selector()), ports: Some(ports), ..parts::service_spec(template) };
-    let metadata = workers.workload().metadata(&workers.names().api_service(), &template.metadata);
+    let metadata = workers.metadata(&workers.names().api_service(), &template.metadata);
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -43,12 +42,6 @@ pub(super) fn policy(workers: &Workers, settings: &Settings) -> Object {
     let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(callers))];
     ingress.extend(workers.metrics.as_ref().map(|_| parts::ingress_rule(METRICS_PORT, None)));
     ingress.extend(workers.jmx.map(|_| parts::ingress_rule(names::JMX_PORT, None)));
-    let spec = NetworkPolicySpec {
-        pod_selector: Some(parts::selector(workers.names().selector())),
-        policy_types: Some(vec!["Ingress".to_owned()]),
-        ingress: Some(ingress),
-        egress: None,
-    };
-    let metadata = workers.workload().metadata(&workers.names().component(), &Metadata::default());
-    Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
+    let metadata = workers.metadata(&workers.names().component(), &Metadata::default());
+    parts::network_policy(metadata, workers.names().selector(), ingress)
 }

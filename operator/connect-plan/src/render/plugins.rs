@@ -16,7 +16,7 @@ use super::{Wanted, environment};
 use crate::model::{Build, Output, Workers};
 use crate::names;
 use crate::references::LOGINS;
-use crate::workload::{base_container, secret_volume};
+use crate::workload::base_container;
 
 /// The volume into which plugins are downloaded.
 const VOLUME: &str = "plugins";
@@ -128,7 +128,7 @@ fn downloader(
         let (name, path) = (format!("logins-{index}"), format!("/etc/ottla-logins/{index}"));
         command.extend(["--credentials".to_owned(), format!("{path}/{LOGINS}")]);
         mounts.push(mount(&name, &path, true));
-        volumes.push(secret_volume(&name, secret));
+        volumes.push(parts::secret_volume(&name, secret, &[]));
     }
     mounts.extend(build.container.volume_mounts.clone());
     // Kubernetes turns `$$` into `$`, and would otherwise expand `$(NAME)` in a URL.
@@ -144,7 +144,7 @@ fn downloader(
 }
 
 fn build_metadata(workers: &Workers, template: &Metadata) -> ObjectMeta {
-    let mut metadata = workers.workload().metadata(&workers.names().build(), template);
+    let mut metadata = workers.metadata(&workers.names().build(), template);
     metadata.labels.get_or_insert_default().extend(workers.names().build_labels());
     metadata
 }

@@ -20,7 +20,7 @@ const HEALTH: Health = Health { port: names::REST_PORT_NAME, liveness: "/health"
 pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
     let workers = wanted.workers;
     let (spec, configuration) = (json!(spec(wanted)), &wanted.configuration.fingerprint);
-    let given = workers.workload().given_metadata();
+    let given = workers.given_metadata();
     let memory = relabel::memory(&given).map(|memory| (shared::GIVEN.to_owned(), memory));
     let revision = surroundings::revision(&[&spec, &json!(configuration)], &given, &workers.templates.service_account);
     let Metadata { mut labels, mut annotations } = given;
@@ -48,7 +48,7 @@ fn spec(wanted: &Wanted<'_>) -> PodSpec {
     }
     plugins::mount_images(workers, &mut volumes, &mut mounts);
     let init_containers = Vec::from_iter(plugins::download(wanted, &mut volumes, &mut mounts));
-    workers.workload().pod_spec(container(wanted), Extras { volumes, mounts, init_containers }, wanted.settings)
+    workers.pod_spec(container(wanted), Extras { volumes, mounts, init_containers }, wanted.settings)
 }
 
 fn container(wanted: &Wanted<'_>) -> Container {
@@ -67,6 +67,6 @@ fn container(wanted: &Wanted<'_>) -> Container {
         command: Some(command),
         env: Some(environment::of_container(wanted)),
         ports: Some(ports),
-        ..workers.workload().container(&wanted.image, HEALTH, wanted.settings)
+        ..workers.container(&wanted.image, HEALTH, wanted.settings)
     }
 }

@@ -57,15 +57,7 @@ pub fn entry(place: &Place<'_>, key: &str, findings: &mut Findings) -> SecretEnt
 
 /// Reads the name of a Secret.
 pub(super) fn secret_name(place: &Place<'_>, findings: &mut Findings) -> String {
-    let name = optional(place).unwrap_or_default();
-    if !ottla_model::names::is_valid(&name) {
-        findings.refuse(
-            WORKERS,
-            place.path(),
-            format!("must be the name of a Secret in this namespace (got {name:?})"),
-        );
-    }
-    name
+    super::object_name(place, "Secret", WORKERS, findings)
 }
 
 fn bootstrap_servers(place: &Place<'_>, findings: &mut Findings) -> String {

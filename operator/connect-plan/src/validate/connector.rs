@@ -46,7 +46,7 @@ pub(super) fn read(
     let place = place.enter();
     let mut config_map = |section: &str, field: &str| {
         let reference = place.field(section).field(field);
-        reference.is_present().then(|| config_map_name(&reference.field("name"), subject, findings))
+        reference.is_present().then(|| super::object_name(&reference.field("name"), "ConfigMap", subject, findings))
     };
     Connector {
         name: name.to_owned(),
@@ -56,19 +56,6 @@ pub(super) fn read(
         state: state(&place, subject, findings),
         auto_restart: auto_restart(&place.field("autoRestart"), subject, findings),
     }
-}
-
-/// Reads the name of a ConfigMap.
-pub(super) fn config_map_name(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> String {
-    let name = place.text().unwrap_or_default();
-    if !ottla_model::names::is_valid(name) {
-        findings.refuse(
-            subject,
-            place.path(),
-            format!("must be the name of a ConfigMap in this namespace (got {name:?})"),
-        );
-    }
-    name.to_owned()
 }
 
 /// Returns the complete configuration. The fields take precedence over the same settings in `config`, which are often

@@ -9,7 +9,7 @@ use ottla_plan::image::Image;
 use ottla_plan::validate::template;
 use serde_json::Value;
 
-use super::{WORKERS, connector, optional, required};
+use super::{WORKERS, optional, required};
 use crate::model::{ConfigMapEntry, Jmx, JvmOptions, Logging, Metrics, Properties};
 
 /// The first Strimzi release whose images read the worker's settings from a file rather than from variables.
@@ -138,7 +138,7 @@ pub fn logging(place: &Place<'_>, findings: &mut Findings) -> Logging {
     }
     let older = place.field("name");
     if older.is_present() && !place.field("valueFrom").is_present() {
-        let config_map = connector::config_map_name(&older, WORKERS, findings);
+        let config_map = super::object_name(&older, "ConfigMap", WORKERS, findings);
         return Logging::External(ConfigMapEntry { config_map, key: "log4j.properties".to_owned() });
     }
     Logging::External(config_map_entry(place, findings))
@@ -198,7 +198,7 @@ pub fn config_map_entry(section: &Place<'_>, findings: &mut Findings) -> ConfigM
         place.field("optional").take();
     }
     ConfigMapEntry {
-        config_map: connector::config_map_name(&place.field("name"), WORKERS, findings),
+        config_map: super::object_name(&place.field("name"), "ConfigMap", WORKERS, findings),
         key: required(&place.field("key"), "name the entry of the ConfigMap", WORKERS, findings),
     }
 }

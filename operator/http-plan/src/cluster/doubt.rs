@@ -47,7 +47,7 @@ pub(super) fn warn(
 }
 
 fn admits(peer: &Value, servers: &Servers) -> bool {
-    let mut of_pods = servers.workload().given_metadata().labels;
+    let mut of_pods = servers.given_metadata().labels;
     of_pods.extend(servers.names().labels());
     let of_namespace = names::keys([("kubernetes.io/metadata.name", &servers.namespace)]);
     peer["ipBlock"].is_null()

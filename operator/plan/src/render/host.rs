@@ -1,13 +1,13 @@
 //! The parts of a pod that node port listeners need: a file with the machine's address, filled from an annotation that
 //! the operator sets.
 
-use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar, EnvVarSource, ObjectFieldSelector};
+use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar};
 use ottla_model::names;
 use ottla_model::view::Pod;
 
 use super::rack::POD_PATH;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
-use crate::parts::POD_VOLUME;
+use crate::parts::{self, POD_VOLUME};
 use crate::rules::hosts;
 
 /// The environment variable with the pod's `status.hostIP`.
@@ -40,9 +40,7 @@ pub(super) fn options(cluster: &Cluster, pool: &Pool) -> Vec<String> {
 /// Returns the environment variable that the options refer to.
 pub(super) fn variable(cluster: &Cluster, pool: &Pool) -> Option<EnvVar> {
     listeners(cluster, pool).next()?;
-    let address = ObjectFieldSelector { field_path: "status.hostIP".to_owned(), ..ObjectFieldSelector::default() };
-    let source = EnvVarSource { field_ref: Some(address), ..EnvVarSource::default() };
-    Some(EnvVar { name: HOST.to_owned(), value: None, value_from: Some(source) })
+    Some(parts::pod_variable(HOST, "status.hostIP"))
 }
 
 /// Returns the address files. They are empty until the pod has the annotations.
@@ -50,15 +48,8 @@ pub(super) fn files(cluster: &Cluster, pool: &Pool) -> Vec<DownwardAPIVolumeFile
     let mut annotations: Vec<String> = listeners(cluster, pool).map(hosts::annotation).collect();
     annotations.sort();
     annotations.dedup();
-    let file = |annotation: String| {
-        let field_path = format!("metadata.annotations['{annotation}']");
-        let field = ObjectFieldSelector { field_path, ..ObjectFieldSelector::default() };
-        DownwardAPIVolumeFile {
-            path: file(&annotation).to_owned(),
-            field_ref: Some(field),
-            ..DownwardAPIVolumeFile::default()
-        }
-    };
+    let file =
+        |annotation: String| parts::field_file(file(&annotation), format!("metadata.annotations['{annotation}']"));
     annotations.into_iter().map(file).collect()
 }
 

@@ -6,12 +6,10 @@
 
 use k8s_openapi::api::core::v1::Volume as PodVolume;
 use k8s_openapi::api::core::v1::{
-    ConfigMapKeySelector, ConfigMapVolumeSource, Container, DownwardAPIVolumeSource, EmptyDirVolumeSource, EnvVar,
-    EnvVarSource, HTTPGetAction, ObjectFieldSelector, PodSpec, PodTemplateSpec, Probe, SecretVolumeSource,
+    ConfigMapKeySelector, Container, EmptyDirVolumeSource, EnvVar, EnvVarSource, PodSpec, PodTemplateSpec, Probe,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_model::view::Pod;
 use ottla_model::{fingerprint, names};
 use serde_json::Value;
@@ -127,18 +125,10 @@ fn reads_account(cluster: &Cluster, pool: &Pool) -> bool {
 
 fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
     let named = |name: &str| PodVolume { name: name.to_owned(), ..PodVolume::default() };
-    let config = ConfigMapVolumeSource {
-        name: names::pool_config(&cluster.name, &pool.name),
-        ..ConfigMapVolumeSource::default()
-    };
-    let certificates = SecretVolumeSource {
-        secret_name: Some(names::pool_certificates(&cluster.name, &pool.name)),
-        ..SecretVolumeSource::default()
-    };
     let tmp_size = pool.templates.pod_spec.tmp_size_limit.as_deref().unwrap_or(TMP_SIZE);
     let mut volumes = vec![
-        PodVolume { config_map: Some(config), ..named(CONFIG_VOLUME) },
-        PodVolume { secret: Some(certificates), ..named(CERTIFICATES_VOLUME) },
+        parts::config_volume(CONFIG_VOLUME, names::pool_config(&cluster.name, &pool.name)),
+        parts::secret_volume(CERTIFICATES_VOLUME, &names::pool_certificates(&cluster.name, &pool.name), &[]),
         parts::tmp_volume(tmp_size),
     ];
     volumes.extend(downward_api_volume(cluster, pool));
@@ -155,12 +145,7 @@ fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
 /// Returns the downward API volume through which a scheduled pod learns its rack and its machine's address.
 fn downward_api_volume(cluster: &Cluster, pool: &Pool) -> Option<PodVolume> {
     let files: Vec<_> = rack::file(cluster, pool).into_iter().chain(host::files(cluster, pool)).collect();
-    let source = DownwardAPIVolumeSource { items: Some(files).filter(|files| !files.is_empty()), default_mode: None };
-    source.items.is_some().then(|| PodVolume {
-        name: parts::POD_VOLUME.to_owned(),
-        downward_api: Some(source),
-        ..PodVolume::default()
-    })
+    (!files.is_empty()).then(|| parts::pod_volume(files))
 }
 
 fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
@@ -271,14 +256,7 @@ pub(crate) fn has_certificates(pod: Pod<'_>) -> bool {
 
 /// Returns the settings that both containers share.
 fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings: &Settings) -> Container {
-    let pod_name = EnvVarSource {
-        field_ref: Some(ObjectFieldSelector {
-            field_path: "metadata.name".to_owned(),
-            ..ObjectFieldSelector::default()
-        }),
-        ..EnvVarSource::default()
-    };
-    let mut environment = vec![EnvVar { name: "POD_NAME".to_owned(), value: None, value_from: Some(pod_name) }];
+    let mut environment = vec![parts::pod_variable("POD_NAME", "metadata.name")];
     // Users cannot override the variables that the pod needs to find its configuration.
     let is_own = |name: &str| ["POD_NAME", QUORUM, KEEP].contains(&name);
     environment.extend(template.environment.iter().filter(|variable| !is_own(&variable.name)).cloned());
@@ -303,36 +281,13 @@ fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings
 /// The startup probe suspends the liveness probe during that time. It runs every second, so it does not delay a fast
 /// start.
 fn startup_probe() -> Probe {
-    Probe {
-        http_get: Some(http_get_action("/healthz")),
-        timeout_seconds: Some(5),
-        period_seconds: Some(1),
-        failure_threshold: Some(STARTUP_SECONDS_MAX),
-        ..Probe::default()
-    }
-}
-
-/// Returns a request to the node's HTTP endpoint.
-fn http_get_action(path: &str) -> HTTPGetAction {
-    HTTPGetAction {
-        path: Some(path.to_owned()),
-        port: IntOrString::String(names::METRICS_PORT_NAME.to_owned()),
-        scheme: Some("HTTP".to_owned()),
-        ..HTTPGetAction::default()
-    }
+    let laid = Probe { period_seconds: Some(1), failure_threshold: Some(STARTUP_SECONDS_MAX), ..Probe::default() };
+    Probe { success_threshold: None, ..probe("/healthz", &laid) }
 }
 
 /// Returns a probe. The user's values override the defaults, which suit a node that starts within a second.
 fn probe(path: &str, laid: &Probe) -> Probe {
-    Probe {
-        http_get: Some(http_get_action(path)),
-        initial_delay_seconds: laid.initial_delay_seconds,
-        timeout_seconds: laid.timeout_seconds.or(Some(5)),
-        period_seconds: laid.period_seconds.or(Some(if path == "/readyz" { 1 } else { 10 })),
-        success_threshold: laid.success_threshold.or(Some(1)),
-        failure_threshold: laid.failure_threshold.or(Some(3)),
-        ..Probe::default()
-    }
+    parts::probe(laid, names::METRICS_PORT_NAME, path, 5, if path == "/readyz" { 1 } else { 10 })
 }
 
 /// Returns the fingerprint of the settings that a pool's nodes read only at startup.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaUser, Kind};
 use ottla_model::tenancy::{home_of, tenant_of};
 use ottla_model::{Object, ObjectKind, names, window};
@@ -190,14 +189,8 @@ pub(super) fn render(
     labels.extend(template.labels.clone());
     labels.extend(names::user_labels(resource.label(names::CLUSTER).unwrap_or_default(), resource.name()));
     labels.extend(tenant_of(resource).map(|_| (names::CLUSTER_NAMESPACE.to_owned(), home_of(resource).to_owned())));
-    let metadata = ObjectMeta {
-        name: Some(stored.name.clone()),
-        namespace: Some(resource.namespace().to_owned()),
-        labels: Some(labels),
-        annotations: Some(annotations).filter(|annotations| !annotations.is_empty()),
-        owner_references: Some(vec![validate::owner(&resource.metadata, Kind::KafkaUser)]),
-        ..ObjectMeta::default()
-    };
+    let owner = validate::owner(&resource.metadata, Kind::KafkaUser);
+    let metadata = parts::metadata(&stored.name, resource.namespace(), labels, annotations, owner);
     let data = contents.data.iter().map(|(entry, value)| (entry.clone(), ByteString(value.clone()))).collect();
     let secret = core::Secret { metadata, data: Some(data), ..core::Secret::default() };
     let mut object = Object::new(ObjectKind::Secret, &secret);

@@ -4,10 +4,7 @@
 //! volumes, so it reaches a store in the same ways as tiered storage.
 
 use k8s_openapi::api::batch::v1::{Job, JobSpec};
-use k8s_openapi::api::core::v1::{
-    Affinity, Container, KeyToPath, PodSpec, PodTemplateSpec, ResourceRequirements, SecretVolumeSource, Volume,
-};
-use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
+use k8s_openapi::api::core::v1::{Affinity, Container, PodSpec, PodTemplateSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_model::names::{self, Keys};
@@ -36,8 +33,8 @@ pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) 
     let [certificate, key] = ["crt", "key"].map(|kind| format!("{}.{kind}", names::OPERATOR_IDENTITY));
     let files = [(names::TRUSTSTORE, "ca.crt"), (&certificate, "tls.crt"), (&key, "tls.key")];
     let mut volumes = vec![
-        secret_volume(STORE, &request.secret, &[(STORE_KEY, STORE_KEY)]),
-        secret_volume(CERTIFICATES, &names::operator_certificates(&cluster.name), &files),
+        parts::secret_volume(STORE, &request.secret, &[(STORE_KEY, STORE_KEY)]),
+        parts::secret_volume(CERTIFICATES, &names::operator_certificates(&cluster.name), &files),
     ];
     volumes.extend(templates.pod_spec.spec.volumes.iter().flatten().cloned());
     let node_affinity = templates.pod_spec.spec.affinity.as_ref().and_then(|all| all.node_affinity.clone());
@@ -78,17 +75,8 @@ fn keeps_apart(pod: &PodSpec, key: &str) -> bool {
 }
 
 pub(super) fn policy(cluster: &Cluster) -> Object {
-    let spec = NetworkPolicySpec {
-        pod_selector: Some(parts::selector(names::selector(&cluster.name))),
-        policy_types: Some(vec!["Ingress".to_owned()]),
-        ingress: Some(vec![parts::ingress_rule(
-            names::REPLICATION_PORT,
-            Some(vec![parts::peer(selector(cluster), None)]),
-        )]),
-        egress: None,
-    };
-    let policy = NetworkPolicy { metadata: metadata(cluster, "backup"), spec: Some(spec) };
-    let mut object = Object::new(ObjectKind::NetworkPolicy, &policy);
+    let rule = parts::ingress_rule(names::REPLICATION_PORT, Some(vec![parts::peer(selector(cluster), None)]));
+    let mut object = parts::network_policy(metadata(cluster, "backup"), names::selector(&cluster.name), vec![rule]);
     parts::mark(&mut object);
     object
 }
@@ -127,14 +115,6 @@ fn container(cluster: &Cluster, request: &Request, template: ContainerTemplate, 
     }
 }
 
-fn secret_volume(name: &str, secret: &str, files: &[(&str, &str)]) -> Volume {
-    let items =
-        files.iter().map(|(key, path)| KeyToPath { key: (*key).to_owned(), path: (*path).to_owned(), mode: None });
-    let source =
-        SecretVolumeSource { secret_name: Some(secret.to_owned()), items: Some(items.collect()), ..Default::default() };
-    Volume { name: name.to_owned(), secret: Some(source), ..Volume::default() }
-}
-
 /// Returns labels with a kind of their own, so that no rule takes these pods for nodes.
 fn selector(cluster: &Cluster) -> Keys {
     names::keys([
@@ -145,11 +125,6 @@ fn selector(cluster: &Cluster) -> Keys {
 }
 
 fn metadata(cluster: &Cluster, task: &str) -> ObjectMeta {
-    ObjectMeta {
-        name: Some(name(cluster, task)),
-        namespace: Some(cluster.namespace.clone()),
-        labels: Some(cluster.inherited_labels.clone().into_iter().chain(selector(cluster)).collect()),
-        owner_references: Some(vec![cluster.owner.clone()]),
-        ..ObjectMeta::default()
-    }
+    let labels = cluster.inherited_labels.clone().into_iter().chain(selector(cluster)).collect();
+    parts::metadata(&name(cluster, task), &cluster.namespace, labels, Keys::new(), cluster.owner.clone())
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::{KeyToPath, SecretVolumeSource, Volume};
 use ottla_model::document::Place;
 
 use crate::model::{Authentication, Listener, Pool};
@@ -27,9 +26,8 @@ pub(super) fn mount(listener: &Listener, pools: &mut [Pool]) {
     let Authentication::Custom { secrets, .. } = &listener.authentication else { return };
     let folder = format!("custom-listener-{}-{}", listener.name, listener.port);
     for (index, (secret, keys)) in secrets.iter().enumerate() {
-        let items = keys.iter().map(|key| KeyToPath { key: key.clone(), path: key.clone(), mode: None }).collect();
-        let source = SecretVolumeSource { secret_name: Some(secret.clone()), items: Some(items), ..Default::default() };
-        let volume = Volume { name: format!("{folder}-{index}"), secret: Some(source), ..Volume::default() };
+        let files: Vec<_> = keys.iter().map(|key| (key.as_str(), key.as_str())).collect();
+        let volume = parts::secret_volume(&format!("{folder}-{index}"), secret, &files);
         let mount = parts::mount(&volume.name, &format!("{PATH}/{folder}/{secret}"), true);
         for pool in pools.iter_mut().filter(|pool| pool.is_broker) {
             pool.templates.pod_spec.spec.volumes.get_or_insert_default().push(volume.clone());
