@@ -318,14 +318,12 @@ impl Supervisor {
         let home = kafka.namespace();
         let mut world = self.world(home);
         for _ in 0..ROUNDS_MAX {
-            let mut plan = plan_kafka(kafka, &self.manifests.pools, &world, &self.settings, now());
+            let plan = plan_kafka(kafka, &self.manifests.pools, &world, &self.settings, now());
             if plan.questions.is_empty() {
                 return Ok(plan);
             }
-            for question in std::mem::take(&mut plan.questions) {
-                let answer = self.answer(home, &question, constrains_key_algorithm(kafka)).await?;
-                world.learn(question, answer);
-            }
+            self.answer_all(home, plan.questions, &mut world, constrains_key_algorithm(kafka), Socket::is_internal)
+                .await?;
         }
         Err(LocalError::Questions(format!("Kafka {home}/{}", kafka.name())))
     }
@@ -339,12 +337,30 @@ impl Supervisor {
         world
     }
 
-    async fn answer(&mut self, home: &str, question: &Question, needs_rsa: bool) -> Result<Answer, LocalError> {
+    /// Answers the questions of a plan. `is_internal` tells which sockets need not have their usual port.
+    async fn answer_all(
+        &mut self,
+        home: &str,
+        questions: Vec<Question>,
+        world: &mut World,
+        needs_rsa: bool,
+        is_internal: impl Fn(&Socket) -> bool,
+    ) -> Result<(), LocalError> {
+        for question in questions {
+            let answer = match &question {
+                Question::Ports(sockets) => self.assign_ports(home, sockets, &is_internal),
+                _ => self.answer(&question, needs_rsa).await?,
+            };
+            world.learn(question, answer);
+        }
+        Ok(())
+    }
+
+    async fn answer(&mut self, question: &Question, needs_rsa: bool) -> Result<Answer, LocalError> {
         if let Some(answer) = ottla_administration::answer(question).await {
             return Ok(answer);
         }
         Ok(match question {
-            Question::Ports(sockets) => self.assign_ports(home, sockets, Socket::is_internal),
             Question::PrivateKey { size: KeySize::Authority | KeySize::Node, .. } if needs_rsa => {
                 let making = tokio::task::spawn_blocking(|| PrivateKey::generate(KeySize::Node));
                 Answer::PrivateKey(making.await.expect("making a key does not panic")?)

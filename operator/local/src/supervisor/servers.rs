@@ -8,7 +8,6 @@ use ottla_administration::schemas;
 use ottla_crds::{KafkaUser, Kind, SchemaResource, ServerResource};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, management_port, plan_servers, schema};
 use ottla_model::{Object, ObjectKind};
-use ottla_plan::Question;
 use ottla_plan::platform::Socket;
 use ottla_plan::question::ROUNDS_MAX;
 use serde_json::json;
@@ -78,17 +77,11 @@ impl Supervisor {
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings, password) = (kafka.as_ref(), &self.settings, ottla_pki::random_password);
             let (others, now) = (&Vec::from_iter(&self.manifests.servers), now());
-            let mut plan = plan_servers(&Inputs { resource, others, kafka, world: &world, settings, now, password });
+            let plan = plan_servers(&Inputs { resource, others, kafka, world: &world, settings, now, password });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }
-            for question in std::mem::take(&mut plan.plan.questions) {
-                let answer = match &question {
-                    Question::Ports(sockets) => self.assign_ports(home, sockets, is_internal),
-                    _ => self.answer(home, &question, false).await?,
-                };
-                world.learn(question, answer);
-            }
+            self.answer_all(home, plan.plan.questions, &mut world, false, is_internal).await?;
         }
         Err(LocalError::Questions(format!("{} {home}/{}", resource.kind.name(), resource.name())))
     }

@@ -10,7 +10,6 @@ use ottla_crds::{Kind, WorkerResource};
 use ottla_model::ObjectKind;
 use ottla_model::condition::{dated, underway};
 use ottla_model::view::Meta;
-use ottla_plan::Question;
 use ottla_plan::question::ROUNDS_MAX;
 use serde_json::{Value, json};
 
@@ -82,19 +81,13 @@ impl Supervisor {
         let mut world = self.world(home);
         for _ in 0..ROUNDS_MAX {
             let (settings, password) = (&self.settings, ottla_pki::random_password);
-            let mut plan = plan_workers(&Inputs { resource, others, world: &world, settings, now: now(), password });
+            let plan = plan_workers(&Inputs { resource, others, world: &world, settings, now: now(), password });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }
-            for question in std::mem::take(&mut plan.plan.questions) {
-                let answer = match &question {
-                    // A JVM opens its port seconds after its start. If the worker of another state folder took 8083
-                    // meanwhile, it would pass for ours, and get our connectors in place of its own.
-                    Question::Ports(sockets) => self.assign_ports(home, sockets, |socket| socket.port == REST_PORT),
-                    _ => self.answer(home, &question, false).await?,
-                };
-                world.learn(question, answer);
-            }
+            // A JVM opens its port seconds after its start. If the worker of another state folder took 8083
+            // meanwhile, it would pass for ours, and get our connectors in place of its own.
+            self.answer_all(home, plan.plan.questions, &mut world, false, |socket| socket.port == REST_PORT).await?;
         }
         Err(LocalError::Questions(format!("{} {home}/{}", resource.kind.name(), resource.name())))
     }
