@@ -1,11 +1,7 @@
 //! One type for the objects of all kinds, because each type that a watch or a request is compiled for adds to the size of
 //! the program.
 
-use std::borrow::Cow;
-
-use kube::Resource;
 use kube::api::{ApiResource, GroupVersionKind, ObjectMeta};
-use kube::core::DynamicResourceScope;
 use ottla_crds::Kind;
 use ottla_crds::shallow::Content;
 use serde::{Deserialize, Serialize, Serializer};
@@ -65,31 +61,4 @@ impl std::fmt::Debug for Document {
     }
 }
 
-impl Resource for Document {
-    type DynamicType = ApiResource;
-    type Scope = DynamicResourceScope;
-
-    fn kind(resource: &ApiResource) -> Cow<'_, str> {
-        resource.kind.as_str().into()
-    }
-
-    fn group(resource: &ApiResource) -> Cow<'_, str> {
-        resource.group.as_str().into()
-    }
-
-    fn version(resource: &ApiResource) -> Cow<'_, str> {
-        resource.version.as_str().into()
-    }
-
-    fn plural(resource: &ApiResource) -> Cow<'_, str> {
-        resource.plural.as_str().into()
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
-    }
-}
+ottla_watch::resource_of_any_kind!(Document);

@@ -1,5 +1,5 @@
-//! The parts of a Kubernetes watch that the operator and the console share: its scope, and the delay before it starts
-//! again after a failure.
+//! The parts of a Kubernetes watch that the operator and the console share: its scope, the type of its objects, and
+//! the delay before it starts again after a failure.
 
 use std::time::Duration;
 
@@ -21,6 +21,41 @@ where
         Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
         None => Api::all_with(client.clone(), kind),
     }
+}
+
+/// Implements [`Resource`] for a type that has a field `metadata`, and holds objects of any kind.
+#[macro_export]
+macro_rules! resource_of_any_kind {
+    ($name:ty) => {
+        impl kube::Resource for $name {
+            type DynamicType = kube::api::ApiResource;
+            type Scope = kube::core::DynamicResourceScope;
+
+            fn kind(resource: &Self::DynamicType) -> std::borrow::Cow<'_, str> {
+                resource.kind.as_str().into()
+            }
+
+            fn group(resource: &Self::DynamicType) -> std::borrow::Cow<'_, str> {
+                resource.group.as_str().into()
+            }
+
+            fn version(resource: &Self::DynamicType) -> std::borrow::Cow<'_, str> {
+                resource.version.as_str().into()
+            }
+
+            fn plural(resource: &Self::DynamicType) -> std::borrow::Cow<'_, str> {
+                resource.plural.as_str().into()
+            }
+
+            fn meta(&self) -> &kube::api::ObjectMeta {
+                &self.metadata
+            }
+
+            fn meta_mut(&mut self) -> &mut kube::api::ObjectMeta {
+                &mut self.metadata
+            }
+        }
+    };
 }
 
 /// kube's default backoff, reset by time instead of by events. A watch emits an event before every list, even one that

@@ -10,7 +10,7 @@ mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::stream::FuturesUnordered;
@@ -25,7 +25,7 @@ pub(crate) use self::metrics::register;
 use self::resources::Resources;
 use self::store::ApiStore;
 use crate::clusters::Key;
-use crate::context::{Context, now};
+use crate::context::{Context, lock, now};
 use crate::error::Error;
 
 /// How many balancers run a pass at the same time. Each holds all replicas of its cluster in memory meanwhile.
@@ -166,8 +166,4 @@ async fn balance(context: &Context, resources: &Resources, slot: Arc<Slot>) {
         tokio::time::sleep(PASSES_APART).await;
         let _ = tokio::time::timeout(delay.saturating_sub(PASSES_APART), slot.wake.notified()).await;
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use ottla_model::tenancy::{qualify, split};
@@ -16,6 +16,7 @@ use ottla_plan::rules::logging::OperatorLevels;
 use ottla_plan::tenancy::Tenants;
 use tokio::sync::watch;
 
+use crate::context::lock;
 use crate::session::Sessions;
 
 /// A cluster as the topic and user controllers see it.
@@ -143,7 +144,7 @@ impl Clusters {
     pub(crate) fn learn(&self, namespace: &str, name: &str, mut link: Link) {
         namespace.clone_into(&mut link.home);
         let key = (namespace.to_owned(), name.to_owned());
-        let mut links = self.links();
+        let mut links = lock(&self.links);
         if !links.get(&key).is_some_and(|known| known.absorbs(&link)) {
             if let Some(known) = links.get(&key) {
                 known.is_replaced.store(true, Ordering::Relaxed);
@@ -160,7 +161,7 @@ impl Clusters {
 
     /// Removes a cluster.
     pub(crate) fn forget(&self, namespace: &str, name: &str) {
-        let forgotten = self.links().remove(&(namespace.to_owned(), name.to_owned()));
+        let forgotten = lock(&self.links).remove(&(namespace.to_owned(), name.to_owned()));
         if let Some(link) = forgotten {
             link.is_replaced.store(true, Ordering::Relaxed);
             self.changes.send_replace(());
@@ -171,7 +172,7 @@ impl Clusters {
     /// namespace takes precedence, and yields `None` if it serves another namespace. Without one, this is a cluster
     /// elsewhere that serves `namespace`.
     pub(crate) fn of(&self, part: Part, namespace: &str, name: &str) -> Option<Arc<Link>> {
-        let links = self.links();
+        let links = lock(&self.links);
         let named = || links.iter().filter(|((_, cluster), _)| cluster == name);
         let serves = |link: &Link| part.served(link) == Some(namespace);
         let found = match named().find(|((home, _), _)| home == namespace) {
@@ -183,12 +184,12 @@ impl Clusters {
 
     /// Returns the grants of a cluster that this operator runs.
     pub(crate) fn tenants(&self, namespace: &str, name: &str) -> Option<Tenants> {
-        self.links().get(&(namespace.to_owned(), name.to_owned())).map(|link| link.tenants())
+        lock(&self.links).get(&(namespace.to_owned(), name.to_owned())).map(|link| link.tenants())
     }
 
     /// Returns the namespace whose topics or users a cluster serves, if that is not its own.
     pub(crate) fn served_instead(&self, part: Part, namespace: &str, name: &str) -> Option<String> {
-        let links = self.links();
+        let links = lock(&self.links);
         let served = part.served(links.get(&(namespace.to_owned(), name.to_owned()))?)?;
         (served != namespace).then(|| served.to_owned())
     }
@@ -200,10 +201,10 @@ impl Clusters {
             let served = part.served(link).map(|namespace| (namespace.to_owned(), name.clone()));
             [Some((home.clone(), name.clone())), served]
         };
-        let keys: BTreeSet<Key> = self.links().iter().flat_map(homes_and_served).flatten().collect();
+        let keys: BTreeSet<Key> = lock(&self.links).iter().flat_map(homes_and_served).flatten().collect();
         let mut all: BTreeMap<Key, Arc<Link>> =
             keys.into_iter().filter_map(|key| Some((key.clone(), self.of(part, &key.0, &key.1)?))).collect();
-        for ((home, name), link) in self.links().iter() {
+        for ((home, name), link) in lock(&self.links).iter() {
             for tenant in link.tenants().namespaces() {
                 all.insert((tenant.to_owned(), qualify(Some(home), name)), Arc::clone(link));
             }
@@ -219,10 +220,6 @@ impl Clusters {
             changes.changed().await.ok()?;
             Some(((), changes))
         })
-    }
-
-    fn links(&self) -> MutexGuard<'_, BTreeMap<Key, Arc<Link>>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

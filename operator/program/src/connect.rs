@@ -19,25 +19,26 @@ mod workers;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use futures::StreamExt;
-use futures::stream::{self, BoxStream, FuturesUnordered};
+use futures::stream::BoxStream;
 use kube::ResourceExt;
 use ottla_administration::connectors::MirrorPasses;
 use ottla_crds::Kind;
 use ottla_model::names;
 use serde_json::Value;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::Instant;
 
 use self::link::Link;
 use crate::compact::CompactAny;
-use crate::context::Context;
+use crate::context::{Context, lock};
 use crate::error::Error;
 use crate::observe;
 use crate::owner::{Reference, reference};
-use crate::queue::{Item, Part, Queue, STOP_MAX};
-use crate::resources::{self, Change, Resources, Source};
+use crate::queue::{Item, Part, Queue};
+use crate::resources::{self, Change, Resources};
 use crate::watched::Caches;
 
 /// The state of the controller. No borrow is held across an await.
@@ -72,43 +73,23 @@ struct Cluster {
 pub(crate) async fn run(
     context: &Context,
     caches: Caches,
-    mut woken: BoxStream<'static, Reference>,
+    woken: BoxStream<'static, Reference>,
     stop: impl Future<Output = ()>,
 ) {
     let kinds = [&Kind::WORKERS[..], &[Kind::KafkaConnector]].concat();
-    let sources = resources::sources(&kinds, &caches);
-    let watch = |source: &Source| source.clone().watch(context, caches[&source.namespace].failures().clone());
-    let mut news = stream::select_all(sources.iter().map(watch));
-    let connect = Connect::new(context, caches, &sources);
-    resources::count(context, &connect.resources, &kinds);
-    let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
-    loop {
-        // Which of two conflicting resources may run is known only once all have been listed.
-        let has_started = connect.resources().has_started();
-        while has_started && let Some(item) = connect.start_next() {
-            passes.push(connect.pass(item));
-        }
-        let next = connect.queue.borrow().next().filter(|_| has_started);
-        tokio::select! {
-            () = &mut stop => break,
-            Some((source, news)) = news.next() => {
-                let changes = connect.resources().on_news(&source, news);
-                changes.iter().for_each(|change| connect.on_change(change));
-            }
-            Some(cluster) = woken.next() => connect.on_object(&cluster),
-            Some(()) = passes.next() => {}
-            () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
-        }
-    }
-    let _ = timeout(STOP_MAX, passes.collect::<()>()).await;
+    let connect = Connect::new(context, caches);
+    let woken = woken.map(|cluster| connect.on_object(&cluster));
+    let (on_change, pass) = (|change: &Change| connect.on_change(change), async |item: &Item| connect.pass(item).await);
+    let state = (&connect.resources, &connect.queue);
+    resources::run((context, &connect.caches), state, &kinds, woken, on_change, pass, stop).await;
 }
 
 impl<'a> Connect<'a> {
-    fn new(context: &'a Context, caches: Caches, sources: &[Source]) -> Connect<'a> {
+    fn new(context: &'a Context, caches: Caches) -> Connect<'a> {
         Connect {
             context,
             caches,
-            resources: Arc::new(Mutex::new(Resources::new(sources))),
+            resources: Arc::default(),
             queue: RefCell::default(),
             clusters: RefCell::default(),
             patched: RefCell::default(),
@@ -117,9 +98,6 @@ impl<'a> Connect<'a> {
     }
 
     fn on_change(&self, Change { id, versions }: &Change) {
-        if let Some(latest) = versions.last() {
-            self.context.metrics.on_watched(id.kind, &latest.0);
-        }
         if id.kind == Kind::KafkaConnector {
             // If the label has changed, one cluster loses the connector and another gets it.
             for version in versions {
@@ -151,12 +129,8 @@ impl<'a> Connect<'a> {
         }
     }
 
-    fn start_next(&self) -> Option<Item> {
-        self.queue.borrow_mut().start(Instant::now())
-    }
-
-    /// Runs one item, and queues it again if it asks for that or fails.
-    async fn pass(&self, item: Item) {
+    /// Runs one item. Returns the delay until its next run, if it asks for one or fails.
+    async fn pass(&self, item: &Item) -> Option<Duration> {
         let (context, cluster) = (self.context, &item.cluster);
         let Reference { kind, namespace, name } = cluster;
         let again = match &item.part {
@@ -172,8 +146,7 @@ impl<'a> Connect<'a> {
                 context.timed(Kind::KafkaConnector, namespace, name, work).await
             }
         };
-        let again_at = again.unwrap_or_else(Some).map(|delay| Instant::now() + delay);
-        self.queue.borrow_mut().finish(item, again_at);
+        again.unwrap_or_else(Some)
     }
 
     fn wake(&self, cluster: &Reference, part: Part) {
@@ -213,6 +186,6 @@ impl<'a> Connect<'a> {
     }
 
     fn resources(&self) -> MutexGuard<'_, Resources> {
-        self.resources.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.resources)
     }
 }

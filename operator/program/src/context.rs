@@ -1,6 +1,6 @@
 //! The state shared by all reconciliations, and the wrapper around each: a timeout, metrics, and logging of failures.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures::Future;
@@ -151,4 +151,9 @@ impl Context {
     pub(crate) fn gone(&self, kind: Kind, namespace: &str, name: &str) {
         self.retries.settled(&format!("{} {namespace}/{name}", kind.name()));
     }
+}
+
+/// Locks a mutex, even if a thread has panicked while it held the lock.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -4,7 +4,7 @@
 //! for each KafkaAccess.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use futures::channel::mpsc::UnboundedSender;
 use kube::runtime::reflector::ObjectRef;
@@ -13,6 +13,7 @@ use ottla_plan::binding::Reference;
 
 use crate::clusters::Key;
 use crate::compact::CompactAccess;
+use crate::context::lock;
 
 /// The channel to the controller that serves a KafkaAccess.
 pub(crate) type Trigger = UnboundedSender<ObjectRef<CompactAccess>>;
@@ -26,13 +27,16 @@ pub(crate) struct Dependents(Mutex<Subscriptions>);
 impl Dependents {
     /// Subscribes a KafkaAccess to the next change of a resource. Call it before reading the resource, or a change may be missed.
     pub(crate) fn subscribe(&self, source: &Reference, namespace: &str, name: &str, trigger: &Trigger) {
-        self.lock().entry(source.clone()).or_default().insert((namespace.to_owned(), name.to_owned()), trigger.clone());
+        lock(&self.0)
+            .entry(source.clone())
+            .or_default()
+            .insert((namespace.to_owned(), name.to_owned()), trigger.clone());
     }
 
     /// Wakes the subscribers of a resource.
     pub(crate) fn wake(&self, kind: Kind, namespace: &str, name: &str) {
         let source = Reference { kind, namespace: namespace.to_owned(), name: name.to_owned() };
-        let subscribers = self.lock().remove(&source).unwrap_or_default();
+        let subscribers = lock(&self.0).remove(&source).unwrap_or_default();
         for ((namespace, name), trigger) in subscribers {
             // Sending fails only after the controller has stopped.
             let _ = trigger.unbounded_send(ObjectRef::new(&name).within(&namespace));
@@ -42,13 +46,9 @@ impl Dependents {
     /// Removes the subscriptions of a deleted KafkaAccess.
     pub(crate) fn forget(&self, namespace: &str, name: &str) {
         let key = (namespace.to_owned(), name.to_owned());
-        self.lock().retain(|_, subscribers| {
+        lock(&self.0).retain(|_, subscribers| {
             subscribers.remove(&key);
             !subscribers.is_empty()
         });
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Subscriptions> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

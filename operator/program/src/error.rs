@@ -1,12 +1,13 @@
 //! Errors of reconciliations, and the backoff after them.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use ottla_administration::connectors::RestError;
 use ottla_client::ClientError;
 
+use crate::context::lock;
 use crate::kubernetes;
 
 /// The delay after the first failure. It doubles with each further one.
@@ -152,7 +153,7 @@ pub(crate) struct Retries {
 impl Retries {
     /// Records a failure, and returns the delay before the retry.
     pub(crate) fn failed(&self, resource: &str) -> Duration {
-        let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut failures = lock(&self.failures);
         let count = failures.entry(resource.to_owned()).or_default();
         *count = count.saturating_add(1);
         wait_after(*count)
@@ -160,7 +161,7 @@ impl Retries {
 
     /// Resets the backoff after a success or a deletion.
     pub(crate) fn settled(&self, resource: &str) {
-        self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(resource);
+        lock(&self.failures).remove(resource);
     }
 }
 
@@ -184,7 +185,7 @@ struct Held {
 impl Rewrites {
     /// Records that `field` of an object was mutated, and suspends further writes.
     pub(crate) fn note(&self, object: &str, wanted: &str, field: &str, now: Instant) {
-        let mut held = self.held();
+        let mut held = lock(&self.held);
         // Drop entries that have not been retried for a long time: the object is gone or no longer wanted.
         held.retain(|_, held| now < held.until + 10 * RETRY_LONGEST);
         let before = held.get(object).filter(|before| before.wanted == wanted).map_or(0, |before| before.count);
@@ -195,18 +196,14 @@ impl Rewrites {
 
     /// Returns the mutated field if writes of the object are currently suspended.
     pub(crate) fn field(&self, object: &str, wanted: &str, now: Instant) -> Option<String> {
-        let held = self.held();
+        let held = lock(&self.held);
         let held = held.get(object).filter(|held| held.wanted == wanted && now < held.until)?;
         Some(held.field.clone())
     }
 
     /// Records that an object was stored as written.
     pub(crate) fn settled(&self, object: &str) {
-        self.held().remove(object);
-    }
-
-    fn held(&self) -> MutexGuard<'_, BTreeMap<String, Held>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.held).remove(object);
     }
 }
 

@@ -3,7 +3,7 @@
 //! A reconciliation is triggered by a change of the resource, its pools or its objects, and periodically.
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::stream::BoxStream;
@@ -19,7 +19,7 @@ use ottla_plan::{Plan, Question, plan_kafka};
 use crate::apply::apply;
 use crate::clusters::Link;
 use crate::compact::CompactKafka;
-use crate::context::{Context, now};
+use crate::context::{Context, lock, now};
 use crate::error::Error;
 use crate::metrics::Present;
 use crate::observe::Observed;
@@ -155,7 +155,7 @@ impl Kafkas {
 
     /// Returns how long a cluster waits before it asks for keys again.
     fn next_key_turn(&self) -> Duration {
-        let (now, mut last) = (Instant::now(), self.last_key_turn.lock().unwrap_or_else(PoisonError::into_inner));
+        let (now, mut last) = (Instant::now(), lock(&self.last_key_turn));
         let mut wait = last.saturating_duration_since(now) + KEY_TURNS_APART;
         if self.context.settings.full_interval < wait {
             wait = KEY_TURNS_APART;

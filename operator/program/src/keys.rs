@@ -5,13 +5,15 @@
 //! keys at once; only a few may then wait for them, so that other reconciliations continue.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey, Role};
 use ottla_plan::Progress;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
+
+use crate::context::lock;
 
 /// The reserve: enough for a three-node cluster with its two authorities and the operator's own certificate.
 const RESERVE: [(KeySize, usize); 3] = [(KeySize::Elliptic, 6), (KeySize::Node, 4), (KeySize::Authority, 2)];
@@ -59,7 +61,7 @@ impl Keys {
     }
 
     fn prepare(&self) {
-        self.reserve().extend(RESERVE.map(|(size, _)| (size, Vec::new())));
+        lock(&self.reserve).extend(RESERVE.map(|(size, _)| (size, Vec::new())));
     }
 
     fn start_with(self: &Arc<Keys>, make: Make) -> std::io::Result<()> {
@@ -77,11 +79,11 @@ impl Keys {
     pub(crate) async fn give(&self, namespace: &str, cluster: &str, holder: &str, size: KeySize) -> PrivateKey {
         let of = (namespace.to_owned(), cluster.to_owned());
         let holder = (holder.to_owned(), size);
-        if let Some(key) = self.given().get(&of).and_then(|keys| keys.get(&holder)) {
+        if let Some(key) = lock(&self.given).get(&of).and_then(|keys| keys.get(&holder)) {
             return key.clone();
         }
         let key = self.take(size).await;
-        self.given().entry(of).or_default().insert(holder, key.clone());
+        lock(&self.given).entry(of).or_default().insert(holder, key.clone());
         key
     }
 
@@ -97,18 +99,14 @@ impl Keys {
         let authorities = [Role::Cluster, Role::Clients].map(|role| names::authority(cluster, role));
         let is_written =
             |holder: &String| authorities.iter().any(|[key, _]| key == holder) && !missing.contains(&holder);
-        if let Some(keys) = self.given().get_mut(&(namespace.to_owned(), cluster.to_owned())) {
+        if let Some(keys) = lock(&self.given).get_mut(&(namespace.to_owned(), cluster.to_owned())) {
             keys.retain(|(holder, _), _| !is_written(holder));
         }
     }
 
     /// Notes that all Secrets of a cluster were written, or that the cluster is gone.
     pub(crate) fn written(&self, namespace: &str, cluster: &str) {
-        self.given().remove(&(namespace.to_owned(), cluster.to_owned()));
-    }
-
-    fn given(&self) -> MutexGuard<'_, BTreeMap<(String, String), Given>> {
-        self.given.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.given).remove(&(namespace.to_owned(), cluster.to_owned()));
     }
 
     /// Takes a key out of the reserve, waiting for one if necessary.
@@ -118,7 +116,7 @@ impl Keys {
             let made = self.made.notified();
             let mut made = std::pin::pin!(made);
             made.as_mut().enable();
-            let key = self.reserve().entry(size).or_default().pop();
+            let key = lock(&self.reserve).entry(size).or_default().pop();
             self.taken.notify_one();
             if let Some(key) = key {
                 return key;
@@ -132,7 +130,7 @@ impl Keys {
             let size = self.next();
             match make(size) {
                 Ok(key) => {
-                    self.reserve().entry(size).or_default().push(key);
+                    lock(&self.reserve).entry(size).or_default().push(key);
                     self.made.notify_waiters();
                 }
                 Err(error) => {
@@ -145,7 +143,7 @@ impl Keys {
 
     /// Waits until the reserve is short of a key, and returns that key's size.
     fn next(&self) -> KeySize {
-        let mut reserve = self.reserve();
+        let mut reserve = lock(&self.reserve);
         loop {
             let lacks = |(size, count): &&(KeySize, usize)| reserve.get(size).is_some_and(|keys| keys.len() < *count);
             if let Some((size, _)) = RESERVE.iter().find(lacks) {
@@ -153,10 +151,6 @@ impl Keys {
             }
             reserve = self.taken.wait(reserve).unwrap_or_else(PoisonError::into_inner);
         }
-    }
-
-    fn reserve(&self) -> MutexGuard<'_, BTreeMap<KeySize, Vec<PrivateKey>>> {
-        self.reserve.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -214,13 +208,13 @@ mod tests {
         keys.start_with(|_| PrivateKey::sample()).unwrap();
         // If all sizes were prepared, this one would come last.
         keys.take(KeySize::Authority).await;
-        assert_eq!(Vec::from_iter(keys.reserve().keys().copied()), [KeySize::Authority]);
+        assert_eq!(Vec::from_iter(lock(&keys.reserve).keys().copied()), [KeySize::Authority]);
 
         let keys = Arc::new(Keys::default());
         keys.prepare();
         keys.start_with(|_| PrivateKey::sample()).unwrap();
         keys.take(KeySize::Authority).await;
-        assert_eq!(keys.reserve()[&KeySize::Node].len(), 4);
+        assert_eq!(lock(&keys.reserve)[&KeySize::Node].len(), 4);
     }
 
     #[test]

@@ -6,7 +6,7 @@ mod reconciliations;
 mod resources;
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use kube::Resource;
@@ -19,6 +19,7 @@ use ottla_vocabulary::Timestamp;
 use self::reconciliations::Reconciliations;
 pub(crate) use self::resources::Present;
 use crate::clusters::Key;
+use crate::context::lock;
 
 type Census = Box<dyn Fn() -> Vec<Present> + Send>;
 type Collector = Box<dyn Fn(&mut Page) + Send>;
@@ -103,10 +104,6 @@ impl Metrics {
         page.add_process();
         page.finish()
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

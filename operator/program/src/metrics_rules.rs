@@ -1,9 +1,11 @@
 //! Checks the rules of `metricsConfig` once for each text, and not on the thread that serves all clusters.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use ottla_plan::rules::metrics::{CheckedRules, check_rules};
+
+use crate::context::lock;
 
 /// The total size of the remembered texts. Strimzi's example has about 8 KB, so this is enough for a thousand different ones.
 const BYTES_MAX: usize = 8 << 20;
@@ -15,22 +17,18 @@ static RESULTS: Mutex<Results> = Mutex::new(Results::new());
 
 /// Returns the result of [`check_rules`].
 pub(crate) async fn check(text: &str) -> Result<CheckedRules, String> {
-    if let Some(known) = results().get(text) {
+    if let Some(known) = lock(&RESULTS).get(text) {
         return known.clone();
     }
     let owned = text.to_owned();
     let checked =
         tokio::task::spawn_blocking(move || check_rules(&owned)).await.expect("checking rules does not panic");
-    let mut results = results();
+    let mut results = lock(&RESULTS);
     if BYTES_MAX < text.len() + results.keys().map(String::len).sum::<usize>() {
         results.clear();
     }
     results.insert(text.to_owned(), checked.clone());
     checked
-}
-
-fn results() -> MutexGuard<'static, Results> {
-    RESULTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::clusters::{Clusters, Key, Link, tenant_of};
 use crate::compact::CompactResource;
-use crate::context::Context;
+use crate::context::{Context, lock};
 use crate::members::{Batch, Done, Members};
 use crate::metrics::Present;
 use crate::session::TENANT_PASSES_MAX;
@@ -45,11 +45,6 @@ pub(crate) trait Reconciler {
 
 /// The resources of a kind, also read by the metrics.
 pub(crate) type Shared<K, M> = Arc<Mutex<Members<K, M>>>;
-
-/// Locks the resources.
-pub(crate) fn lock<K: Marker, M>(members: &Shared<K, M>) -> MutexGuard<'_, Members<K, M>> {
-    members.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Registers the resources that name a cluster with the metrics.
 pub(crate) fn count<K: Marker, M: Default + Send + 'static>(context: &Context, members: &Shared<K, M>) {

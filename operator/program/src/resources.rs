@@ -1,22 +1,27 @@
-//! The watches of the kinds that run Kafka clients and of the resources that belong to them, and their cache.
+//! The watches of the kinds that run Kafka clients and of the resources that belong to them, their cache, and the loop
+//! that runs their passes.
 //!
 //! Each kind is optional: its watch starts once its definition is installed and the operator may list it.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use futures::channel::mpsc;
-use futures::stream::LocalBoxStream;
-use futures::{FutureExt, StreamExt, TryStreamExt, future, stream};
+use futures::stream::{FuturesUnordered, LocalBoxStream};
+use futures::{FutureExt, Stream, StreamExt, TryStreamExt, future, stream};
 use kube::runtime::watcher::{Config, Event};
 use kube::runtime::{WatchStreamExt, watcher};
 use ottla_crds::Kind;
 use ottla_watch::Growing;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::compact::CompactAny;
-use crate::context::Context;
+use crate::context::{Context, lock};
 use crate::metrics::Present;
 use crate::owner::{Reference, reference};
+use crate::queue::{Item, Queue, STOP_MAX};
 use crate::watched::{Caches, Failures};
 use crate::{discovery, kubernetes, wake};
 
@@ -60,8 +65,56 @@ pub(crate) struct Resources {
     filled: BTreeSet<Source>,
 }
 
+/// Fills `resources` from the watches of these kinds, and runs the due items of `queue`, until `stop` completes.
+///
+/// `woken` is only polled, and schedules its items by itself. `pass` returns the delay after which its item runs again.
+pub(crate) async fn run(
+    (context, caches): (&Context, &Caches),
+    (resources, queue): (&Arc<Mutex<Resources>>, &RefCell<Queue>),
+    kinds: &[Kind],
+    mut woken: impl Stream<Item = ()> + Unpin,
+    on_change: impl Fn(&Change),
+    pass: impl AsyncFn(&Item) -> Option<Duration>,
+    stop: impl Future<Output = ()>,
+) {
+    let sources = sources(kinds, caches);
+    let watch = |source: &Source| source.clone().watch(context, caches[&source.namespace].failures().clone());
+    let mut news = stream::select_all(sources.iter().map(watch));
+    let cache = || lock(resources);
+    *cache() = Resources::new(&sources);
+    count(context, resources, kinds);
+    let start_next = || queue.borrow_mut().start(Instant::now());
+    let run = async |item: Item| {
+        let again_at = pass(&item).await.map(|delay| Instant::now() + delay);
+        queue.borrow_mut().finish(item, again_at);
+    };
+    let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
+    loop {
+        // Which of two conflicting resources may run is known only once all have been listed.
+        let has_started = cache().has_started();
+        while has_started && let Some(item) = start_next() {
+            passes.push(run(item));
+        }
+        let next = queue.borrow().next().filter(|_| has_started);
+        tokio::select! {
+            () = &mut stop => break,
+            Some((source, news)) = news.next() => {
+                let changes = cache().on_news(&source, news);
+                for change in &changes {
+                    if let Some(latest) = change.versions.last() { context.metrics.on_watched(change.id.kind, &latest.0); }
+                    on_change(change);
+                }
+            }
+            Some(()) = woken.next() => {}
+            Some(()) = passes.next() => {}
+            () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
+        }
+    }
+    let _ = timeout(STOP_MAX, passes.collect::<()>()).await;
+}
+
 /// Returns the watches for these kinds in every namespace that has a cache.
-pub(crate) fn sources(kinds: &[Kind], caches: &Caches) -> Vec<Source> {
+fn sources(kinds: &[Kind], caches: &Caches) -> Vec<Source> {
     let in_namespace = |namespace: &Option<String>| {
         kinds.iter().map(|&kind| Source { kind, namespace: namespace.clone() }).collect::<Vec<_>>()
     };
@@ -69,11 +122,11 @@ pub(crate) fn sources(kinds: &[Kind], caches: &Caches) -> Vec<Source> {
 }
 
 /// Registers the resources of these kinds with the metrics.
-pub(crate) fn count(context: &Context, resources: &Arc<Mutex<Resources>>, kinds: &[Kind]) {
+fn count(context: &Context, resources: &Arc<Mutex<Resources>>, kinds: &[Kind]) {
     for &kind in kinds {
         let resources = Arc::clone(resources);
         context.metrics.count(kind, move || {
-            let resources = resources.lock().unwrap_or_else(PoisonError::into_inner);
+            let resources = lock(&resources);
             resources.of_kind(kind).map(|(_, resource)| Present::of(&resource.0)).collect()
         });
     }
@@ -81,7 +134,7 @@ pub(crate) fn count(context: &Context, resources: &Arc<Mutex<Resources>>, kinds:
 
 impl Source {
     /// Starts the watch.
-    pub(crate) fn watch(self, context: &Context, failures: Failures) -> LocalBoxStream<'_, (Source, News)> {
+    fn watch(self, context: &Context, failures: Failures) -> LocalBoxStream<'_, (Source, News)> {
         // A KafkaConnector belongs to the operator of its KafkaConnect, and a Schema to that of its registry.
         let label_selector = context.settings.selector.clone().filter(|_| self.kind.runs_clients());
         let config = Config { label_selector, ..Config::default() }.page_size(RESOURCES_PER_PAGE);

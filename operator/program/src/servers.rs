@@ -7,25 +7,25 @@ mod schemas;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures::StreamExt;
-use futures::stream::{self, BoxStream, FuturesUnordered};
+use futures::stream::BoxStream;
 use kube::api::Api;
 use ottla_crds::{Kafka, Kind, ServerResource};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, plan_servers};
 use ottla_model::console::Publishing;
 use ottla_plan::World;
 use ottla_plan::question::ROUNDS_MAX;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::Instant;
 
 use crate::apply::apply;
 use crate::compact::CompactAny;
-use crate::context::{Context, now};
+use crate::context::{Context, lock, now};
 use crate::error::{Attempt, Error};
 use crate::owner::{Owner, Reference};
-use crate::queue::{Item, Part, Queue, STOP_MAX};
+use crate::queue::{Item, Part, Queue};
 use crate::resources::{self, Change, Resources};
 use crate::watched::{self, Caches};
 use crate::{console, kafka, observe, report};
@@ -51,36 +51,14 @@ struct Servers<'a> {
 pub(crate) async fn run(
     context: &Context,
     caches: Caches,
-    mut woken: BoxStream<'static, Reference>,
+    woken: BoxStream<'static, Reference>,
     stop: impl Future<Output = ()>,
 ) {
-    let sources = resources::sources(&KINDS, &caches);
-    let watch =
-        |source: &resources::Source| source.clone().watch(context, caches[&source.namespace].failures().clone());
-    let mut news = stream::select_all(sources.iter().map(watch));
-    let resources = Arc::new(Mutex::new(Resources::new(&sources)));
-    resources::count(context, &resources, &KINDS);
-    let servers = Servers::new(context, caches, resources);
-    let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
-    loop {
-        // Which of two conflicting registries may run is known only once all have been listed.
-        let has_started = servers.resources().has_started();
-        while has_started && let Some(item) = servers.start_next() {
-            passes.push(servers.pass(item));
-        }
-        let next = servers.queue.borrow().next().filter(|_| has_started);
-        tokio::select! {
-            () = &mut stop => break,
-            Some((source, news)) = news.next() => {
-                let changes = servers.resources().on_news(&source, news);
-                changes.iter().for_each(|change| servers.on_change(change));
-            }
-            Some(owner) = woken.next() => servers.wake(&owner, Part::Workers),
-            Some(()) = passes.next() => {}
-            () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
-        }
-    }
-    let _ = timeout(STOP_MAX, passes.collect::<()>()).await;
+    let servers = Servers::new(context, caches, Arc::default());
+    let woken = woken.map(|owner| servers.wake(&owner, Part::Workers));
+    let (on_change, pass) = (|change: &Change| servers.on_change(change), async |item: &Item| servers.pass(item).await);
+    let state = (&servers.resources, &servers.queue);
+    resources::run((context, &servers.caches), state, &KINDS, woken, on_change, pass, stop).await;
 }
 
 impl<'a> Servers<'a> {
@@ -90,29 +68,21 @@ impl<'a> Servers<'a> {
     }
 
     fn on_change(&self, Change { id, versions }: &Change) {
-        if let Some(latest) = versions.last() {
-            self.context.metrics.on_watched(id.kind, &latest.0);
-        }
         match id.kind {
             Kind::Schema => versions.iter().for_each(|version| self.wake(&schemas::registry_of(version), Part::Api)),
             _ => self.wake(id, Part::Workers),
         }
     }
 
-    fn start_next(&self) -> Option<Item> {
-        self.queue.borrow_mut().start(Instant::now())
-    }
-
-    /// Runs one item, and queues it again if it asks for that or fails.
-    async fn pass(&self, item: Item) {
+    /// Runs one item. Returns the delay until its next run, if it asks for one or fails.
+    async fn pass(&self, item: &Item) -> Option<Duration> {
         let (context, id) = (self.context, &item.cluster);
         let again = match item.part {
             Part::Workers => context.timed(id.kind, &id.namespace, &id.name, Box::pin(self.reconcile(id))).await,
             // One pass covers all Schemas of a registry, so it is counted under the registry's name.
             _ => context.timed(Kind::Schema, &id.namespace, &id.name, Box::pin(self.reconcile_schemas(id))).await,
         };
-        let again_at = again.unwrap_or_else(Some).map(|delay| Instant::now() + delay);
-        self.queue.borrow_mut().finish(item, again_at);
+        again.unwrap_or_else(Some)
     }
 
     /// Reconciles the objects and the status of a resource. Returns the time until the next pass, or `None` if the
@@ -215,6 +185,6 @@ impl<'a> Servers<'a> {
     }
 
     fn resources(&self) -> MutexGuard<'_, Resources> {
-        self.resources.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.resources)
     }
 }

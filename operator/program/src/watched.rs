@@ -4,16 +4,13 @@
 //! do, and only while it has all objects of the last pass. Everything else is decided on fresh reads
 //! ([`crate::kafka`], [`crate::connect`]).
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::FutureExt;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
-use kube::api::ApiResource;
-use kube::core::DynamicResourceScope;
 use kube::runtime::reflector::Store;
 use ottla_crds::Kind;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
@@ -23,6 +20,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::compact::{CompactKafka, CompactPool};
+use crate::context::lock;
 use crate::observe::{Observed, observed};
 use crate::owner::{self, Reference};
 
@@ -94,7 +92,7 @@ impl Watched {
     /// [`Watched::expect`] is called, so a pass that fails or is cancelled makes the next one use fresh reads.
     pub(crate) fn world(&self, id: &Reference) -> Option<World> {
         let (expected, secrets) = {
-            let mut passes = self.passes();
+            let mut passes = lock(&self.passes);
             let last = passes.get_mut(id)?;
             last.secrets.take_if(|(read_at, _)| self.secret_ttl <= read_at.elapsed());
             let secrets = last.secrets.iter().flat_map(|(_, secrets)| secrets).cloned().collect::<Vec<_>>();
@@ -115,14 +113,14 @@ impl Watched {
 
     /// Records that a pass is reading everything from the API server.
     pub(crate) fn read(&self, id: &Reference) {
-        self.passes().insert(id.clone(), Pass { read_at: Instant::now(), left: None, secrets: None });
+        lock(&self.passes).insert(id.clone(), Pass { read_at: Instant::now(), left: None, secrets: None });
     }
 
     /// Records the objects of a successful pass, and caches the Secrets that it read unless it may have changed them.
     pub(crate) fn expect(&self, id: &Reference, plan: &Plan, world: &World) {
         let keys = plan.objects.iter().map(|object| &object.key);
         let left = keys.filter(|key| !key.kind.is_asked_for()).cloned().collect();
-        if let Some(pass) = self.passes().get_mut(id) {
+        if let Some(pass) = lock(&self.passes).get_mut(id) {
             pass.left = Some(left);
             if !plan.actions.is_empty() {
                 pass.secrets = None;
@@ -142,16 +140,12 @@ impl Watched {
 
     /// Forgets a cluster that is gone.
     pub(crate) fn forget(&self, id: &Reference) {
-        self.passes().remove(id);
+        lock(&self.passes).remove(id);
     }
 
     /// Returns where the watches of resources record their failures.
     pub(crate) fn failures(&self) -> &Failures {
         &self.failures
-    }
-
-    fn passes(&self) -> MutexGuard<'_, BTreeMap<Reference, Pass>> {
-        self.passes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -184,11 +178,11 @@ pub(crate) struct Failures(Arc<Mutex<Option<Instant>>>);
 impl Failures {
     /// Records that a watch has just failed.
     pub(crate) fn note(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        *lock(&self.0) = Some(Instant::now());
     }
 
     fn is_recent(&self) -> bool {
-        let last = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = *lock(&self.0);
         last.is_some_and(|last| last.elapsed() < DISTRUST)
     }
 }
@@ -233,34 +227,7 @@ impl From<Value> for CompactObject {
     }
 }
 
-impl Resource for CompactObject {
-    type DynamicType = ApiResource;
-    type Scope = DynamicResourceScope;
-
-    fn kind(resource: &ApiResource) -> Cow<'_, str> {
-        resource.kind.as_str().into()
-    }
-
-    fn group(resource: &ApiResource) -> Cow<'_, str> {
-        resource.group.as_str().into()
-    }
-
-    fn version(resource: &ApiResource) -> Cow<'_, str> {
-        resource.version.as_str().into()
-    }
-
-    fn plural(resource: &ApiResource) -> Cow<'_, str> {
-        resource.plural.as_str().into()
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
-    }
-}
+ottla_watch::resource_of_any_kind!(CompactObject);
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::link::Service;
 use super::*;
 use crate::fake_api::{NAMESPACE, Server};
-use crate::resources::News;
+use crate::resources::{News, Source};
 
 fn cluster() -> Reference {
     reference(Kind::KafkaConnect, NAMESPACE, "c")
@@ -50,7 +50,7 @@ fn planned<'a>(server: &Server, context: &'a Context, service: Service) -> Conne
         label_selector: String::new(),
         workers_revision: String::new(),
     };
-    let connect = Connect::new(context, Caches::new(), &[]);
+    let connect = Connect::new(context, Caches::new());
     connect.clusters.borrow_mut().insert(cluster(), Cluster { link: Some(Rc::new(link)), ..Cluster::default() });
     connect
 }
@@ -95,7 +95,9 @@ async fn a_survey_suspects_no_connector_before_the_resources_are_listed() {
     let connect = planned(&server, &context, Service::Managed);
     let woken = async || {
         connect.survey(&cluster()).await;
-        std::iter::from_fn(|| connect.start_next()).map(|item| item.part).collect::<Vec<_>>()
+        std::iter::from_fn(|| connect.queue.borrow_mut().start(Instant::now()))
+            .map(|item| item.part)
+            .collect::<Vec<_>>()
     };
     assert_eq!(woken().await, [Part::Workers], "the plugins are new");
     deliver(&connect, Event::Init);
