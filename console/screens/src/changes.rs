@@ -54,7 +54,7 @@ struct ChangeRow {
     is_warning: bool,
     /// The screen and the name of the subject's page, if it still has one.
     page: Option<(String, String)>,
-    differences: Vec<ValueChange>,
+    differences: Vec<Difference>,
     more_differences: usize,
     command: Option<String>,
     /// The input of `put-back`, if it can be put back.
@@ -72,14 +72,6 @@ enum ChangeSource {
     Console,
     Cluster,
     Kubernetes,
-}
-
-/// A value before and after; `null` where it is not set.
-#[derive(Debug, Serialize, TS)]
-struct ValueChange {
-    name: String,
-    before: Option<String>,
-    after: Option<String>,
 }
 
 enum Item<'a> {
@@ -215,7 +207,7 @@ fn entry_row(call: &Call, entry: &Entry, sight: &Sight<'_>) -> ChangeRow {
         what: change.what.clone(),
         is_warning: false,
         page: page.map(|(screen, name)| (screen.to_owned(), name)),
-        differences: change.differences.iter().filter(|_| shows_values).cloned().map(ValueChange::from).collect(),
+        differences: change.differences.iter().filter(|_| shows_values).cloned().collect(),
         more_differences: if shows_values { change.more_differences } else { 0 },
         command: change.command.clone().filter(|_| shows_values),
         put_back: (shows_values && has_old_values).then(|| PutBackInput::new(call, &entry.id, change)),
@@ -269,12 +261,6 @@ impl Item<'_> {
             }
             Item::Event(event) => [&event.name, &event.reason, &event.message].iter().any(|text| window.admits(text)),
         }
-    }
-}
-
-impl From<Difference> for ValueChange {
-    fn from(Difference { name, before, after }: Difference) -> ValueChange {
-        ValueChange { name, before, after }
     }
 }
 

@@ -107,7 +107,7 @@ fn file<T: ?Sized>() -> &'static str {
     let mut path = origin::<T>().split("::");
     match (path.next(), path.next()) {
         (Some("ottla_console_screens"), Some(screen)) => screen,
-        (Some("ottla_console_search"), _) => "messages",
+        (Some("ottla_search"), _) => "messages",
         (Some("ottla_console_cluster"), Some(module @ ("journal" | "kubernetes"))) => module,
         (Some("ottla_console"), _) => "session",
         _ => "shared",

@@ -12,6 +12,8 @@ use ottla_wire::{
     GroupRecordKey, GroupRecordValue, ShareRecordKey, ShareRecordValue, TransactionRecordKey, TransactionRecordValue,
     Union, WireError,
 };
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
 
 use crate::mask::{HIDDEN, Masks, Side};
 use crate::message_pack;
@@ -24,8 +26,9 @@ const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const SHARE_TOPIC: &str = "__share_group_state";
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
-/// How bytes are read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A format of keys and values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename = "Encoding", rename_all = "kebab-case")]
 pub enum Format {
     /// There are none.
     Null,

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use serde::{Deserialize, Serialize};
+use ts_rs::TS;
 
 /// The differences that an entry lists. The rest are counted.
 const DIFFERENCES_MAX: usize = 50;
@@ -56,7 +57,8 @@ pub enum Subject {
 }
 
 /// One value before and after a change; `None` where it is not set.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[ts(rename = "ValueChange")]
 pub struct Difference {
     /// The name of the value, such as `retention.ms` or `orders-3`.
     pub name: String,

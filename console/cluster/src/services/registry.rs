@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use ts_rs::TS;
 
 /// The deadline of a call. Registering waits for the registry's leader and its brokers.
 const CALL_MAX: Duration = Duration::from_secs(15);
@@ -59,7 +60,8 @@ pub struct Version {
 }
 
 /// A reference from a schema to a version of a subject.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[ts(rename = "SchemaReference")]
 pub struct Reference {
     /// The name under which the schema uses it.
     pub name: String,

@@ -16,7 +16,6 @@ use ottla_http::StatusCode;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::ValueChange;
 use super::visible::Sight;
 use crate::access::{change_quotas, change_rules};
 use crate::groups::offsets::{self, MoveDetails};
@@ -34,7 +33,7 @@ pub(super) struct PutBackInput {
 #[derive(Debug, Default, Serialize, TS)]
 pub(super) struct PutBackDetails {
     offsets: Option<MoveDetails>,
-    values: Vec<ValueChange>,
+    values: Vec<Difference>,
 }
 
 /// The key of the seals, which lasts as long as the process.
@@ -110,7 +109,6 @@ async fn run(call: &Call, action: &Action<PutBackInput>, change: &Change) -> Res
             return Err(Problem::new(StatusCode::CONFLICT, "put the change back", answer, "Make the change by hand."));
         }
     };
-    let values = values.into_iter().map(ValueChange::from).collect();
     Ok(Outcome { preview, details: PutBackDetails { offsets: None, values }, done })
 }
 

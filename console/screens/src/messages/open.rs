@@ -7,13 +7,13 @@ use ottla_client::{Edge, OffsetQuery};
 use ottla_console_cluster::{Call, Exact, Operation, Problem, Refusal, Reply, Time};
 use ottla_http::StatusCode;
 use ottla_records::TimestampType;
-use ottla_search::{Filter, Match, Merge, Order, Ranges, SchemaId, Side};
+use ottla_search::{Filter, Format, Match, Merge, Order, Ranges, SchemaId, Side};
 use serde::Serialize;
 use serde::de::IntoDeserializer;
 use ts_rs::TS;
 
 use super::reader::{Job, Reader, Source};
-use super::shown::{self, Encoding, Piece, PieceSchema, Row};
+use super::shown::{self, Piece, PieceSchema, Row};
 use super::slots;
 
 /// The text of a key or a value: at first, and on demand. A browser does not show more.
@@ -64,7 +64,7 @@ struct Header {
 
 pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let mut source = Source::new(call, call.required("topic")?);
-    source.format = format(call)?.map(Into::into);
+    source.format = format(call)?;
     let rights = Box::pin(call.visitor.topic_operations(&source.topic));
     let ((message, neighbours), operations) =
         tokio::try_join!(slots::glance(call, Box::pin(open(call, &source))), rights)?;
@@ -106,7 +106,7 @@ pub(super) async fn read_exactly<T: Send + 'static>(
 }
 
 /// Returns the format that the parameter `format` names.
-pub(super) fn format(call: &Call) -> Result<Option<Encoding>, Problem> {
+pub(super) fn format(call: &Call) -> Result<Option<Format>, Problem> {
     let parse = |name: &str| {
         let parsed: Result<_, serde::de::value::Error> = serde::Deserialize::deserialize(name.into_deserializer());
         parsed.map_err(|_| Problem::invalid("format", "must be a format such as text or hex", name, "Correct it."))

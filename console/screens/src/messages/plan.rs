@@ -6,10 +6,9 @@ use std::ops::Range;
 use ottla_client::{Edge, Isolation, OffsetQuery, Timestamp, partition_for_key};
 use ottla_console_cluster::{Call, Operation, Operations, Problem, Refusal, Zone, now};
 use ottla_http::StatusCode;
-use ottla_search::{ANY_TIME, Cursor, Extent, Filter, Line, LineError, Ranges, plan_offsets};
+use ottla_search::{ANY_TIME, Cursor, Extent, Filter, Format, Line, LineError, Ranges, plan_offsets};
 
 use super::reader::{Reader, Source};
-use super::shown::Encoding;
 
 /// The reading that a line asks for.
 pub(super) struct Plan {
@@ -30,14 +29,14 @@ pub(super) struct Plan {
 pub(super) async fn prepare(
     call: &Call,
     text: &str,
-    format: Option<Encoding>,
+    format: Option<Format>,
     cursor: Option<&Cursor>,
 ) -> Result<(Plan, Filter, Reader), Problem> {
     let line = Line::parse(text).map_err(|error| refused(&error))?;
     let times = cursor.map_or_else(|| times(&line, &call.zone), |cursor| Ok(cursor.times.clone()))?;
     let filter = Filter::new(&line, times.clone()).map_err(|error| refused(&error))?;
     let mut source = Source::new(call, &line.topic);
-    source.format = format.map(Into::into);
+    source.format = format;
     source.isolation = if line.is_committed_only { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
     let mut reader = source.reader();
     let ((topic_id, count), operations) =

@@ -7,7 +7,7 @@ use futures::stream;
 use ottla_advice::messages::{SearchEnd, SearchFacts, describe_search};
 use ottla_client::Timestamp;
 use ottla_console_cluster::{Call, Exact, Operation, Problem, Refusal, Reply, Time};
-use ottla_search::{ANY_TIME, Cursor, Filter, Line, Merge, Order};
+use ottla_search::{ANY_TIME, Cursor, Filter, Format, Line, Merge, Order};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 use ts_rs::TS;
@@ -15,7 +15,7 @@ use ts_rs::TS;
 use super::crew::Crew;
 use super::plan::{self, Plan};
 use super::reader::Job;
-use super::shown::{Encoding, Row};
+use super::shown::Row;
 use super::slots::{self, Slot};
 
 /// The time between two steps. The first hit does not wait for it.
@@ -27,7 +27,7 @@ const STEP_GAP: Duration = Duration::from_millis(200);
 pub(super) struct Query {
     pub(super) line: String,
     /// Overrules the format of values.
-    pub(super) format: Option<Encoding>,
+    pub(super) format: Option<Format>,
     /// The cursor of the last step, to go on from there.
     pub(super) cursor: Option<String>,
 }

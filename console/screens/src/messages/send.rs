@@ -13,14 +13,13 @@ use ottla_console_cluster::{
     Action, Call, Connection, Exact, Operation, Operations, Preview, Problem, Reply, Severity, Tried, command,
 };
 use ottla_http::StatusCode;
-use ottla_search::{Filter, Side, encode};
+use ottla_search::{Filter, Format, Side, encode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use ts_rs::TS;
 
 use super::export::as_json;
 use super::reader::{Job, Reader, Source};
-use super::shown::Encoding;
 use super::{open, slots};
 
 /// How long a send is retried. The visitor waits for it.
@@ -43,7 +42,7 @@ pub(super) struct Draft {
 #[derive(Deserialize, TS)]
 struct DraftPart {
     /// `avro`, `protobuf` and `json-schema` all stand for "with a schema".
-    format: Encoding,
+    format: Format,
     text: String,
 }
 
@@ -146,8 +145,8 @@ async fn build(
     let parts =
         [("key", Side::Key, &draft.key, &mut record.key), ("value", Side::Value, &draft.value, &mut record.value)];
     for (field, side, part, bytes) in parts {
-        if ![Encoding::Avro, Encoding::Protobuf, Encoding::JsonSchema].contains(&part.format) {
-            *bytes = encode(&part.text, part.format.into()).map_err(|rule| unfit(field, &rule))?;
+        if ![Format::Avro, Format::Protobuf, Format::JsonSchema].contains(&part.format) {
+            *bytes = encode(&part.text, part.format).map_err(|rule| unfit(field, &rule))?;
             continue;
         }
         let Framing { schema, prefix, type_name } = framing(draft, reader, field, side).await?;
@@ -162,7 +161,7 @@ async fn build(
     }
     for (index, (name, value)) in draft.headers.iter().enumerate() {
         let value =
-            encode(&value.text, value.format.into()).map_err(|rule| unfit(&format!("header {index}"), &rule))?;
+            encode(&value.text, value.format).map_err(|rule| unfit(&format!("header {index}"), &rule))?;
         record.headers.push(Header { name: name.clone().into(), value });
     }
     Ok((record, schemas))

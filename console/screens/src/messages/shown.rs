@@ -2,7 +2,7 @@
 
 use ottla_console_cluster::{Exact, Time};
 use ottla_search::{Format, Match, Part, SchemaId, Side, hex};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use ts_rs::TS;
 
 /// The text of a key or a value in a row. It is longer than any column.
@@ -33,7 +33,7 @@ pub(super) struct Row {
 #[derive(Clone, Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Piece {
-    format: Encoding,
+    format: Format,
     text: String,
     /// The text is only the beginning.
     is_cut: bool,
@@ -63,49 +63,6 @@ pub(super) struct PieceSchema {
     pub(super) subject: Option<(String, i32)>,
 }
 
-/// A format of keys and values.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum Encoding {
-    Null,
-    Text,
-    Json,
-    Avro,
-    Protobuf,
-    JsonSchema,
-    MessagePack,
-    Int32,
-    Int64,
-    Kafka,
-    Hex,
-}
-
-const FORMATS: [(Encoding, Format); 11] = [
-    (Encoding::Null, Format::Null),
-    (Encoding::Text, Format::Text),
-    (Encoding::Json, Format::Json),
-    (Encoding::Avro, Format::Avro),
-    (Encoding::Protobuf, Format::Protobuf),
-    (Encoding::JsonSchema, Format::JsonSchema),
-    (Encoding::MessagePack, Format::MessagePack),
-    (Encoding::Int32, Format::Int32),
-    (Encoding::Int64, Format::Int64),
-    (Encoding::Kafka, Format::Kafka),
-    (Encoding::Hex, Format::Hex),
-];
-
-impl From<Encoding> for Format {
-    fn from(encoding: Encoding) -> Format {
-        FORMATS.iter().find(|pair| pair.0 == encoding).expect("the table has every format").1
-    }
-}
-
-impl From<Format> for Encoding {
-    fn from(format: Format) -> Encoding {
-        FORMATS.iter().find(|pair| pair.1 == format).expect("the table has every format").0
-    }
-}
-
 impl Row {
     /// Returns the row of a message. If `wanted` occurs in its value, the row shows that part.
     pub(super) fn new(found: &Match<'_>, wanted: Option<&str>) -> Result<Row, SchemaId> {
@@ -127,7 +84,7 @@ impl Piece {
         let (text, is_cut) = part.beginning(bytes_max);
         let raw = part.raw.unwrap_or_default();
         Piece {
-            format: part.format.into(),
+            format: part.format,
             text,
             is_cut,
             is_json: part.is_json(),

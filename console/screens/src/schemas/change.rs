@@ -2,7 +2,7 @@
 
 use ottla_advice::schemas as advice;
 use ottla_console_cluster::journal::{Change, Difference, Subject};
-use ottla_console_cluster::services::RestError;
+use ottla_console_cluster::services::{Reference, RestError};
 use ottla_console_cluster::{Action, Call, Preview, Problem, Reply, Severity, command};
 use ottla_http::Method;
 use ottla_registry_api::topic_of;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use ts_rs::TS;
 
 use super::layout::laid_out;
-use super::subject::{Opened, SchemaReference, open, resource_of, version};
+use super::subject::{Opened, open, resource_of, version};
 use crate::through_resource;
 use crate::typescript::Types;
 
@@ -24,7 +24,7 @@ struct RegisterInput {
     /// `AVRO`, `JSON` or `PROTOBUF`.
     format: String,
     text: String,
-    references: Vec<SchemaReference>,
+    references: Vec<Reference>,
 }
 
 /// The registry's verdict on a schema.

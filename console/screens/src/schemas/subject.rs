@@ -9,7 +9,7 @@ use ottla_console_cluster::services::{Reference, Registry, RestError, Version, s
 use ottla_console_cluster::{Call, Problem, Refusal, Reply};
 use ottla_http::StatusCode;
 use ottla_registry_api::topic_of;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use ts_rs::TS;
 
@@ -53,15 +53,7 @@ struct Shown {
     id: i64,
     format: String,
     text: String,
-    references: Vec<SchemaReference>,
-}
-
-/// A reference to a version of another subject.
-#[derive(Clone, Debug, Serialize, Deserialize, TS)]
-pub(super) struct SchemaReference {
-    pub(super) name: String,
-    pub(super) subject: String,
-    pub(super) version: i64,
+    references: Vec<Reference>,
 }
 
 /// A subject that the visitor may read. It need not have a version.
@@ -134,8 +126,6 @@ pub(super) async fn show(call: &Call, name: &str) -> Result<Reply, Problem> {
     let topics = used_by.iter().map(String::as_str).chain([name]).filter_map(topic_of);
     let topics: BTreeSet<&str> =
         topics.filter(|one| view.as_ref().is_some_and(|view| view.topic(one).is_ok())).collect();
-    let references = shown.references.unwrap_or_default().into_iter();
-    let references = references.map(|Reference { name, subject, version }| SchemaReference { name, subject, version });
     Ok(Reply::json(&SubjectPage {
         summary: advice::subject_summary(name, versions.len()),
         promise: advice::promise(&level),
@@ -144,7 +134,7 @@ pub(super) async fn show(call: &Call, name: &str) -> Result<Reply, Problem> {
         versions,
         against,
         against_text,
-        shown: Shown { version: number, id: shown.id, format, text, references: references.collect() },
+        shown: Shown { version: number, id: shown.id, format, text, references: shown.references.unwrap_or_default() },
         topics: topics.into_iter().map(str::to_owned).collect(),
         used_by,
         resource: resource_of(call, name).map(|resource| resource.name.clone()),

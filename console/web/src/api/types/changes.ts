@@ -1,6 +1,7 @@
 // Generated from the Rust types. Do not edit; run
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
 import type { MoveDetails } from "./groups";
+import type { ValueChange } from "./journal";
 import type { Page, Refusal, Time } from "./shared";
 
 export type ChangeRow = { id: string, at: Time, source: ChangeSource,
@@ -61,8 +62,3 @@ warnings: Array<string>,
  * The reason why nothing can be put back.
  */
 refusal: Refusal | null, page: Page<ChangeRow>, };
-
-/**
- * A value before and after; `null` where it is not set.
- */
-export type ValueChange = { name: string, before: string | null, after: string | null, };

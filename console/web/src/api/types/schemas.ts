@@ -1,6 +1,6 @@
 // Generated from the Rust types. Do not edit; run
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
-import type { Refusal } from "./shared";
+import type { Refusal, SchemaReference } from "./shared";
 
 /**
  * The registry's verdict on a schema.
@@ -24,11 +24,6 @@ export type RegisterInput = { subject: string,
  * `AVRO`, `JSON` or `PROTOBUF`.
  */
 format: string, text: string, references: Array<SchemaReference>, };
-
-/**
- * A reference to a version of another subject.
- */
-export type SchemaReference = { name: string, subject: string, version: number, };
 
 export type Shown = { version: number, id: number, format: string, text: string, references: Array<SchemaReference>, };
 

@@ -248,6 +248,23 @@ reason: string,
 remedy: string, };
 
 /**
+ * A reference from a schema to a version of a subject.
+ */
+export type SchemaReference = {
+/**
+ * The name under which the schema uses it.
+ */
+name: string,
+/**
+ * The subject.
+ */
+subject: string,
+/**
+ * The version.
+ */
+version: number, };
+
+/**
  * Values at equal distances in time, oldest first.
  */
 export type Series = {

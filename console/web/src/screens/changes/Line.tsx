@@ -1,7 +1,8 @@
 // The entries of the time line, by day, with a rule at the minute that was asked for.
 
 import { Fragment, useState } from "react";
-import type { ChangeRow, PutBackDetails, TimeLine, ValueChange } from "../../api/types/changes";
+import type { ChangeRow, PutBackDetails, TimeLine } from "../../api/types/changes";
+import type { ValueChange } from "../../api/types/journal";
 import type { Refusal } from "../../api/types/shared";
 import {
   ActionDialog,
