@@ -24,8 +24,8 @@ mod workers;
 
 pub use kind::{GROUP, Kind, RELEASE, STORED_VERSION};
 pub use resource::{
-    CustomResource, Kafka, KafkaAccess, KafkaConnect, KafkaConnectS2I, KafkaConnector, KafkaMirrorMaker,
-    KafkaMirrorMaker2, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
+    CustomResource, Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser,
+    SchemaResource,
 };
 pub use schema::{Fault, Leaf, Path, Problem, Schema, Step};
 pub use workers::{ServerResource, WorkerResource};

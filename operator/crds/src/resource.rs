@@ -23,16 +23,8 @@ pub type KafkaTopic = CustomResource<OfKafkaTopic>;
 pub type KafkaUser = CustomResource<OfKafkaUser>;
 /// The connection details of an application.
 pub type KafkaAccess = CustomResource<OfKafkaAccess>;
-/// A cluster of Kafka Connect workers.
-pub type KafkaConnect = CustomResource<OfKafkaConnect>;
 /// A connector that runs on the workers of a KafkaConnect.
 pub type KafkaConnector = CustomResource<OfKafkaConnector>;
-/// Workers that copy topics from other clusters.
-pub type KafkaMirrorMaker2 = CustomResource<OfKafkaMirrorMaker2>;
-/// The predecessor of KafkaMirrorMaker2.
-pub type KafkaMirrorMaker = CustomResource<OfKafkaMirrorMaker>;
-/// A former variant of KafkaConnect for OpenShift.
-pub type KafkaConnectS2I = CustomResource<OfKafkaConnectS2I>;
 /// A request to move replicas and leaders.
 pub type KafkaRebalance = CustomResource<OfKafkaRebalance>;
 /// A schema in a SchemaRegistry. [`crate::Schema`] is the schema of a kind.
@@ -66,9 +58,9 @@ pub trait Marker: Clone + core::fmt::Debug + PartialEq + Default + Send + Sync +
     /// The kind.
     const KIND: Kind;
     /// Its name, as the constant that `k8s_openapi::Resource` needs.
-    const NAME: &'static str;
+    const NAME: &'static str = Self::KIND.name();
     /// Its plural, for the same purpose.
-    const PLURAL: &'static str;
+    const PLURAL: &'static str = Self::KIND.plural();
 
     /// Returns its name.
     fn name() -> String {
@@ -84,8 +76,6 @@ macro_rules! marker {
 
         impl Marker for $name {
             const KIND: Kind = $kind;
-            const NAME: &'static str = Self::KIND.name();
-            const PLURAL: &'static str = Self::KIND.plural();
         }
     };
 }
@@ -94,11 +84,7 @@ marker!(OfKafkaNodePool, Kind::KafkaNodePool, "Marks [`KafkaNodePool`].");
 marker!(OfKafkaTopic, Kind::KafkaTopic, "Marks [`KafkaTopic`].");
 marker!(OfKafkaUser, Kind::KafkaUser, "Marks [`KafkaUser`].");
 marker!(OfKafkaAccess, Kind::KafkaAccess, "Marks [`KafkaAccess`].");
-marker!(OfKafkaConnect, Kind::KafkaConnect, "Marks [`KafkaConnect`].");
 marker!(OfKafkaConnector, Kind::KafkaConnector, "Marks [`KafkaConnector`].");
-marker!(OfKafkaMirrorMaker2, Kind::KafkaMirrorMaker2, "Marks [`KafkaMirrorMaker2`].");
-marker!(OfKafkaMirrorMaker, Kind::KafkaMirrorMaker, "Marks [`KafkaMirrorMaker`].");
-marker!(OfKafkaConnectS2I, Kind::KafkaConnectS2I, "Marks [`KafkaConnectS2I`].");
 marker!(OfKafkaRebalance, Kind::KafkaRebalance, "Marks [`KafkaRebalance`].");
 marker!(OfSchema, Kind::Schema, "Marks [`SchemaResource`].");
 

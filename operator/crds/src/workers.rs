@@ -7,7 +7,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use crate::kind::Kind;
-use crate::resource::{CustomResource, Marker};
 
 /// A KafkaBridge or a SchemaRegistry.
 pub type ServerResource = WorkerResource;
@@ -59,14 +58,6 @@ impl WorkerResource {
     /// Returns the value of an annotation.
     pub fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
-    }
-}
-
-impl<K: Marker> From<CustomResource<K>> for WorkerResource {
-    fn from(resource: CustomResource<K>) -> WorkerResource {
-        debug_assert!(Kind::WORKERS.contains(&K::KIND), "{} runs no workers", K::NAME);
-        let CustomResource { api_version, metadata, spec, status, .. } = resource;
-        WorkerResource { api_version, kind: K::KIND, metadata, spec, status }
     }
 }
 

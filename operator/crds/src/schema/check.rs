@@ -142,25 +142,9 @@ fn nearest(fields: &[Field], name: &str) -> Option<String> {
         return None;
     }
     let name = name.to_lowercase();
-    let near = fields.iter().map(|field| (distance(&field.name.to_lowercase(), &name), &field.name));
+    let near = fields.iter().map(|field| (strsim::levenshtein(&field.name.to_lowercase(), &name), &field.name));
     let (apart, found) = near.min_by_key(|(apart, _)| *apart)?;
     (apart * 3 <= found.len()).then(|| found.clone())
-}
-
-/// Returns the Levenshtein distance between two words.
-fn distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (line, letter) in from.chars().enumerate() {
-        let mut corner = line;
-        row[0] = line + 1;
-        for (place, other) in to.iter().enumerate() {
-            let changed = corner + usize::from(letter != *other);
-            corner = row[place + 1];
-            row[place + 1] = changed.min(corner + 1).min(row[place] + 1);
-        }
-    }
-    row[to.len()]
 }
 
 /// Describes a value for an error message: the value itself if it is short, and otherwise its type.
