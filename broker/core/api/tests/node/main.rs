@@ -10,6 +10,7 @@ mod controller;
 mod delegation_tokens;
 mod directories;
 mod disk;
+mod diskless;
 mod features;
 mod large;
 mod late;
