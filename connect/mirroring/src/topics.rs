@@ -10,6 +10,10 @@ use crate::settings::Settings;
 /// The keys that decide how long records are kept. A copy that will replace its source must not take them from the target.
 const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
 
+/// The key of diskless topics. It is never copied: the target may lack racks or a store, refuses it during an import, and
+/// gives it another storage format if it implements KIP-1150.
+const DISKLESS: &str = "diskless.enable";
+
 /// Where the value of a source topic's configuration key comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
@@ -25,7 +29,7 @@ pub enum Origin {
 /// it, and `None` leaves it alone.
 fn decide_key<'a>(settings: &Settings, key: &str, value: &'a str, origin: Origin) -> Option<Option<&'a str>> {
     match origin {
-        _ if key == IMPORT || settings.excluded_configs.matches(key) => None,
+        _ if key == IMPORT || key == DISKLESS || settings.excluded_configs.matches(key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Static => None,
         Origin::Default if !settings.uses_source_defaults => Some(None),

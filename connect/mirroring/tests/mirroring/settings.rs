@@ -86,6 +86,19 @@ fn the_target_gets_the_overrides_of_the_source() {
 }
 
 #[test]
+fn each_cluster_decides_which_of_its_topics_are_diskless() {
+    for line in ["", "ottla.identical.offsets=true", "config.properties.exclude=none", "use.defaults.from=source"] {
+        let settings = Settings::parse(&config(line)).unwrap();
+        for (value, origin, target) in
+            [("true", Origin::Dynamic, ""), ("false", Origin::Default, "diskless.enable=true")]
+        {
+            let source = [("diskless.enable".to_owned(), (value.to_owned(), origin))].into();
+            assert_eq!(plan_config(&settings, &source, &config(target)), BTreeMap::new(), "{line} {value}");
+        }
+    }
+}
+
+#[test]
 fn a_copy_with_identical_offsets_keeps_its_records_as_long_as_the_source() {
     let settings = Settings::parse(&config("ottla.identical.offsets=true")).unwrap();
     for origin in [Origin::Static, Origin::Default] {
