@@ -8,6 +8,7 @@ use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::{Admin, ClientError, Partition, Topic};
+use ottla_config::catalogue::DISKLESS_KEY;
 use ottla_config::features::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use ottla_plan::question::{
     Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting,
@@ -35,6 +36,9 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
         Question::TieredTopics(access) => Answer::TieredTopics(tiered_topics(access).await.map_err(text)),
+        Question::DisklessTopics(access) => {
+            Answer::DisklessTopics(topic_values(access, DISKLESS_KEY).await.map_err(text))
+        }
         Question::Login { access, name, with_rules } => {
             Answer::Login(login(access, name, *with_rules).await.map_err(text))
         }
@@ -164,11 +168,16 @@ async fn default_quotas(access: &Access) -> Result<Quotas, ClientError> {
 
 /// Returns the names of the topics that use tiered storage.
 async fn tiered_topics(access: &Access) -> Result<Vec<String>, ClientError> {
+    let values = topic_values(access, "remote.storage.enable").await?;
+    Ok(values.into_iter().filter(|(_, value)| value.eq_ignore_ascii_case("true")).map(|(name, _)| name).collect())
+}
+
+/// Returns the value of a key for each topic that is described with it.
+async fn topic_values(access: &Access, key: &str) -> Result<BTreeMap<String, String>, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let topics = admin.topics().await?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-    let values = admin.topic_values(&names, "remote.storage.enable").await?;
-    Ok(values.into_iter().filter(|(_, value)| value.eq_ignore_ascii_case("true")).map(|(name, _)| name).collect())
+    admin.topic_values(&names, key).await
 }
 
 /// Returns a broker's effective values for `keys`.

@@ -7,6 +7,7 @@
 //! Strimzi overwrites the status of a paused resource, so the stage and the progress are annotations.
 
 mod custody;
+mod diskless;
 mod exchange;
 mod handover;
 mod members;
@@ -182,7 +183,11 @@ impl Adoption<'_> {
         if !changes.actions.is_empty() || !changes.waits.is_empty() {
             return self.moving("Adopting: writing the configuration and the certificates", changes.actions);
         }
+        let diskless = self.check_diskless_of_kafka();
         if let Some(step) = self.exchange(&rendered.pods[..count]) {
+            if let (Some(_), Err(why)) = (&step.action, diskless) {
+                return self.blocked(&why);
+            }
             return self.moving(&format!("Adopting, {}: {}", self.share(), step.text), Vec::from_iter(step.action));
         }
         if self.is_confirming() {
@@ -200,6 +205,9 @@ impl Adoption<'_> {
     fn give_back(&self) -> Plan {
         let has_begun = self.pass.kafka.annotation(STAGE).is_some();
         if self.has_paused() {
+            if let Err(why) = self.check_diskless_of_ottla() {
+                return self.blocked(&why);
+            }
             if let Some(step) = self.exchange(&[]) {
                 let text = format!("Returning, {}: {}", self.share(), step.text);
                 return self.moving(&text, Vec::from_iter(step.action));

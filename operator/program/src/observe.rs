@@ -121,6 +121,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
         | Question::Directories(_)
         | Question::DefaultQuotas(_)
         | Question::TieredTopics(_)
+        | Question::DisklessTopics(_)
         | Question::Login { .. }
         | Question::Settings { .. } => ottla_administration::answer(question).await.expect("it is for brokers"),
         Question::MachineLabel { machine, key } => {

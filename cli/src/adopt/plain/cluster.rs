@@ -8,6 +8,7 @@ use ottla_client::admin::Topic;
 use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::admin::features::Feature;
 use ottla_client::admin::members::MetadataReplica;
+use ottla_config::catalogue::DISKLESS_KEY;
 use ottla_config::features::{METADATA_VERSION, MetadataVersion, feature};
 use ottla_config::{BrokerConfig, Properties};
 
@@ -35,8 +36,8 @@ pub(super) async fn inspect(admin: &mut Admin, config: Option<&BrokerConfig>) ->
     }
     let topics = admin.topics().await.context("cannot list the topics")?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-    let settings =
-        admin.topic_settings(&names, &[MIN_ISR, TIERED]).await.context("cannot read the topics' settings")?;
+    let keys = [MIN_ISR, TIERED, DISKLESS_KEY];
+    let settings = admin.topic_settings(&names, &keys).await.context("cannot read the topics' settings")?;
     findings.extend(topics.iter().filter_map(|topic| inspect_topic(topic, settings.get(&topic.name)?)));
     Ok(findings)
 }
@@ -97,6 +98,11 @@ fn inspect_topic(topic: &Topic, settings: &BTreeMap<String, String>) -> Option<F
         let detail = format!("Kafka and Ottla cannot share a tiered topic ({TIERED}=true); mirror the cluster");
         return Some(Kind::Obstacle.of(subject, detail));
     }
+    // KIP-1150 keeps the only copy of such a topic in an object store, in a format that Ottla does not read.
+    if settings.get(DISKLESS_KEY).is_some_and(|is_diskless| is_diskless == "true") {
+        let detail = format!("Kafka and Ottla cannot share a diskless topic ({DISKLESS_KEY}=true); mirror the cluster");
+        return Some(Kind::Obstacle.of(subject, detail));
+    }
     let minimum: usize = settings.get(MIN_ISR).and_then(|text| text.parse().ok()).unwrap_or(1);
     let fragile = topic.partitions.iter().filter(|partition| partition.in_sync.len() <= minimum);
     let worst = fragile.clone().min_by_key(|partition| partition.in_sync.len())?;
@@ -141,9 +147,11 @@ mod tests {
     }
 
     #[test]
-    fn a_tiered_topic_is_an_obstacle() {
+    fn a_tiered_or_diskless_topic_is_an_obstacle() {
         let topic = Topic { name: "a".into(), id: TopicId(Uuid::ZERO), is_internal: false, partitions: Vec::new() };
-        let kind = |value: &str| inspect_topic(&topic, &[(TIERED.into(), value.into())].into()).map(|one| one.kind);
-        assert_eq!([kind("true"), kind("false")], [Some(Kind::Obstacle), None]);
+        for key in [TIERED, DISKLESS_KEY] {
+            let kind = |value: &str| inspect_topic(&topic, &[(key.into(), value.into())].into()).map(|one| one.kind);
+            assert_eq!([kind("true"), kind("false")], [Some(Kind::Obstacle), None], "{key}");
+        }
     }
 }

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::key::{Default, Key, Support, Update};
-use ottla_config::{catalogue, layers, providers};
+use ottla_config::{catalogue, diskless, layers, providers};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
@@ -153,7 +153,8 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings
             match inquiry.settings(node.id, access.clone(), asked) {
                 None => {}
                 Some(Ok(found)) => {
-                    let (known, others) = found.clone().into_iter().partition(|(key, _)| keys.contains(key));
+                    let (mut known, others) = found.clone().into_iter().partition(|(key, _)| keys.contains(key));
+                    add_undescribed(&keys, &mut known);
                     changes.steps.actions.extend(remove_leftovers(cluster, node, &access, &others));
                     let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
                     send_settings(node, &access, &wanted, &started_with, &known, &mut changes);
@@ -203,6 +204,14 @@ fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &
         Action::Configure { pod: node.pod.clone(), access, scope: Scope::Broker(node.id), settings },
         Action::Annotate { key, annotation: names::CONFIGURED, value },
     ]);
+}
+
+/// Adds the defaults of those `keys` that a broker describes only when they are set.
+fn add_undescribed(keys: &BTreeSet<String>, found: &mut BTreeMap<String, Setting>) {
+    for row in keys.iter().filter_map(|key| diskless::key(key)) {
+        let default = Setting { value: row.default.text().map(str::to_owned), is_dynamic: false, is_per_broker: false };
+        found.entry(row.name.to_owned()).or_insert(default);
+    }
 }
 
 /// Removes the dynamic values among `found` that a spec could have set.
@@ -290,7 +299,7 @@ fn recorded_keys(object: Meta<'_>) -> BTreeSet<String> {
 }
 
 fn row(key: &str) -> Option<&'static Key> {
-    catalogue::broker_key(layers::listener_key(key).map_or(key, |(_, base)| base))
+    catalogue::broker_key(layers::listener_key(key).map_or(key, |(_, base)| base)).or_else(|| diskless::key(key))
 }
 
 /// Returns whether the operator sets a key for all brokers at once.

@@ -276,6 +276,19 @@ fn shared_quotas_wait_for_the_upgrade() {
 }
 
 #[test]
+fn the_settings_of_diskless_topics_wait_for_the_upgrade() {
+    let mut rig = Rig::held();
+    assert_eq!(rig.edit("/kafka/config", json!({"ottla.diskless.window.ms": 100})), NONE);
+    assert!(rig.namespace.dynamic.is_empty());
+    rig.assert_says("Warning", "ottla.diskless.window.ms has no effect in release 0.1.0");
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), PODS);
+    assert_eq!(
+        rig.namespace.setting(ottla_vocabulary::NodeId(0), PODS[0], "ottla.diskless.window.ms").value.unwrap(),
+        "100"
+    );
+}
+
+#[test]
 fn logins_that_would_stop_an_older_broker_are_refused() {
     let unsigned =
         "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=a;";

@@ -64,6 +64,22 @@ fn settings_that_change_at_run_time_restart_nothing_and_are_in_force_whatever_ca
 }
 
 #[test]
+fn the_settings_of_diskless_topics_are_set_changed_and_removed_without_a_restart() {
+    const KEY: &str = "ottla.diskless.window.ms";
+    for first in [json!({}), json!({KEY: 50})] {
+        let (mut namespace, mut kafka) = built(&with(&smallest(), "/kafka/config", first));
+        for (config, expected) in [(json!({KEY: 100}), "100"), (json!({KEY: 500}), "500"), (json!({}), "250")] {
+            configure(&mut kafka, config);
+            assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
+            assert_eq!(value(&namespace, KEY).as_deref(), Some(expected));
+        }
+        configure(&mut kafka, json!({KEY: 2001}));
+        let said = messages(&namespace.plan(&kafka, &[]).status).concat();
+        assert!(said.contains("is refused by brokers: Invalid value 2001"), "{said}");
+    }
+}
+
+#[test]
 fn a_value_that_was_set_for_one_broker_does_not_hide_a_changed_setting() {
     let (mut namespace, mut kafka) = built(&smallest());
     namespace.dynamic.insert((Some(NodeId(0)), "log.retention.ms".to_owned()), "1000".to_owned());

@@ -3,8 +3,8 @@
 mod gaps;
 mod releases;
 
-use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
+use ottla_model::{ObjectKind, names};
 use ottla_plan::adoption::{self, Custody};
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
@@ -177,6 +177,38 @@ fn no_pod_is_replaced_while_a_replica_or_voter_lags_or_nobody_would_create_it() 
         holds(|cluster| cluster.namespace.silence = Some("no answer".to_owned()), request, "no answer");
     }
     holds(|_| {}, "yes", "(got \"yes\")");
+}
+
+#[test]
+fn a_diskless_topic_of_kafka_blocks_the_adoption() {
+    let mut cluster = Strimzi::new();
+    cluster.namespace.diskless_topics = names::keys([("plain", "false"), ("t", "true")]);
+    let progress = cluster.ask("true");
+    assert!(progress.starts_with("Blocked: topic t has diskless.enable=true"), "{progress}");
+    assert_eq!(cluster.adopted().len(), 0);
+    cluster.namespace.diskless_topics.remove("t");
+    assert!(cluster.ask("true").starts_with("Adopted 5 of 5"));
+}
+
+#[test]
+fn a_return_waits_only_while_kafka_would_refuse_changes_to_a_topic_and_the_cluster_is_well() {
+    for (version, is_silent, is_blocked) in [("4.2.1", false, true), ("4.3.1", false, false), ("4.2.1", true, false)] {
+        let mut cluster = Strimzi::new();
+        let objects = Vec::from_iter(cluster.namespace.world.iter().map(|(key, body)| (key.clone(), body.to_string())));
+        for (key, text) in objects {
+            let body = serde_json::from_str(&text.replace("\"4.3.1\"", &format!("{version:?}"))).unwrap();
+            cluster.namespace.world.insert(ottla_model::Object { key, body });
+        }
+        cluster.ask("true");
+        cluster.namespace.diskless_topics = names::keys([("t", "false")]);
+        cluster.namespace.silence = is_silent.then(|| "no answer".to_owned());
+        let progress = cluster.ask("false");
+        let expected = "Blocked: topic t has diskless.enable=false, so Kafka 4.2.1 would refuse";
+        assert_eq!(progress.starts_with(expected), is_blocked, "{version}: {progress}");
+        assert_eq!(cluster.adopted().len(), if is_blocked || is_silent { 5 } else { 0 });
+        (cluster.namespace.diskless_topics, cluster.namespace.silence) = Default::default();
+        assert_eq!((cluster.ask("false").as_str(), cluster.adopted().len()), ("", 0));
+    }
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaTopic, KafkaUser};
-use ottla_model::names;
 use ottla_model::tenancy::TENANTS;
+use ottla_model::{ObjectKind, names};
 use ottla_plan::model::TopicController;
 use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::replicas::Change;
@@ -113,6 +113,20 @@ fn a_grant_restarts_no_pod() {
 }
 
 #[test]
+fn tenants_cannot_reach_the_metrics_that_name_all_topics() {
+    let peers = |tenants: &str| {
+        let objects = Namespace::default().plan(&granting(tenants), &[]).objects;
+        let policy = objects.iter().find(|object| object.key.kind == ObjectKind::NetworkPolicy).unwrap();
+        let rules = policy.body["spec"]["ingress"].as_array().unwrap().iter();
+        Value::from_iter(rules.filter(|rule| rule["ports"][0]["port"] == 9404).map(|rule| rule["from"].clone()))
+    };
+    let others = "{key: kubernetes.io/metadata.name, operator: NotIn, values: [bank, shop]}";
+    let expected = yaml(&format!("[[{{namespaceSelector: {{matchExpressions: [{others}]}}}}]]"));
+    assert_eq!(peers("[{namespace: shop}, {namespace: bank}]"), expected);
+    assert_eq!(peers("[]"), json!([null]));
+}
+
+#[test]
 fn a_topic_stays_within_the_names_and_settings_of_its_namespace() {
     let listed = "[{name: retention.ms, max: 1000}, {name: min.insync.replicas, min: 2}, {name: flush.ms}]";
     let controller = controller(&format!("[{{namespace: shop, topicConfig: {listed}}}, {{namespace: bank}}]"));
@@ -127,6 +141,7 @@ fn a_topic_stays_within_the_names_and_settings_of_its_namespace() {
         ("shop", "{config: {segment.ms: 1}}", "must be at least 600000"),
         ("shop", "{config: {min.cleanable.dirty.ratio: 0d}}", "in this namespace"),
         ("shop", "{config: {remote.storage.enable: true}}", "is not granted"),
+        ("shop", "{config: {diskless.enable: true}}", "is not granted"),
         ("shop", "{config: {file.delete.delay.ms: 99999999999}}", "is not granted"),
         ("bank", "{}", "metadata.name must start with \"bank.\""),
         ("other", "{}", "has no grant for the namespace other"),
@@ -139,6 +154,15 @@ fn a_topic_stays_within_the_names_and_settings_of_its_namespace() {
         assert!(!matches!(plan.control, Control::Take(_)), "{spec}: the id in the status counts");
         assert_says(plan.status, expected);
     }
+}
+
+#[test]
+fn a_tenant_may_be_granted_diskless_topics() {
+    let controller = controller("[{namespace: shop, topicConfig: [{name: diskless.enable}]}]");
+    let topic = resource("shop", "shop.a", "{config: {diskless.enable: true}}");
+    let config = names::keys([("diskless.enable", "true")]);
+    let create = TopicCommand::Create { partitions: None, replication_factor: None, config };
+    assert_eq!(plan_served_topic(topic, &[], None, &controller, NOW).commands, [create]);
 }
 
 #[test]

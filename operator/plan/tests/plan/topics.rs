@@ -340,3 +340,17 @@ fn the_settings_of_a_restore_or_a_mirror_stay() {
         assert_eq!(brokers.0["t"].config[present.0], expected);
     }
 }
+
+#[test]
+fn a_topic_is_made_diskless_and_ordinary_again() {
+    let mut brokers = Brokers::with("t", 1, 1, &[]);
+    for (config, expected) in [(json!({"diskless.enable": true}), Some("true")), (json!({}), None)] {
+        let mut topic = resource("t", json!({"config": config}));
+        run(&mut topic, &[], &mut brokers);
+        assert_eq!(brokers.0["t"].config.get("diskless.enable").map(String::as_str), expected);
+        assert_eq!((condition(&topic).as_str(), messages(&topic.status)), ("Ready True", vec![]));
+    }
+    let mut topic = resource("t", json!({"config": {"diskless.enable": "yes"}}));
+    run(&mut topic, &[], &mut brokers);
+    assert_eq!(condition(&topic), "Ready False InvalidResourceException");
+}

@@ -77,10 +77,23 @@ impl Namespace {
         let dynamic = [Some(broker), None].iter().find_map(|scope| self.dynamic.get(&(*scope, key.to_owned())));
         let pod = address.split('.').next().expect("an address begins with the pod");
         let base = ottla_config::layers::listener_key(key).map_or(key, |(_, base)| base);
-        let row = ottla_config::catalogue::broker_key(base).expect("it is a key of Kafka's");
+        let row = ottla_config::catalogue::broker_key(base).or_else(|| ottla_config::diskless::key(key));
+        let default = row.filter(|_| ottla_config::diskless::key(key).is_none()).and_then(|row| row.default.text());
+        assert!(row.is_some(), "{key} is no key of brokers");
         let value = dynamic.or_else(|| self.files[pod].get(key)).cloned();
         let is_per_broker = self.dynamic.contains_key(&(Some(broker), key.to_owned()));
-        Setting { value: value.or(row.default.text().map(str::to_owned)), is_dynamic: dynamic.is_some(), is_per_broker }
+        Setting { value: value.or(default.map(str::to_owned)), is_dynamic: dynamic.is_some(), is_per_broker }
+    }
+
+    /// Returns those of the keys that a broker describes. It leaves out our own unless they are set.
+    pub(super) fn described(
+        &self,
+        broker: NodeId,
+        address: &str,
+        keys: &BTreeSet<String>,
+    ) -> BTreeMap<String, Setting> {
+        let all = keys.iter().map(|key| (key.clone(), self.setting(broker, address, key)));
+        all.filter(|(key, setting)| setting.value.is_some() || !ottla_config::ottla::is_known(key)).collect()
     }
 
     /// Returns the settings that a broker has from its file or from the metadata log.

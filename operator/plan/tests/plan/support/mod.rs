@@ -103,6 +103,8 @@ pub struct Namespace {
     pub clock: i64,
     /// The topics that use tiered storage.
     pub tiered_topics: Vec<String>,
+    /// The topics that are described with `diskless.enable`, with its value.
+    pub diskless_topics: BTreeMap<String, String>,
     /// The failures of services and stores that the brokers report, by key.
     pub failures: BTreeMap<String, Setting>,
     /// Why brokers do not answer, if they do not.
@@ -213,6 +215,9 @@ impl Namespace {
             Question::TieredTopics(_) => {
                 Answer::TieredTopics(self.silence.clone().map_or(Ok(self.tiered_topics.clone()), Err))
             }
+            Question::DisklessTopics(_) => {
+                Answer::DisklessTopics(self.silence.clone().map_or(Ok(self.diskless_topics.clone()), Err))
+            }
             Question::Login { with_rules, .. } => {
                 let rules = with_rules.then(|| self.console_user.rules.clone().unwrap_or_default());
                 Answer::Login(self.silence.clone().map_or(Ok(ObservedLogin { rules, ..self.console_user }), Err))
@@ -233,7 +238,7 @@ impl Namespace {
             }
             Question::Settings { broker, access, keys } => Answer::Settings(match &self.silence {
                 Some(why) => Err(why.clone()),
-                None => Ok(keys.iter().map(|key| (key.clone(), self.setting(*broker, &access.address, key))).collect()),
+                None => Ok(self.described(*broker, &access.address, keys)),
             }),
             Question::MachineLabel { machine, key } => {
                 Answer::MachineLabel(Ok(self.machines.get(machine).filter(|_| key == "rack").cloned()))

@@ -1,0 +1,63 @@
+//! The obstacles that topics with `diskless.enable` are to an adoption and to a return. Both are checked before the
+//! first node is replaced, so they never strand a cluster halfway.
+
+use std::collections::BTreeMap;
+
+use ottla_config::catalogue::DISKLESS_KEY;
+use ottla_model::view::{Meta, Pod};
+
+use super::members::{Member, is_ottla};
+use super::obstacles::{MIRROR, VERSION};
+use super::{ADOPT, Adoption};
+use crate::access;
+use crate::question::{Answer, Question};
+
+/// The releases whose controllers refuse every other change to a topic that has an unknown key.
+const STRICT_RELEASES: [&str; 4] = ["3.9.", "4.0.", "4.1.", "4.2."];
+
+impl Adoption<'_> {
+    /// Checks that Kafka has no diskless topic. KIP-1150 keeps its only copy in a format that Ottla does not read.
+    pub(super) fn check_diskless_of_kafka(&self) -> Result<(), String> {
+        if self.members.iter().any(Member::involves_ottla) {
+            return Ok(());
+        }
+        let values =
+            self.diskless_values().map_err(|why| format!("cannot ask the brokers for diskless topics: {why}"))?;
+        let Some((topic, _)) = values.iter().find(|(_, value)| value.eq_ignore_ascii_case("true")) else {
+            return Ok(());
+        };
+        Err(format!(
+            "topic {topic} has {DISKLESS_KEY}=true, and Kafka and Ottla cannot share a diskless topic; set {ADOPT} to \
+             false, and {MIRROR}"
+        ))
+    }
+
+    /// Checks that Kafka could still change every topic. A return from a cluster in trouble is never held back.
+    pub(super) fn check_diskless_of_ottla(&self) -> Result<(), String> {
+        let is_serving = |pod: Pod<'_>| is_ottla(pod) && pod.is_up();
+        if !self.members.iter().all(|member| is_ottla(member.entry) && member.pod.is_some_and(is_serving)) {
+            return Ok(());
+        }
+        let originals = self.members.iter().filter_map(Member::original);
+        let mut versions = originals.filter_map(|pod| Meta::of(&pod).annotation(VERSION).map(str::to_owned));
+        let Some(version) = versions.find(|version| STRICT_RELEASES.iter().any(|one| version.starts_with(one))) else {
+            return Ok(());
+        };
+        let Some((topic, value)) = self.diskless_values().ok().and_then(BTreeMap::first_key_value) else {
+            return Ok(());
+        };
+        Err(format!(
+            "topic {topic} has {DISKLESS_KEY}={value}, so Kafka {version} would refuse every other change to it; remove \
+             the setting from all topics, and the return begins"
+        ))
+    }
+
+    /// Returns the value of the key for each topic that is described with it. Ottla describes it only where it is set.
+    fn diskless_values(&self) -> Result<&BTreeMap<String, String>, &str> {
+        let access = access::to_cluster(self.pass.kafka.name(), self.pass.kafka.namespace(), self.pass.inquiry);
+        match self.pass.inquiry.answer(Question::DisklessTopics(access)) {
+            Some(Answer::DisklessTopics(answer)) => answer.as_ref().map_err(String::as_str),
+            _ => Err("they have not answered yet"),
+        }
+    }
+}
