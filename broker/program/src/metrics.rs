@@ -18,6 +18,7 @@ mod services;
 mod spelling;
 mod telemetry;
 mod transactions;
+mod zones;
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -147,6 +148,7 @@ impl Open {
         page.add("ottla_tiered_copied_bytes_total", &[], tiered.copied_bytes);
         page.add("ottla_tiered_fetched_bytes_total", &[], tiered.fetched_bytes);
         page.add("ottla_tiered_failures_total", &[], tiered.failures);
+        zones::render(page, &self.shell.apis.zone_traffic, node.replicas.diskless_metrics());
         cleaner::render(page, &measures.cleaner);
         moves::render(page, &node.replicas.move_metrics());
         transactions::render(page, &measures);

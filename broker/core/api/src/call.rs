@@ -19,6 +19,7 @@ pub mod authorizer;
 pub mod gssapi;
 pub mod served;
 pub(crate) mod topics;
+pub mod zones;
 
 pub use self::answer::{Answer, Close, DescriptorOf, Handled, Reply, Splice};
 pub(crate) use self::answer::{Answered, CLIENT_BYTES_MAX, now};

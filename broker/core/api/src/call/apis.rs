@@ -19,6 +19,7 @@ use super::creations::{CreationFailures, InFlight};
 use super::hooks::Hooks;
 use super::peer::{ListenerRole, Peer};
 use super::response::{Encoded, Failure};
+use super::zones::ZoneTraffic;
 
 /// Serves requests with a node.
 pub struct Apis<F: Files> {
@@ -30,6 +31,8 @@ pub struct Apis<F: Files> {
     pub(crate) creating: Arc<InFlight>,
     /// The internal topics of streams groups that could not be created.
     pub(crate) creation_failures: CreationFailures,
+    /// The bytes of records that were received and sent.
+    pub zone_traffic: ZoneTraffic,
 }
 
 /// The entry point, as an argument of the handlers that send a request in a client's name. Such a request is authorized
@@ -83,6 +86,7 @@ impl<F: Files> Apis<F> {
             undecided: Arc::default(),
             creating: Arc::default(),
             creation_failures: CreationFailures::default(),
+            zone_traffic: ZoneTraffic::default(),
         })
     }
 

@@ -26,6 +26,7 @@ use ottla_wire::fetch_response::PartitionLoad;
 use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse};
 
 use self::response::{answer, refuse};
+use crate::call::zones::Path;
 use crate::call::{
     Answer, Answered, Apis, Close, Context, DescriptorOf, Failure, Operation, OwnedContext, Reply, Resource,
     admit_fetch, millis, now, topics,
@@ -52,6 +53,8 @@ struct Fetch {
     wait_max: Duration,
     /// The consumer's rack, if it should read from a replica in that rack.
     rack: Option<String>,
+    /// Whether the records cross zones.
+    path: Path,
     /// When the request arrived, if a follower wants to know how long it was held.
     held_since: Option<Instant>,
     /// The loads that a follower asked for. They are read at once, because a move may delete the replica while it waits.
@@ -168,6 +171,10 @@ impl Fetch {
             wait_max: millis(request.max_wait_ms),
             rack: Some(request.rack_id.to_string())
                 .filter(|rack| is_rack_aware && follower.is_none() && !rack.is_empty()),
+            path: match follower {
+                Some(follower) => Path::to_broker(context, follower.node),
+                None => Path::to_consumer(context, &request.rack_id),
+            },
             held_since: request.include_held.then_some(context.now.instant),
             loads: Vec::new(),
         }
@@ -211,19 +218,32 @@ impl Fetch {
             let held = self.held_since.map(|since| context.now.instant.since(since).as_micros());
             let held_micros = held.map_or(-1, |micros| i32::try_from(micros).unwrap_or(i32::MAX));
             let head = FetchResponse { held_micros, loads: self.loads.clone().into(), ..head(session.id) };
-            return answer(context, head, session.answer(&apis.node.replicas), None);
+            return answer(context, head, self.take_answers(apis, context, session), None);
         }
         if let Err(throttle_ms) = admit_fetch(context, progress.bytes) {
             session.withhold();
             let context = Context { head: context.head.throttled(throttle_ms), ..*context };
             return answer::<F>(&context, head(session.id), Vec::new(), None);
         }
-        let reply = answer(context, head(session.id), session.answer(&apis.node.replicas), None)?;
+        let reply = answer(context, head(session.id), self.take_answers(apis, context, session), None)?;
         if let Some(quota) = context.quota(Kind::Fetch) {
             // The bytes around the records count too.
             quota.add(reply.bytes.len() as f64, context.now.instant);
         }
         Ok(reply)
+    }
+
+    /// Takes the partitions of the response from the session, and counts their records as sent.
+    fn take_answers<F: Files>(
+        &self,
+        apis: &Apis<F>,
+        context: &Context<'_>,
+        session: &mut BorrowedSession<F>,
+    ) -> Vec<PartitionAnswer<F>> {
+        let answers = session.answer(&apis.node.replicas);
+        let follower = self.limits.follower.map(|follower| follower.node);
+        apis.zone_traffic.add_fetched(context, follower, self.path, &answers);
+        answers
     }
 
     /// Returns the live brokers in the consumer's rack.

@@ -20,6 +20,7 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
+use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
     TopicWork, all_results, millis, now, topics,
@@ -76,7 +77,7 @@ pub(crate) fn handle<'a, F: Files>(
     let transactional_id = request.transactional_id.as_deref();
     let may_transact =
         || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
-    let AnyBatch { is_transactional, is_compressed, openings } = AnyBatch::of(request);
+    let AnyBatch { is_transactional, is_compressed, openings, bytes } = AnyBatch::of(request);
     let refusal = if is_transactional && !may_transact() {
         Some(ErrorCode::TransactionalIdAuthorizationFailed)
     } else if acks.is_none() {
@@ -86,6 +87,7 @@ pub(crate) fn handle<'a, F: Files>(
     };
     let topics = batches(context, request, refusal, budget)?;
     context.ensure_decided()?;
+    apis.zone_traffic.add(Cause::Producers, Path::to_client(context), bytes);
     let options = ProduceOptions {
         version: context.version(),
         acks: acks.unwrap_or(Acks::All),
@@ -249,6 +251,8 @@ struct AnyBatch {
     is_compressed: bool,
     /// The batches that are the first of their producer, by their place in the request.
     openings: BTreeMap<usize, OpeningBatch>,
+    /// The length of these and all other well-formed batches.
+    bytes: u64,
 }
 
 impl AnyBatch {
@@ -260,6 +264,7 @@ impl AnyBatch {
                 if let Some(Records::Bytes(bytes)) = partition.records
                     && let Ok(batch) = BatchView::parse(bytes)
                 {
+                    any.bytes += bytes.len() as u64;
                     let attributes = batch.header().attributes;
                     any.is_transactional |= attributes.is_transactional();
                     any.is_compressed |= !matches!(attributes.codec(), Ok(Codec::None));

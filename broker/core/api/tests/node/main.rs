@@ -31,3 +31,4 @@ mod throttle;
 mod transactions;
 mod versions;
 mod world;
+mod zones;

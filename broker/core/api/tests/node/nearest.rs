@@ -87,7 +87,7 @@ impl Racks {
         self.replicate_in(id, offset, (0, -1), session)
     }
 
-    fn replicate_in(
+    pub(crate) fn replicate_in(
         &mut self,
         id: i32,
         offset: i64,

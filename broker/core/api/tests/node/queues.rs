@@ -4,6 +4,7 @@ pub(crate) mod client;
 
 use std::path::Path;
 
+use ottla_api::zones::{self, Cause};
 use ottla_records::{Decompressor, batches};
 use ottla_vocabulary::{Principal, Timestamp};
 use ottla_waiting::{Disk, Work};
@@ -94,6 +95,15 @@ fn a_waiting_member_gets_records_that_are_produced_released_expired_or_abandoned
     assert_eq!(gets(&mut world, &mut |world| world.apis.on_closed(&anns_connection)), "b2");
     let metrics = world.node.queues.metrics();
     assert_eq!((metrics.sessions, metrics.locks, metrics.expired, metrics.acknowledged), (1, 4, 1, [0, 0, 1, 0, 1]));
+}
+
+#[test]
+fn delivered_records_count_as_traffic_of_consumers() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut world, [mut ann, _]) = begin(folder.path(), &["a", "b"], &[]);
+    assert_eq!(ann.fetch(&mut world, 9), "a1 b1");
+    let bytes = world.apis.zone_traffic.bytes(Cause::Consumers, zones::Path::Unknown);
+    assert_eq!(bytes, batch(&["a", "b"], None).len() as u64);
 }
 
 #[test]

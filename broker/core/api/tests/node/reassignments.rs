@@ -43,7 +43,12 @@ fn partition(world: &World, topic: &str) -> Partition {
     image.topics.by_text(topic).unwrap().partition(PartitionIndex(0)).unwrap().as_ref().clone()
 }
 
-fn reassign(world: &mut World, topic: &'static str, to: Option<Vec<i32>>, allows_factor_change: bool) -> ErrorCode {
+pub(crate) fn reassign(
+    world: &mut World,
+    topic: &'static str,
+    to: Option<Vec<i32>>,
+    allows_factor_change: bool,
+) -> ErrorCode {
     let partition = ReassignablePartition { partition_index: 0, replicas: to.map(Into::into) };
     let topic = ReassignableTopic { name: topic.into(), partitions: vec![partition].into() };
     let request = AlterPartitionReassignmentsRequest {

@@ -17,6 +17,7 @@ use ottla_wire::share_fetch_response::{
 use ottla_wire::{Budget, ErrorCode, Records, ShareFetchRequest, ShareFetchResponse};
 
 use super::{Acknowledged, Leaders, Named, Rights, lock_millis, member};
+use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Answered, Apis, Context, DescriptorOf, Encoded, Failure, Operation, OwnedContext, Reply, Resource,
     error_fields, millis, now, topics,
@@ -88,8 +89,8 @@ pub(crate) fn handle<F: Files>(
             acknowledged.entry(*place).or_insert(Ok(()));
         }
         let known = apis.known();
-        let reply =
-            answer(&late.context(apis.node.runtime().now(), known.view(&apis)), acknowledged, fetched, lock_millis);
+        let context = late.context(apis.node.runtime().now(), known.view(&apis));
+        let reply = answer(&apis, &context, acknowledged, fetched, lock_millis);
         reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply)
     })))
 }
@@ -152,6 +153,7 @@ fn refuse(context: &Context<'_>, refusal: &Refusal) -> Result<Encoded, Failure> 
 
 /// Builds the response for the partitions in `acknowledged`.
 fn answer<F: Files>(
+    apis: &Apis<F>,
     context: &Context<'_>,
     acknowledged: Acknowledged,
     mut fetched: Fetched<F>,
@@ -181,9 +183,10 @@ fn answer<F: Files>(
         data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
         topics.entry(place.0).or_default().push(data);
     }
+    let bytes = spans.iter().map(|(_, span)| u64::from(span.length)).sum();
+    apis.zone_traffic.add(Cause::Consumers, Path::to_client(context), bytes);
     // A muted member cannot acknowledge, so the mute ends long before its locks do. It gets no more records while in debt.
-    let bytes = spans.iter().map(|(_, span)| f64::from(span.length)).sum();
-    let throttle_ms = context.quota(Kind::Fetch).map_or(0, |quota| quota.charge(bytes, context.now.instant));
+    let throttle_ms = context.quota(Kind::Fetch).map_or(0, |quota| quota.charge(bytes as f64, context.now.instant));
     let head = context.head.throttled(throttle_ms.min(lock_millis as u32 / 10));
     let topics = topics
         .into_iter()
