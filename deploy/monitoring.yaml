@@ -170,6 +170,18 @@ spec:
         for: 20m
         labels:
           severity: warning
+      - alert: OttlaDisklessStoreFailing
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.pod }} cannot use its object store,
+            so the records of diskless topics cross zones.'
+        expr: |-
+          max by (namespace, strimzi_io_cluster, pod) (
+            ottla_diskless_bypassed > 0
+            or rate(ottla_diskless_failures_total[5m]) / (rate(ottla_diskless_failures_total[5m]) + rate(ottla_diskless_requests_total[5m])) >= 0.1
+          )
+        for: 10m
+        labels:
+          severity: warning
       - alert: OttlaCompactionFailing
         annotations:
           summary: 'Logs of {{ $labels.namespace }}/{{ $labels.pod }} that cannot be compacted:

@@ -141,6 +141,25 @@ dashboards:
             queries: {"{{pod}}": "max by (pod) (kafka_server_replicamanager_leadercount{@nodes})"}
           - title: Replicas
             queries: {"{{pod}}": "max by (pod) (kafka_server_replicamanager_partitioncount{@nodes})"}
+      - title: Zones
+        panels:
+          - title: Traffic between zones
+            help: Records by cause. A client's zone is unknown unless its client.id or client.rack names a rack of the cluster.
+            unit: Bps
+            queries:
+              "{{cause}}": sum by (cause) (rate(ottla_zone_traffic_bytes_total{@nodes,path="cross_zone"}[$__rate_interval]))
+              "{{cause}}, zone unknown": sum by (cause) (rate(ottla_zone_traffic_bytes_total{@nodes,path="unknown"}[$__rate_interval]))
+          - title: Traffic of diskless topics
+            help: Records that travel through the object store.
+            unit: Bps
+            queries:
+              "{{direction}}": sum by (direction) (rate(ottla_diskless_bytes_total{@nodes}[$__rate_interval]))
+          - title: Requests of diskless topics
+            help: Requests to the object store. The records of a failed request cross zones.
+            unit: reqps
+            queries:
+              "{{direction}}": sum by (direction) (rate(ottla_diskless_requests_total{@nodes}[$__rate_interval]))
+              "failed {{direction}}": sum by (direction) (rate(ottla_diskless_failures_total{@nodes}[$__rate_interval]))
       - title: Storage
         panels:
           - title: Disk usage

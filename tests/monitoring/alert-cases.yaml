@@ -61,6 +61,25 @@ OttlaDiskAlmostFull:
 OttlaTieredStorageFailing:
   again and again: {fires: '@,pod="p"', series: {'ottla_tiered_failures_total{@,pod="p"}': 0+1x90}}
   for five minutes: {series: {'ottla_tiered_failures_total{@,pod="p"}': 0+1x5 5x84}}
+OttlaDisklessStoreFailing:
+  bypassed for good: {fires: '@,pod="p"', series: {'ottla_diskless_bypassed{@,pod="p"}': 1x90}}
+  bypassed for five minutes:
+    series:
+      ottla_diskless_bypassed{@,pod="p"}: 0x9 1x4 0x75
+      ottla_diskless_failures_total{@,pod="p",direction="upload"}: 0x9 3x80
+      ottla_diskless_requests_total{@,pod="p",direction="upload"}: 0+240x9 2160x4 2400+240x75
+  only probes and downloads work:
+    fires: '@,pod="p"'
+    series:
+      ottla_diskless_bypassed{@,pod="p"}: '0x90'
+      ottla_diskless_failures_total{@,pod="p",direction="upload"}: 0+20x90
+      ottla_diskless_requests_total{@,pod="p",direction="upload"}: '0x90'
+      ottla_diskless_failures_total{@,pod="p",direction="download"}: '0x90'
+      ottla_diskless_requests_total{@,pod="p",direction="download"}: 0+480x90
+  one request in a hundred is late:
+    series:
+      ottla_diskless_failures_total{@,pod="p",direction="download"}: 0+5x90
+      ottla_diskless_requests_total{@,pod="p",direction="download"}: 0+495x90
 OttlaCompactionFailing:
   for good: {fires: '@,pod="p"', series: {'kafka_log_logcleanermanager_uncleanable_partitions_count{@,pod="p"}': 1x90}}
   a retry succeeds: {series: {'kafka_log_logcleanermanager_uncleanable_partitions_count{@,pod="p"}': 1x9 0x80}}

@@ -70,6 +70,16 @@ groups:
         for: 20m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} cannot use its remote store, so its disks may fill."}
+      # A store that answers probes and fails large requests is bypassed only briefly, so the failures count too. A few are normal.
+      - alert: OttlaDisklessStoreFailing
+        expr: |-
+          max by (namespace, strimzi_io_cluster, pod) (
+            ottla_diskless_bypassed > 0
+            or rate(ottla_diskless_failures_total[5m]) / (rate(ottla_diskless_failures_total[5m]) + rate(ottla_diskless_requests_total[5m])) >= 0.1
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} cannot use its object store, so the records of diskless topics cross zones."}
       - alert: OttlaCompactionFailing
         expr: sum by (namespace, strimzi_io_cluster, pod) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0
         for: 15m

@@ -221,9 +221,9 @@ pub(crate) fn quorum_shares_a_machine(testbed: &mut Testbed) {
     }
 }
 
-/// Tiers a topic into a store on a local port where nothing listens.
+/// Gives a tiered topic and a diskless one a store on a local port where nothing listens. Each broker gets its own rack.
 pub(crate) fn store_fails(testbed: &mut Testbed) {
-    testbed.await_quiet(&["OttlaTieredStorageFailing"]);
+    testbed.await_quiet(&["OttlaTieredStorageFailing", "OttlaDisklessStoreFailing"]);
     let config = json!({
         "storage.backend.class": "S3Storage",
         "storage.s3.bucket.name": "absent",
@@ -233,21 +233,32 @@ pub(crate) fn store_fails(testbed: &mut Testbed) {
         "storage.aws.access.key.id": "test",
         "storage.aws.secret.access.key": "test",
     });
-    let change = |testbed: &mut Testbed, store: serde_json::Value| {
-        patch(testbed, "kafka/shop", &json!({"kafka": {"tieredStorage": store}}));
+    let change = |testbed: &mut Testbed, kafka: serde_json::Value| {
+        patch(testbed, "kafka/shop", &json!({"kafka": kafka}));
         testbed.await_success(
             r#"[ "$(kubectl get kafka shop -n $NAMESPACE -o 'jsonpath={.status.observedGeneration} {.status.phase}')" = \
                  "$(kubectl get kafka shop -n $NAMESPACE -o 'jsonpath={.metadata.generation}') Ready" ]"#,
         );
     };
-    change(testbed, json!({"type": "custom", "remoteStorageManager": {"config": config}}));
+    let store = json!({"type": "custom", "remoteStorageManager": {"config": config}});
+    let rack = json!({"type": "environment-variable", "envVarName": "POD_NAME"});
+    change(testbed, json!({"tieredStorage": store, "rack": rack}));
     testbed.run(
         "ottla topics create cold --config remote.storage.enable=true --config segment.bytes=1048576
          seq --format %0999g 3000 | ottla produce cold",
     );
     testbed.await_alert("OttlaTieredStorageFailing");
     testbed.run("ottla topics delete cold");
-    change(testbed, serde_json::Value::Null);
+
+    // Each round fills a parcel, and three failed uploads begin a bypass.
+    testbed.run(
+        "ottla topics create cheap --config diskless.enable=true
+         for _ in 1 2 3 4 5; do seq --format %0999g 900 | ottla produce cheap; done",
+    );
+    testbed.await_alert("OttlaDisklessStoreFailing");
+    testbed.run("ottla topics delete cheap");
+    testbed.await_quiet(&["OttlaDisklessStoreFailing"]);
+    change(testbed, json!({"tieredStorage": null, "rack": null}));
 }
 
 /// Gives the mirror old records, and one that its target refuses.
