@@ -1,18 +1,20 @@
-//! `ottla status`: prints the advice about a cluster. For local clusters, it also prints kubectl-style tables of their
-//! resources, with errors and warnings.
+//! `ottla status`: prints the advice about a cluster, and what its traffic between zones costs. For local clusters, it
+//! also prints kubectl-style tables of their resources, with errors and warnings.
 
 mod kubernetes;
 
+use std::fmt;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 use clap::Args;
+use ottla_advice::zones::{Estimate, Price, estimate};
 use ottla_advice::{ClusterFacts, Report, inspect_cluster};
 use ottla_client::Settings;
 use ottla_crds::Kafka;
 use ottla_local::View;
-use ottla_observer::{Observer, conditions, gap, now};
+use ottla_observer::{Observation, Observer, conditions, gap, now};
 use serde_json::{Value, json};
 
 use crate::clusters::{self, Resource, Target, addresses, listeners, place_of, readiness};
@@ -23,6 +25,7 @@ use crate::print::{one_line, print_line};
 pub(crate) const EXAMPLES: Examples = &[
     ("Show how the cluster is doing", "ottla status"),
     ("Print the findings with their facts as JSON", "ottla status --output json"),
+    ("Estimate the cost of traffic between zones at one cent per GiB", "ottla status --zone-price 0.01"),
 ];
 
 /// The timeout of each request. Somebody who asks during an outage should not wait long for nodes that are down.
@@ -34,22 +37,34 @@ pub(crate) struct Arguments {
     /// List the clusters on Kubernetes and their pending upgrades, with kubectl [default: in all namespaces].
     #[arg(long, value_name = "NAMESPACE", conflicts_with = "cluster")]
     kubernetes: Option<Option<String>>,
+    /// The price of one GiB between zones, for both directions together.
+    #[arg(long, value_name = "DOLLARS", default_value_t, allow_negative_numbers = true, conflicts_with = "kubernetes")]
+    zone_price: Price,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]
     output: Output,
 }
 
+/// The advice about one cluster.
+struct Advice {
+    report: Report,
+    /// `None` for a cluster with fewer than two racks.
+    zone_costs: Option<Estimate>,
+}
+
 /// Prints the status of the cluster at an address, or of the clusters in a folder or on Kubernetes.
 ///
 /// # Errors
 /// If no broker at the address answers, no cluster was ever started in the folder, or kubectl fails.
-pub(crate) fn run(state: &Path, Arguments { kubernetes, target, output }: &Arguments) -> Result<()> {
+pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
+    let Arguments { kubernetes, zone_price, target, output } = arguments;
     if let Some(namespace) = kubernetes {
         return kubernetes::run(namespace.as_deref(), *output);
     }
     if target.is_explicit() {
-        output.report(&inspect_cluster(&observe(target.connection(state, "")?)?, now()));
+        let advice = Advice::new(&observe(target.connection(state, "")?)?, *zone_price);
+        print_line(&if output.is_json() { format!("{:#}", advice.json()) } else { advice.to_string() });
         return Ok(());
     }
     let view = clusters::view(state)?;
@@ -57,7 +72,7 @@ pub(crate) fn run(state: &Path, Arguments { kubernetes, target, output }: &Argum
     let kafkas = target.named(&view)?.into_iter();
     if output.is_json() {
         let reports = kafkas.map(|kafka| {
-            let mut report = json!(inspect_local(state, kafka, is_running));
+            let mut report = Advice::new(&observe_local(state, kafka, is_running), *zone_price).json();
             report["cluster"] = json!(clusters::full_name(&view, kafka));
             report
         });
@@ -73,28 +88,50 @@ pub(crate) fn run(state: &Path, Arguments { kubernetes, target, output }: &Argum
                 *message = one_line(message).into_owned();
             }
         }
-        let advice = inspect_local(state, &kafka, true).to_string();
+        let advice = Advice::new(&observe_local(state, &kafka, true), *zone_price);
         print_line(&format!("\n{}: {advice}", clusters::full_name(&view, &kafka)));
     }
     Ok(())
 }
 
-fn observe((addresses, settings): (Vec<String>, Settings)) -> Result<ClusterFacts> {
+impl Advice {
+    fn new(Observation { facts, traffic, settings }: &Observation, price: Price) -> Advice {
+        Advice { report: inspect_cluster(facts, now()), zone_costs: estimate(facts, traffic, *settings, price) }
+    }
+
+    fn json(&self) -> Value {
+        let mut report = json!(self.report);
+        report["zoneCosts"] = json!(self.zone_costs);
+        report
+    }
+}
+
+impl fmt::Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.report)?;
+        self.zone_costs.iter().try_for_each(|costs| write!(f, "\n\n{costs}"))
+    }
+}
+
+fn observe((addresses, settings): (Vec<String>, Settings)) -> Result<Observation> {
     let settings = Settings { timeout: TIMEOUT, ..settings };
     let observing = async { Observer::connect(&addresses, settings).await?.observe_cluster().await };
     Ok(clusters::runtime()?.block_on(Box::pin(observing))?)
 }
 
-/// Inspects a local cluster. If its brokers do not answer, the operator may know why.
-fn inspect_local(state: &Path, kafka: &Kafka, is_running: bool) -> Report {
-    let unknown = |error: String| ClusterFacts { gaps: vec![gap("the brokers", error)], ..ClusterFacts::default() };
+/// Observes a local cluster. If its brokers do not answer, the operator may know why.
+fn observe_local(state: &Path, kafka: &Kafka, is_running: bool) -> Observation {
+    let unknown = |error: String| Observation {
+        facts: ClusterFacts { gaps: vec![gap("the brokers", error)], ..ClusterFacts::default() },
+        ..Observation::default()
+    };
     if !is_running {
-        return inspect_cluster(&unknown("the cluster is stopped".to_owned()), now());
+        return unknown("the cluster is stopped".to_owned());
     }
-    let operator = conditions(&kafka.status);
     let observed = clusters::operator_connection(state, kafka).and_then(observe);
-    let facts = observed.unwrap_or_else(|error| unknown(format!("{error:#}")));
-    inspect_cluster(&ClusterFacts { operator, ..facts }, now())
+    let mut observation = observed.unwrap_or_else(|error| unknown(format!("{error:#}")));
+    observation.facts.operator = conditions(&kafka.status);
+    observation
 }
 
 fn text(view: &View, is_running: bool) -> String {

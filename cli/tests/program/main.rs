@@ -23,3 +23,4 @@ mod scripted;
 mod shell;
 mod text;
 mod transactions;
+mod zones;

@@ -65,6 +65,8 @@ pub struct TopicSettings {
     pub allows_unclean_election: bool,
     /// `remote.storage.enable`.
     pub is_tiered: bool,
+    /// `diskless.enable`.
+    pub is_diskless: bool,
     /// Whether `cleanup.policy` includes `compact`.
     pub is_compacted: bool,
     /// `retention.ms`; `None` if it is unlimited or the topic is only compacted.

@@ -4,7 +4,7 @@
 //! it was read. A fact that could not be read is a [`Gap`], which the report names, so that "nothing was found" is never
 //! mistaken for "all is well". Deliberately not here: reading the facts (`console/observer`).
 //!
-//! Reading order: `report`, [`cluster`], [`group`], `words`.
+//! Reading order: `report`, [`cluster`], [`group`], [`zones`], `words`.
 
 pub mod access;
 pub mod brokers;
@@ -18,6 +18,7 @@ mod report;
 pub mod schemas;
 pub mod topics;
 mod words;
+pub mod zones;
 
 pub use cluster::{ClusterFacts, inspect_cluster};
 pub use group::{GroupFacts, inspect_group};

@@ -242,7 +242,7 @@ impl fmt::Display for Report {
 }
 
 /// Text without control characters. Clients choose their ids, and must not be able to send commands to a terminal.
-struct Escaped<'a>(&'a str);
+pub(crate) struct Escaped<'a>(pub(crate) &'a str);
 
 impl fmt::Display for Escaped<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ottla_administration::balancing;
 use ottla_advice::cluster::{Broker, Certificate, Directory, Growth, Partition, Quorum, Share, Skew, Topic};
+use ottla_advice::zones::{BrokerSettings, Traffic, has_zones};
 use ottla_advice::{ClusterFacts, Gap, Seen};
 use ottla_balance::{Goals, Limits, assess};
 use ottla_client::admin::directories::LogDirectory;
@@ -13,7 +14,7 @@ use ottla_client::admin::members::{MetadataLog, PartitionName, Reassignment};
 use ottla_client::{ClientError, ErrorCode};
 use ottla_vocabulary::NodeId;
 
-use crate::{Observer, gap, or_gap, seen};
+use crate::{Observer, gap, or_gap, seen, zones};
 
 /// The time between two readings of the log directories.
 const GROWTH_WAIT: Duration = Duration::from_secs(2);
@@ -21,26 +22,41 @@ const GROWTH_WAIT: Duration = Duration::from_secs(2);
 /// The window of the brokers' own averages.
 const LOAD_WINDOW: Duration = Duration::from_secs(300);
 
-type Directories = BTreeMap<NodeId, Vec<LogDirectory>>;
+pub(crate) type Directories = BTreeMap<NodeId, Vec<LogDirectory>>;
+
+/// Everything that `ottla status` reads.
+#[derive(Debug, Default)]
+pub struct Observation {
+    /// The facts behind the findings.
+    pub facts: ClusterFacts,
+    /// The loads of the replicas. They are kept only if the cluster has several zones.
+    pub traffic: Traffic,
+    /// The brokers' settings, under the same condition.
+    pub settings: Option<BrokerSettings>,
+}
 
 impl Observer {
     /// Reads the facts about the cluster, except the operator's.
     ///
     /// # Errors
     /// If no broker tells which brokers there are.
-    pub async fn observe_cluster(&mut self) -> Result<ClusterFacts, ClientError> {
+    pub async fn observe_cluster(&mut self) -> Result<Observation, ClientError> {
         let (mut facts, _) = self.observe_nodes().await?;
         let brokers = facts.brokers.iter().flat_map(|brokers| &brokers.value);
         let running = brokers.filter(|(_, broker)| !broker.is_fenced).map(|(id, _)| *id).collect();
         facts.topics = self.topics(facts.controller_silence.is_none(), &mut facts.gaps).await;
         let directories = self.directories(&running, &mut facts.gaps).await;
         let answering: BTreeSet<NodeId> = directories.keys().copied().collect();
+        let (traffic, settings) = match has_zones(&facts) {
+            true => (zones::traffic(&directories), self.broker_settings(&answering).await),
+            false => (Traffic::Unread, None),
+        };
         facts.directories = self.growth(directories).await;
         facts.certificates = self.certificates(&answering, &mut facts.gaps).await;
         if is_balance_meaningful(&facts, &answering) {
             facts.skew = self.skew(&mut facts.gaps).await;
         }
-        Ok(facts)
+        Ok(Observation { facts, traffic, settings })
     }
 
     /// Reads only the facts about the brokers and the quorum, and returns them with the metadata log.

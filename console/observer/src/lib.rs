@@ -4,12 +4,13 @@
 //! A request that fails becomes a gap in the facts, and the others are still made: advice is needed most when parts of
 //! a cluster do not answer. Every request has the timeout of the connection's settings.
 //!
-//! Reading order: [`Observer`], `cluster`, `group`, `unread`, [`conditions()`].
+//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`].
 
 mod cluster;
 mod conditions;
 mod group;
 mod unread;
+mod zones;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -21,11 +22,12 @@ use ottla_client::relay::Relay;
 use ottla_client::{Admin, ClientError, Settings};
 use ottla_vocabulary::Timestamp;
 
-pub use cluster::is_balance_meaningful;
+pub use cluster::{Observation, is_balance_meaningful};
 pub use conditions::conditions;
 
 /// The keys behind [`TopicSettings`].
-const TOPIC_KEYS: [&str; 7] = [
+const TOPIC_KEYS: [&str; 8] = [
+    "diskless.enable",
     "remote.storage.enable",
     "min.insync.replicas",
     "unclean.leader.election.enable",
@@ -69,6 +71,7 @@ impl Observer {
                 in_sync_min: number("min.insync.replicas")? as usize,
                 allows_unclean_election: text("unclean.leader.election.enable") == Some("true"),
                 is_tiered: text("remote.storage.enable") == Some("true"),
+                is_diskless: text("diskless.enable") == Some("true"),
                 is_compacted: text("cleanup.policy")?.contains("compact"),
                 retention: limit("retention.ms").map(Duration::from_millis),
                 retention_bytes: limit("retention.bytes"),

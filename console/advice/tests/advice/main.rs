@@ -8,6 +8,7 @@ mod cluster;
 mod group;
 mod services;
 mod topics;
+mod zones;
 
 use ottla_advice::{Gap, Kind, Report, Seen};
 use ottla_vocabulary::Timestamp;

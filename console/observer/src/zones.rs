@@ -1,0 +1,48 @@
+//! Reads the facts behind the cost of zones. A failure here is not a gap, because it says nothing about health.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ottla_advice::zones::{BrokerSettings, Load, Replica, Traffic};
+use ottla_client::admin::configs::ResourceType;
+use ottla_vocabulary::NodeId;
+
+use crate::Observer;
+use crate::cluster::Directories;
+
+impl Observer {
+    /// Returns the settings of the first of these brokers, which stand for those of all; `None` if they cannot be read.
+    pub async fn broker_settings(&mut self, brokers: &BTreeSet<NodeId>) -> Option<BrokerSettings> {
+        let id = brokers.first()?.to_string();
+        let configs = Box::pin(self.admin.config(ResourceType::Broker, &id)).await.ok()?;
+        let text = |key: &str| configs.get(key)?.value.as_deref();
+        // Brokers describe their own keys only where they are set.
+        let (number, default) = (|key: &str| text(key)?.trim().parse::<u32>().ok(), BrokerSettings::default());
+        let window_ms = number("ottla.diskless.window.ms").filter(|ms| 0 < *ms);
+        Some(BrokerSettings {
+            has_store: text("remote.log.storage.system.enable") == Some("true"),
+            has_selector: text("replica.selector.class").is_some_and(|class| !class.is_empty()),
+            window: window_ms.map_or(default.window, |ms| Duration::from_millis(ms.into())),
+            parcel_bytes_min: number("ottla.diskless.parcel.min.bytes").unwrap_or(default.parcel_bytes_min),
+        })
+    }
+}
+
+/// Returns the replicas in these directories, with their hourly loads.
+pub(crate) fn traffic(directories: &Directories) -> Traffic {
+    if directories.values().all(Vec::is_empty) {
+        return Traffic::Unread;
+    }
+    if directories.values().flatten().all(|directory| directory.move_rate.is_none()) {
+        return Traffic::NotMeasured;
+    }
+    let mut topics: BTreeMap<String, Vec<Replica>> = BTreeMap::new();
+    for (broker, directory) in directories.iter().flat_map(|(id, all)| all.iter().map(move |one| (*id, one))) {
+        for (name, bytes) in &directory.replicas {
+            let load = directory.loads.get(name).map(|load| load.hourly);
+            let load = load.map(|load| Load { bytes_in: load.bytes_in as f32, bytes_out: load.bytes_out as f32 });
+            topics.entry(name.0.clone()).or_default().push(Replica { partition: name.1, broker, bytes: *bytes, load });
+        }
+    }
+    Traffic::Measured(topics)
+}
