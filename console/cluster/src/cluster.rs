@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use ottla_advice::zones::Price;
 use ottla_client::{Admin, Settings};
 use ottla_http::StatusCode;
 use ottla_model::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
@@ -65,6 +66,8 @@ pub struct ClusterSettings {
     pub services: Services,
     /// The parts of messages that no visitor sees.
     pub masks: Vec<MaskRule>,
+    /// The price of its traffic between zones.
+    pub zone_price: Price,
     /// Its resources and pods, if an operator runs it.
     pub platform: Option<Arc<dyn Platform>>,
 }

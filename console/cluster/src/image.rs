@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub use ottla_advice::cluster::{Partition as Placement, TopicSettings};
+use ottla_advice::zones::{BrokerSettings, Traffic};
 use ottla_advice::{ClusterFacts, PartitionName, Report};
 use ottla_client::admin::members::{MetadataLog, Reassignment};
 use ottla_vocabulary::{NodeId, Offset, Timestamp, TopicId};
@@ -37,6 +38,9 @@ pub(crate) struct Image {
     pub(crate) reassignments: BTreeMap<PartitionName, Reassignment>,
     /// The facts for the advice, except the topics and the directories.
     pub(crate) facts: ClusterFacts,
+    /// The loads of the replicas, and the brokers' settings. They are kept only if the cluster has several zones.
+    pub(crate) traffic: Traffic,
+    pub(crate) broker_settings: Option<BrokerSettings>,
     /// The report for the console's own user, which all tabs ask for after each round.
     pub(crate) report: OnceLock<Report>,
     /// The reason why groups or their offsets are missing or old.

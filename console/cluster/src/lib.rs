@@ -30,6 +30,7 @@ pub use advice::{Advice, Fact, Finding, Severity, Since};
 pub use cluster::{Cluster, ClusterSettings, Connection};
 pub use exact::{Exact, Time};
 pub use history::Series;
+pub use ottla_advice::zones::Price;
 pub use ottla_client::admin::delegation::Operations;
 pub use ottla_client::authorization::Operation;
 pub use ottla_observer::now;

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_advice::cluster::{Certificate, Skew};
+use ottla_advice::zones::{BrokerSettings, has_zones};
 use ottla_advice::{ClusterFacts, Gap, Seen};
 use ottla_client::admin::members::MetadataLog;
 use ottla_client::{ClientError, Settings};
@@ -71,6 +72,7 @@ struct Rare {
     next: Option<Instant>,
     certificates: Vec<Seen<Certificate>>,
     skew: Option<Seen<Skew>>,
+    broker_settings: Option<BrokerSettings>,
     gaps: Vec<Gap>,
 }
 
@@ -171,11 +173,14 @@ impl Rare {
             let mut gaps = Vec::new();
             let certificates = observer.certificates(answering, &mut gaps).await;
             let skew = if has_balance { observer.skew(&mut gaps).await } else { None };
+            let needs_settings = has_zones(&image.facts) && image.operations.contains(Operation::DescribeConfigs);
+            let broker_settings = if needs_settings { observer.broker_settings(answering).await } else { None };
             let next = Some(Instant::now() + if gaps.is_empty() { RARELY } else { RETRY });
-            *self = Rare { next, certificates, skew, gaps };
+            *self = Rare { next, certificates, skew, broker_settings, gaps };
         }
         self.skew = self.skew.take().filter(|_| has_balance);
         (image.facts.certificates, image.facts.skew) = (self.certificates.clone(), self.skew.clone());
+        image.broker_settings = self.broker_settings;
         image.facts.gaps.extend(self.gaps.iter().cloned());
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_advice::zones::{self, Estimate};
 use ottla_advice::{ClusterFacts, Finding, Kind, PartitionName, Report, Seen, Severity, inspect_cluster};
 use ottla_client::admin::members::{MetadataLog, Reassignment};
 use ottla_vocabulary::NodeId;
@@ -220,6 +221,17 @@ impl View {
         let mut last = sight.report.lock();
         last.take_if(|report| report.as_of != self.image.as_of);
         last.get_or_insert_with(inspect).clone()
+    }
+
+    /// Returns what the visible topics' traffic between zones costs; `None` with fewer than two racks.
+    pub fn zone_costs(&self) -> Option<Estimate> {
+        if !zones::has_zones(&self.image.facts) {
+            return None;
+        }
+        let traffic = if self.may_describe_cluster() { &self.image.traffic } else { &zones::Traffic::Unread };
+        let may_read_settings = self.cluster_operations().contains(Operation::DescribeConfigs);
+        let settings = self.image.broker_settings.filter(|_| may_read_settings);
+        zones::estimate(&self.facts(), traffic, settings, self.cluster.settings().zone_price)
     }
 
     /// Returns the facts behind the report. This takes some milliseconds for 100,000 partitions.

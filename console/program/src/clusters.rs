@@ -132,6 +132,7 @@ fn serve(
         name: name.to_owned(),
         is_read_only: config.is_read_only,
         masks: config.masks.clone(),
+        zone_price: config.zone_price,
         services: config.services.clone(),
         platform: platform.clone(),
     };

@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 mod provider;
 
 use anyhow::{Context, Result, bail, ensure};
+use ottla_console_cluster::Price;
 use ottla_http::{ClientAuth, Keys, Origin, Properties, TlsSettings};
 use ottla_oauth::code_flow::CodeFlowConfig;
 use ottla_search::MaskRule;
@@ -27,6 +28,8 @@ pub(crate) struct Config {
     pub(crate) is_read_only: bool,
     /// The masks of all clusters.
     pub(crate) masks: Vec<MaskRule>,
+    /// The price of traffic between zones, for clusters that set none.
+    pub(crate) zone_price: Price,
     /// The clusters that the file lists.
     pub(crate) clusters: Vec<String>,
     /// The keys after `cluster.`. They also apply to clusters that are found at run time.
@@ -56,6 +59,7 @@ impl Config {
             tls: listener.is_tls.then(tls).transpose()?,
             is_read_only: keys.flag("read.only")?.unwrap_or(false),
             masks: cluster::masks(keys)?,
+            zone_price: cluster::zone_price(keys)?.unwrap_or_default(),
             clusters: keys
                 .convert("clusters", "a list of names of letters, digits, - and _", names)?
                 .unwrap_or_default(),
@@ -190,6 +194,8 @@ pub(crate) mod tests {
             (&format!("{oidc}=http://a.example"), "login.oidc.issuer: must be an https:// URL"),
             (&format!("{oidc}=https://a\nlistener=https://:1\nssl.keystore.location=/a"), "public.url: must be set"),
             ("login.oidc.issuer=https://a", "login.oidc.issuer: there is no such setting, or it has no effect"),
+            ("zone.price=-0.02", "zone.price: must be the dollars per GiB"),
+            ("zone.price=$0.02", "zone.price: must be the dollars per GiB"),
             ("readonly=true", "readonly: there is no such setting"),
             ("cluster.b.read.only=true", "cluster.b.read.only: must belong to a cluster in the list"),
             ("clusters=a/b", "clusters: must be a list of names"),

@@ -1,10 +1,12 @@
-//! The screen Brokers: the nodes with their roles and volumes, the moves under way, and the operator's plans.
+//! The screen Brokers: the nodes with their roles and volumes, the moves under way, the operator's plans, and the cost
+//! of traffic between zones.
 //!
 //! Facts from Kubernetes are shown only to visitors who may describe the cluster.
 
 mod actions;
 mod nodes;
 mod work;
+mod zones;
 
 use ottla_advice::brokers::{concerns_nodes, summarize_brokers, summarize_node};
 use ottla_client::admin::configs::ResourceType;
@@ -14,6 +16,7 @@ use ts_rs::TS;
 
 use self::nodes::{Listed, NodeRow};
 use self::work::{EventRow, MoveRow, RebalanceRow, Restart};
+use self::zones::ZoneCosts;
 use crate::topics::{Opening, settings};
 use crate::typescript::Types;
 
@@ -31,6 +34,8 @@ struct BrokerList {
     more_moves: usize,
     restarts: Vec<Restart>,
     rebalances: Vec<RebalanceRow>,
+    /// The cost of traffic between zones; `null` with fewer than two racks.
+    zone_costs: Option<ZoneCosts>,
     /// The number of partitions whose preferred replica could lead, but does not.
     misplaced_leaders: usize,
     /// The reason why the quorum, the volumes and the operator's work are not shown.
@@ -86,6 +91,7 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
         moves,
         restarts: platform.as_deref().map(work::restarts).unwrap_or_default(),
         rebalances: platform.as_deref().map(work::rebalances).unwrap_or_default(),
+        zone_costs: view.zone_costs().map(ZoneCosts::from),
         misplaced_leaders: actions::misplaced(&view).count(),
         hidden: Refusal::of_right(allowed, Operation::Describe, "the cluster"),
         refusal: Refusal::of_right(allowed, Operation::Alter, "the cluster"),

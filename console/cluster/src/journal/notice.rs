@@ -122,6 +122,7 @@ fn settings((old, new): (TopicSettings, TopicSettings)) -> Vec<Difference> {
             ("compaction", if one.is_compacted { "on" } else { "off" }.to_owned()),
             ("retention.ms", limit(one.retention.map(|time| time.as_millis()))),
             ("retention.bytes", limit(one.retention_bytes.map(u128::from))),
+            ("diskless.enable", one.is_diskless.to_string()),
             ("segment.bytes", one.segment_bytes.to_string()),
         ]
     };

@@ -1,12 +1,11 @@
-//! Reads the log directories: the sizes of partitions and topics, and how fast they grow.
+//! Reads the log directories: the sizes of partitions and topics, how fast they grow, and their loads.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ottla_advice::cluster::Growth;
-use ottla_client::ClientError;
+use ottla_advice::zones::{self, Load, Traffic, has_zones};
 use ottla_client::admin::check;
-use ottla_client::connection::Answer;
 use ottla_observer::gap;
 use ottla_vocabulary::NodeId;
 use ottla_wire::{DescribeLogDirsRequest, DescribeLogDirsResponse};
@@ -18,6 +17,9 @@ use crate::image::{Directory, Image, Size};
 
 /// The window of the averages that our brokers keep, in seconds. Apache's brokers keep none.
 const LOAD_SECONDS: i32 = 300;
+
+/// The window of the averages behind the cost of zones. It is the longest that the brokers keep.
+const COST_SECONDS: i32 = 3600;
 
 /// The most partitions for which those averages are requested. They make a response four times as large.
 const LOAD_PARTITIONS_MAX: usize = 20_000;
@@ -44,7 +46,20 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
     }
     let include_load = image.partitions() <= LOAD_PARTITIONS_MAX;
     let (request, mut replicas) = (DescribeLogDirsRequest { topics: None, include_load }, Vec::new());
-    let failures = brokers.ask_all(&request, |broker, answer| read_broker(broker, answer, image, &mut replicas)).await;
+    let needs_traffic = has_zones(&image.facts);
+    if !include_load {
+        image.traffic = Traffic::TooLarge(LOAD_PARTITIONS_MAX);
+    }
+    let asking = brokers.ask_all(&request, |broker, answer| {
+        let response: DescribeLogDirsResponse<'_> = answer.read()?;
+        check("DescribeLogDirs", response.error_code, None)?;
+        read_broker(broker, &response, image, &mut replicas);
+        if needs_traffic && include_load {
+            add_traffic(broker, &response, &mut image.traffic);
+        }
+        Ok(())
+    });
+    let failures = asking.await;
     for (broker, error) in failures {
         answering.remove(&broker);
         image.facts.gaps.push(gap(&format!("the disks of broker {broker}"), error));
@@ -67,14 +82,7 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
     answering
 }
 
-fn read_broker(
-    broker: NodeId,
-    answer: &Answer<'_>,
-    image: &mut Image,
-    replicas: &mut Vec<Replica>,
-) -> Result<(), ClientError> {
-    let response: DescribeLogDirsResponse<'_> = answer.read()?;
-    check("DescribeLogDirs", response.error_code, None)?;
+fn read_broker(broker: NodeId, response: &DescribeLogDirsResponse<'_>, image: &mut Image, replicas: &mut Vec<Replica>) {
     let size = |bytes: i64| u64::try_from(bytes).ok();
     for result in &response.results {
         let (mut count, mut total, mut arriving) = (0, 0_u64, Vec::new());
@@ -117,7 +125,28 @@ fn read_broker(
             grown_at: None,
         });
     }
-    Ok(())
+}
+
+/// Adds a broker's replicas with their hourly loads.
+fn add_traffic(broker: NodeId, response: &DescribeLogDirsResponse<'_>, traffic: &mut Traffic) {
+    if !matches!(traffic, Traffic::Measured(_)) {
+        // Only brokers that keep loads report a rate for moves.
+        *traffic = if response.move_rate < 0 { Traffic::NotMeasured } else { Traffic::Measured(BTreeMap::new()) };
+    }
+    let Traffic::Measured(topics) = traffic else { return };
+    for result in &response.results {
+        for topic in &result.topics {
+            let replicas = topic.partitions.iter().filter(|one| !one.is_future_key).map(|one| {
+                let load = one.loads.iter().find(|load| load.window_seconds == COST_SECONDS);
+                let rates = load.map(|load| [load.bytes_in as f32, load.bytes_out as f32]);
+                let rates = rates.filter(|rates| rates.iter().all(|rate| rate.is_finite() && 0.0 <= *rate));
+                let load = rates.map(|[bytes_in, bytes_out]| Load { bytes_in, bytes_out });
+                let bytes = u64::try_from(one.partition_size).unwrap_or(0);
+                zones::Replica { partition: one.partition_index, broker, bytes, load }
+            });
+            topics.entry(topic.name.to_string()).or_default().extend(replicas);
+        }
+    }
 }
 
 /// Sets the sizes and rates of the reported partitions and their topics. The others keep their earlier figures.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, anyhow, bail};
 use ottla_config::PrincipalRules;
+use ottla_console_cluster::Price;
 use ottla_console_cluster::services::Services;
 use ottla_http::login::SaslListener;
 use ottla_http::{Endpoint, Keys, Properties};
@@ -32,6 +33,7 @@ pub(crate) struct ClusterConfig {
     pub(crate) principal_rules: PrincipalRules,
     pub(crate) is_read_only: bool,
     pub(crate) masks: Vec<MaskRule>,
+    pub(crate) zone_price: Price,
     pub(crate) services: Services,
 }
 
@@ -66,6 +68,7 @@ impl ClusterConfig {
             principal_rules: rules.map_err(|why| anyhow!("principal.mapping.rules: {why}"))?.unwrap_or_default(),
             is_read_only: keys.flag("read.only")?.unwrap_or(is_shared) || console.is_read_only,
             masks: [console.masks.clone(), masks(&keys)?].concat(),
+            zone_price: zone_price(&keys)?.unwrap_or(console.zone_price),
             services: Services::read(&keys.under("", |key, _| Services::honors(key)))?,
         };
         for key in keys.unused() {
@@ -84,6 +87,11 @@ impl ClusterConfig {
         let needs_listener = methods.has_password || (methods.is_required() && self.identity != Identity::Shared);
         self.listener.as_ref().err().filter(|_| needs_listener).map(String::as_str)
     }
+}
+
+/// Reads the price of traffic between zones, if it is set.
+pub(super) fn zone_price(keys: &Keys) -> Result<Option<Price>> {
+    keys.convert("zone.price", Price::RULE, |text| text.parse().ok())
 }
 
 /// Reads the keys `mask.<id>.*`.
@@ -118,6 +126,20 @@ mod tests {
         ] {
             assert_eq!(read(console, cluster).unwrap().is_read_only, expected, "{console} {cluster}");
         }
+    }
+
+    #[test]
+    fn the_price_of_a_cluster_overrides_that_of_the_console() {
+        for (console, cluster, expected) in
+            [("", "", "0.02"), ("zone.price=0.01", "", "0.01"), ("zone.price=0.01", "zone.price=0", "0")]
+        {
+            assert_eq!(read(console, cluster).unwrap().zone_price.to_string(), expected);
+        }
+        let error = read("", "zone.price=0,02").unwrap_err().to_string();
+        assert!(
+            error.starts_with("zone.price: must be ") && error.ends_with(r#"such as 0.02 (got "0,02")"#),
+            "{error}"
+        );
     }
 
     #[test]

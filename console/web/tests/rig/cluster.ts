@@ -12,6 +12,8 @@ export interface ClusterOptions {
   name?: string;
   /** The number of nodes, each a broker and a controller. The default is 1. */
   nodes?: number;
+  /** Puts each node into a rack of its own. */
+  racks?: boolean;
   /** Adds a schema registry. */
   registry?: boolean;
   /** Turns ACLs on and adds a SCRAM listener. The plain listener stays, and its anonymous user is a super user. */
@@ -35,12 +37,14 @@ export function resource(kind: string, name: string, spec: object, metadata: obj
   return { apiVersion, kind, metadata: { name, ...metadata }, spec };
 }
 
-async function manifests({ name = "shop", nodes = 1, registry, secured, config, resources = [] }: ClusterOptions) {
+async function manifests(options: ClusterOptions) {
+  const { name = "shop", nodes = 1, racks, registry, secured, config, resources = [] } = options;
   const listener = async (name: string) => ({ name, port: await freePort(), type: "internal", tls: false });
   const scram = secured ? [{ ...(await listener("scram")), authentication: { type: "scram-sha-512" } }] : [];
   const replicas = Math.min(nodes, 3);
   const kafka = {
     listeners: [await listener("plain"), ...scram],
+    ...(racks && { rack: { topologyKey: "topology.kubernetes.io/zone" } }),
     ...(secured && { authorization: { type: "simple", superUsers: ["ANONYMOUS"] } }),
     config: {
       "default.replication.factor": replicas,

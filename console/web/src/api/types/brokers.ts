@@ -8,6 +8,10 @@ import type { Opening } from "./topics";
  */
 export type BrokerList = { opening: Opening, findings: Array<Finding>, nodes: Array<NodeRow>, moves: Array<MoveRow>, moreMoves: number, restarts: Array<Restart>, rebalances: Array<RebalanceRow>,
 /**
+ * The cost of traffic between zones; `null` with fewer than two racks.
+ */
+zoneCosts: ZoneCosts | null,
+/**
  * The number of partitions whose preferred replica could lead, but does not.
  */
 misplacedLeaders: number,
@@ -102,3 +106,38 @@ bytes: Exact,
 outlook: [Severity, string] | null, };
 
 export type Vote = "leader" | "caught-up" | "behind";
+
+/**
+ * The cost of one cause.
+ */
+export type ZoneCost = { cause: string,
+/**
+ * The bytes that cross zones; `null` for the store's requests.
+ */
+bytesPerSecond: number | null,
+/**
+ * The amount with its currency sign.
+ */
+perMonth: string, };
+
+/**
+ * The section "Cost of zones".
+ */
+export type ZoneCosts = {
+/**
+ * The sum in one sentence, or why there is none.
+ */
+summary: string, causes: Array<ZoneCost>,
+/**
+ * The settings that would lower the cost, largest saving first.
+ */
+savings: Array<ZoneSaving>,
+/**
+ * The cost of moves, the assumptions, and what was left out.
+ */
+notes: Array<string>, };
+
+/**
+ * A setting that would lower the cost. Settings stand between backticks.
+ */
+export type ZoneSaving = { setting: string, what: string, remedy: string, };

@@ -29,6 +29,7 @@ import {
 } from "../../parts";
 import { Fullness, NodeState, nameOf, VOTES } from "./Node";
 import { Volumes } from "./Volumes";
+import { Zones } from "./Zones";
 
 export function List() {
   const query = useApi<BrokerList>("brokers", {}, { every: 2 });
@@ -56,6 +57,7 @@ export function List() {
             <Restarts answer={answer} />
             <Moves answer={answer} />
             <Volumes nodes={answer.nodes} />
+            {answer.zoneCosts && <Zones costs={answer.zoneCosts} />}
             {0 < answer.rebalances.length && (
               <Section title="Rebalances">
                 <Table

@@ -1,1 +1,0 @@
-import{kt as e}from"./shared-BNLCd9M4.js";function t(t){return/^\.\.?$/.test(t)?e(`groups`,{id:t}):e([`groups`,t])}export{t};
