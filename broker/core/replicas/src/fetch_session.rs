@@ -51,6 +51,8 @@ struct Position<F: Files> {
     /// The partition, or why it cannot be read. `None` until it is looked up.
     partition: Option<Result<Arc<Partition<F>>, ErrorCode>>,
     is_queued: bool,
+    /// The last read found records that wait for their parcel.
+    is_held: bool,
     /// The watch on the partition, if there is one.
     watch: Option<Watch>,
     /// A follower's second watch, on the high watermark.
@@ -168,6 +170,7 @@ impl<F: Files> Session<F> {
             asked,
             partition: None,
             is_queued: true,
+            is_held: false,
             watch: None,
             watch_committed: None,
             reading: None,
@@ -282,6 +285,9 @@ impl<F: Files> Session<F> {
             }
         }
         self.to_read.extend(gave);
+        if 0 < progress.pointed_bytes {
+            self.read_held(replicas, limits, &mut progress);
+        }
         progress
     }
 

@@ -7,13 +7,29 @@ use ottla_parcels::{Pointer, Route};
 use ottla_waiting::Inbox;
 use ottla_wire::fetch_response::ParcelPointer;
 
-use super::{Limits, PartitionAnswer, Position, Progress};
+use super::{Limits, PartitionAnswer, Position, Progress, Session};
 use crate::partition::{Isolation, Partition, TopicKey};
 use crate::replicas::Replicas;
 
 /// The bytes after which a response gets no further pointer. The follower holds them in memory. Its own limits do not
 /// apply, because they suit a round trip of milliseconds and not that of a store.
 const POINTED_BYTES_MAX: u64 = 32 << 20;
+
+impl<F: Files> Session<F> {
+    /// Adds the pointers of partitions that were held back, and whose wake-up has not arrived yet. The partitions of a
+    /// parcel are woken one by one, and each further response with pointers into it would cost another download.
+    pub(super) fn read_held(&mut self, replicas: &Replicas<F>, limits: Limits, progress: &mut Progress) {
+        let of_committed = if limits.reports_committed { &self.inbox } else { &self.quiet };
+        for (key, position) in self.positions.iter_mut().filter(|(_, one)| one.is_held && !one.is_queued) {
+            let Some(Ok(partition)) = position.partition.clone() else { continue };
+            let notify = (&self.inbox, of_committed, *key);
+            let Some(stays) = position.read_pointers(replicas, &partition, limits, progress, notify) else { continue };
+            self.was_read.insert(*key);
+            position.is_queued = stays;
+            self.to_read.extend(stays.then_some(*key));
+        }
+    }
+}
 
 impl<F: Files> Position<F> {
     /// Like [`Position::read`]. Returns `None` if the records must be read and sent.
@@ -25,8 +41,10 @@ impl<F: Files> Position<F> {
         progress: &mut Progress,
         (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
     ) -> Option<bool> {
+        self.is_held = false;
         let follower = limits.follower.filter(|_| limits.accepts_pointers && self.reading.is_none())?;
         let (route, mut read, seen) = partition.route(replicas, &self.asked)?;
+        self.is_held = route == Route::Later;
         let (mut pointers, offered_end) = match route {
             Route::Bytes => return None,
             Route::Later => (Vec::new(), self.asked.offset),
