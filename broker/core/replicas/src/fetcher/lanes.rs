@@ -73,7 +73,7 @@ impl<F: Files> Replicas<F> {
     /// Chooses the lane of a partition after its role or its settings have changed.
     pub(crate) fn route(&self, config: &BrokerConfig, image: &Image, topic: TopicId, partition: &Arc<Partition<F>>) {
         let (role, settings) = (partition.status().role, partition.settings.load());
-        let rack = |node: NodeId| image.cluster.broker(node)?.rack.as_deref();
+        let rack = |node: NodeId| image.cluster.broker(node)?.rack.as_deref().filter(|rack| !rack.is_empty());
         let is_far = || role.leader.and_then(rack).zip(rack(config.node_id)).is_some_and(|(its, own)| its != own);
         let traffic = match role.is_in_sync {
             true if settings.is_diskless && is_far() => Traffic::Diskless,
