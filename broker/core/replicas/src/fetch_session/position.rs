@@ -11,6 +11,9 @@ use super::{Limits, Position, Progress};
 use crate::partition::{Fetched, Follower, Isolation, Partition, Place, Read, Scope};
 use crate::replicas::Replicas;
 
+/// The end that is offered to a follower from which no records are held back.
+const WHOLE_LOG: Offset = Offset(i64::MAX);
+
 /// The space that remains in a response for one partition.
 #[derive(Clone, Copy)]
 struct Room {
@@ -64,7 +67,7 @@ impl<F: Files> Position<F> {
             return stays;
         }
         let allowance = replicas.allowance(&partition, limits.follower, self.asked.offset, progress.bytes);
-        let (disks, must_wait) = (&replicas.disks, allowance.pause.is_some());
+        let (disks, must_wait, notify) = (&replicas.disks, allowance.pause.is_some(), (inbox, key));
         progress.pause = progress.pause.into_iter().chain(allowance.pause).min();
         let left = u64::from(limits.bytes_max).saturating_sub(progress.bytes).min(allowance.bytes);
         let left = u32::try_from(left).unwrap_or(u32::MAX);
@@ -72,12 +75,11 @@ impl<F: Files> Position<F> {
         let at_least_one = progress.bytes == 0 && !must_wait;
         let queued = &mut progress.queued_bytes[usize::from(partition.disk().0) % 16];
         let room = Room { bytes_max: left, at_least_one, may_load: *queued <= left };
-        let Some(fetched) = self.fetch(disks, &partition, limits.scope, room, (inbox, key)) else {
+        let Some(Fetched { mut read, span, seen }) = self.fetch(disks, &partition, limits.scope, room, notify) else {
             *queued = queued.saturating_add(self.reading.as_ref().map_or(0, |_| self.asked.bytes_max));
             progress.is_reading = true;
             return true; // the inbox signals the result
         };
-        let Fetched { mut read, span, seen } = fetched;
         if read.code != ErrorCode::None {
             progress.is_urgent = true;
             self.let_go();
@@ -88,8 +90,7 @@ impl<F: Files> Position<F> {
             self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
         }
         if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
-            let is_new =
-                self.on_follower(disks, &partition, (follower, Offset(i64::MAX)), &mut read, (of_committed, key));
+            let is_new = self.on_follower(disks, &partition, (follower, WHOLE_LOG), &mut read, (of_committed, key));
             progress.is_urgent |= limits.reports_committed && is_new;
         }
         let length = u64::from(read.length);
