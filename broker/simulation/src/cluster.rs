@@ -4,13 +4,14 @@
 //! The caller advances time, sends client requests and ends processes. Nodes are addressed by their *place*, which is
 //! the node id minus one. The invariants in `agreement` are checked after every step. [`trouble`] drives a cluster from
 //! a seed, [`records`] tracks what clients know of a replicated topic, and [`mutant`] plants bugs that the checks must
-//! find. [`balancing`] runs the balancer against a cluster.
+//! find. [`balancing`] runs the balancer against a cluster, and [`diskless`] adds zones and a faulty store to a seed.
 
 mod agreement;
 pub mod balancing;
 mod committed;
 pub mod consumers;
 mod copy;
+pub mod diskless;
 pub mod groups;
 mod member;
 pub mod mutant;
@@ -43,7 +44,7 @@ use self::member::Member;
 use self::mutant::Mutant;
 pub use self::network::Faults as NetworkFaults;
 use self::network::SimulatedNetwork;
-use self::sent::Sent;
+pub use self::sent::Sent;
 use crate::asking;
 use crate::disk::SimulatedDisk;
 use crate::model::Kept;
@@ -305,6 +306,11 @@ impl Cluster {
     /// Sets the faults of the network.
     pub fn set_network_faults(&mut self, faults: NetworkFaults) {
         self.network.lock().faults = faults;
+    }
+
+    /// Returns the bytes of all requests and responses that one node has sent to another.
+    pub fn bytes_sent(&self, from: usize, to: usize) -> u64 {
+        self.network.lock().bytes.get(&(self.members[from].id, self.members[to].id)).copied().unwrap_or(0)
     }
 
     /// Delays all inter-node requests of one API by `millis`.

@@ -39,6 +39,9 @@ struct Arguments {
     /// Simulate clusters in which the balancer moves replicas.
     #[arg(long, conflicts_with = "cluster")]
     balancing: bool,
+    /// Simulate clusters with zones, diskless topics and a faulty object store.
+    #[arg(long, conflicts_with_all = ["cluster", "balancing"])]
+    diskless: bool,
     /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
@@ -59,6 +62,7 @@ enum World {
     Node(Option<Mutant>),
     Cluster(Option<cluster::mutant::Mutant>),
     Balancing(Option<balancing::Mutant>),
+    Diskless(Option<cluster::mutant::Mutant>),
 }
 
 impl World {
@@ -71,12 +75,14 @@ impl World {
             };
             return arguments.mutant.as_ref().map(named).transpose().map(World::Balancing);
         }
+        let is_cluster = arguments.cluster || arguments.diskless;
+        let of_cluster = if arguments.diskless { World::Diskless } else { World::Cluster };
         let Some(name) = &arguments.mutant else {
-            return Ok(if arguments.cluster { World::Cluster(None) } else { World::Node(None) });
+            return Ok(if is_cluster { of_cluster(None) } else { World::Node(None) });
         };
-        let (world, names) = match arguments.cluster {
+        let (world, names) = match is_cluster {
             true => (
-                cluster::mutant::Mutant::named(name).map(|mutant| World::Cluster(Some(mutant))),
+                cluster::mutant::Mutant::named(name).map(|mutant| of_cluster(Some(mutant))),
                 cluster::mutant::Mutant::ALL.map(cluster::mutant::Mutant::name).join(", "),
             ),
             false => {
@@ -97,7 +103,7 @@ fn main() -> ExitCode {
         }
     };
     if arguments.trace {
-        let level = if arguments.cluster || arguments.balancing { Level::DEBUG } else { Level::INFO };
+        let level = if matches!(world, World::Node(_)) { Level::INFO } else { Level::DEBUG };
         let logger = tracing_subscriber::fmt().with_max_level(level).without_time().with_ansi(false);
         logger.with_writer(std::io::stdout).init();
     }
@@ -113,6 +119,7 @@ fn main() -> ExitCode {
         let outcome = match world {
             World::Cluster(mutant) => run_cluster(seed, mutant).map(|tally| total.add_cluster(&tally)),
             World::Balancing(mutant) => run_balancing(seed, mutant).map(|tally| total.add_balancing(&tally)),
+            World::Diskless(mutant) => run_diskless(seed, mutant).map(|tally| total.add_cluster(&tally)),
             World::Node(mutant) => run(seed, mutant, arguments.trace).map(|summary| total.add(&summary)),
         };
         match outcome {
@@ -137,6 +144,11 @@ fn main() -> ExitCode {
 /// Runs a cluster.
 fn run_cluster(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
     explain("--cluster", seed, mutant.map(|mutant| mutant.name()), || trouble::run(seed, mutant))
+}
+
+/// Runs a cluster with diskless topics.
+fn run_diskless(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
+    explain("--diskless", seed, mutant.map(|mutant| mutant.name()), || trouble::run_diskless(seed, mutant))
 }
 
 /// Runs the balancer on a cluster.
@@ -175,6 +187,8 @@ struct Totals {
     transactions: u64,
     /// Jobs, finished moves, cancelled moves, faults during moves, and rolled brokers.
     balancing: [u64; 5],
+    /// Downloads, failed requests to the store, switches of a topic, and swept parcels.
+    diskless: [u64; 4],
 }
 
 impl Totals {
@@ -194,6 +208,8 @@ impl Totals {
         self.leaders += tally.leaders;
         self.transactions += tally.transactions;
         self.ends[0] += tally.ends;
+        let counts = [tally.diskless.downloads, tally.diskless.failures, tally.diskless.switched, tally.diskless.swept];
+        self.diskless.iter_mut().zip(counts).for_each(|(total, more)| *total += more);
         self.millis += tally.millis;
         self.sum = self.sum.rotate_left(1) ^ tally.trace;
     }
@@ -228,9 +244,16 @@ impl std::fmt::Display for Totals {
         if 0 < self.leaders {
             let Totals { seeds, topics, leaders, failed, acknowledged, transactions, .. } = self;
             let hours = self.millis as f64 / 3_600_000.0;
+            let parcels = match self.diskless {
+                [0, 0, 0, 0] => String::new(),
+                [downloads, failures, switched, swept] => format!(
+                    "{downloads} downloads of parcels, {failures} failed transfers, {switched} switches of a topic, {swept} \
+                     parcels swept, "
+                ),
+            };
             return write!(
                 f,
-                "{seeds} clusters kept all promises: {topics} topics created, {acknowledged} batches acknowledged, {transactions} transactions \
+                "{seeds} clusters kept all promises: {parcels}{topics} topics created, {acknowledged} batches acknowledged, {transactions} transactions \
                  committed, {kills} processes ended, {leaders} leaders elected, {hours:.1} virtual hours, trace {:016x}, {failed} failed",
                 self.sum
             );

@@ -69,6 +69,14 @@ impl Cluster {
         self.members[place].used_percents = Some(percents);
     }
 
+    /// Removes a key from the properties of a node, for its next start.
+    pub fn unconfigure(&mut self, place: usize, key: &str) {
+        let member = &mut self.members[place];
+        let kept = member.properties.lines().filter(|line| line.split('=').next() != Some(key));
+        member.properties = kept.collect::<Vec<_>>().join("\n");
+        member.configure("");
+    }
+
     /// Kills a process and formats a new disk exactly like its first, as a container does. Committed records may be lost
     /// then, so the nodes are not compared from here on.
     pub fn format_again(&mut self, place: usize) {

@@ -1,6 +1,8 @@
 //! Planted bugs, which verify that the invariants and the workload detect real ones. The nodes' code is unchanged.
 //! Instead a message or a disk write is altered, so that the cluster behaves as if a rule were missing.
 
+pub(super) mod pointers;
+
 use std::collections::BTreeSet;
 
 use ottla_vocabulary::Uuid;
@@ -48,11 +50,17 @@ pub enum Mutant {
     FencedEpochsAccepted,
     /// A delayed EndTxn ends the transaction that is open when it arrives (fixed by KIP-890).
     LateEndsAccepted,
+    /// The leader of a diskless topic acknowledges records with acks=all once it has uploaded them.
+    UploadsAcknowledged,
+    /// A follower acknowledges a pointer before it has the records.
+    PointersAcknowledged,
+    /// A follower appends a range of a parcel without comparing its checksum.
+    RangesNotVerified,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 15] = [
+    pub const ALL: [Mutant; 18] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -68,6 +76,9 @@ impl Mutant {
         Mutant::MarkersDropped,
         Mutant::FencedEpochsAccepted,
         Mutant::LateEndsAccepted,
+        Mutant::UploadsAcknowledged,
+        Mutant::PointersAcknowledged,
+        Mutant::RangesNotVerified,
     ];
 
     /// Returns the name used on the command line.
@@ -88,6 +99,9 @@ impl Mutant {
             Mutant::MarkersDropped => "markers-dropped",
             Mutant::FencedEpochsAccepted => "fenced-epochs-accepted",
             Mutant::LateEndsAccepted => "late-ends-accepted",
+            Mutant::UploadsAcknowledged => "uploads-acknowledged",
+            Mutant::PointersAcknowledged => "pointers-acknowledged",
+            Mutant::RangesNotVerified => "ranges-not-verified",
         }
     }
 

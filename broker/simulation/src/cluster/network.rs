@@ -12,11 +12,11 @@ use ottla_peers::network::{Address, Exchanged, Link, Lost, Network};
 use ottla_vocabulary::{Duration, Instant, NodeId, PartitionIndex, Principal, TopicId};
 use ottla_waiting::simulation::Outcome;
 use ottla_waiting::{BoxFuture, Runtime};
-use ottla_wire::ApiKey;
+use ottla_wire::{ApiKey, RequestHeader};
 use parking_lot::Mutex;
 
 use super::member::{Member, node_of};
-use super::mutant::{Mutant, Truncations, api_of};
+use super::mutant::{Mutant, Truncations, api_of, pointers};
 use super::votes::{Ballot, Votes};
 use crate::asking;
 use crate::disk::SimulatedDisk;
@@ -48,6 +48,8 @@ pub(super) struct SimulatedNetwork {
     pub(super) now: Instant,
     /// A checksum over all messages, with their endpoints and times.
     pub(super) trace: Sum,
+    /// The bytes of all messages, by sender and receiver.
+    pub(super) bytes: BTreeMap<(i32, i32), u64>,
 }
 
 /// The probabilities of network faults, in percent.
@@ -81,6 +83,8 @@ struct Asked {
     to: i32,
     answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
     ballot: Option<Ballot>,
+    /// Set for a fetch that accepts pointers, while a bug is planted.
+    accepting: Option<RequestHeader<'static>>,
     reply: Option<oneshot::Sender<Vec<u8>>>,
 }
 
@@ -108,6 +112,7 @@ impl SimulatedNetwork {
             truncations: Truncations::default(),
             now: Instant::default(),
             trace: Sum::default(),
+            bytes: BTreeMap::new(),
         }
     }
 
@@ -158,6 +163,7 @@ impl SimulatedNetwork {
         self.trace.add(&self.now.as_millis().to_be_bytes());
         self.trace.add(&[from as u8, to as u8]);
         self.trace.add(bytes);
+        *self.bytes.entry((from, to)).or_default() += bytes.len() as u64;
     }
 
     /// Sends a response. `bytes` includes the length prefix.
@@ -198,6 +204,16 @@ impl SimulatedNetwork {
         None
     }
 
+    /// Lets the mutant alter a response with pointers, or send a further request in the name of its follower.
+    fn plant_in_response(&mut self, asked: &Asked, frame: &mut Vec<u8>, members: &[Member]) {
+        let Some((mutant, header)) = self.mutant.zip(asked.accepting.as_ref()) else { return };
+        let follower = members.iter().find(|member| member.id == asked.from);
+        if let Some(frame) = follower.and_then(|follower| mutant.on_pointers(follower, header, frame)) {
+            let (from, to, due) = (asked.from, asked.to, self.now + self.delay());
+            self.packets.push(Packet { from, to, role: ListenerRole::Broker, due, frame, reply: None });
+        }
+    }
+
     fn loses(&mut self, from: i32, to: i32) -> bool {
         self.cuts.contains(&(from, to)) || self.random.percent(self.faults.lost)
     }
@@ -223,7 +239,8 @@ pub(super) fn deliver_due(network: &Mutex<SimulatedNetwork>, members: &[Member])
             Answer::Reply(reply) => asking::whole(reply).ok().flatten(),
             Answer::Silent { .. } | Answer::Close(_) => None,
         };
-        let Some(bytes) = whole else { continue }; // the connection is closed
+        let Some(mut bytes) = whole else { continue }; // the connection is closed
+        network.plant_in_response(&asked, &mut bytes, members);
         if let Some(ballot) = &asked.ballot {
             network.votes.answers(asked.to, ballot, &bytes)?;
         }
@@ -262,10 +279,11 @@ fn deliver(network: &mut SimulatedNetwork, members: &[Member], mut packet: Packe
     if let Some(ballot) = &ballot {
         network.votes.asks(ballot)?;
     }
+    let accepting = network.mutant.and_then(|_| pointers::accepting(&packet.frame));
     let (peer, frame) = (peer(from, packet.role), packet.frame);
     let now = Runtime::now(&member.runtime);
     let answer = member.runtime.start(async move { apis.handle(now, &peer, &frame[4..]).get().await });
-    network.asked.push(Asked { from, to, answer, ballot, reply: packet.reply });
+    network.asked.push(Asked { from, to, answer, ballot, accepting, reply: packet.reply });
     Ok(())
 }
 

@@ -22,6 +22,7 @@ use super::Cluster;
 use super::mutant::Mutant;
 use crate::broken;
 use crate::model::Kept;
+use crate::random::Random;
 
 /// The special timestamp for the end of a partition.
 const LATEST: i64 = -1;
@@ -183,22 +184,19 @@ impl Ledger {
         let acks = if cluster.mutant == Some(Mutant::FollowersNotAwaited) { 1 } else { -1 };
         let request =
             ProduceRequest { acks, timeout_ms: 2000, topic_data: vec![topic].into(), ..ProduceRequest::default() };
-        let Some(bytes) = cluster.ask(leader, &request, 13, millis_max)? else {
+        let offset = match cluster.mutant {
+            Some(Mutant::UploadsAcknowledged) => offset_once_uploaded(cluster, leader, &request, (partition, number))?,
+            _ => acknowledged_offset(cluster, leader, &request, millis_max)?,
+        };
+        let Some(offset) = offset else {
             self.unknown += 1;
             return Ok(false);
         };
-        let response: ProduceResponse<'_> = cluster.read(&bytes, 13)?;
-        let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
-        let Some(reported) = reported else { broken!("a Produce response has no partition") };
-        if reported.error_code != 0 {
-            self.unknown += 1;
-            return Ok(false);
-        }
         self.acknowledged += 1;
         if partition == IDEMPOTENT {
             (self.pending, self.sequence) = (None, self.sequence + 1);
         }
-        let place = (partition, reported.base_offset);
+        let place = (partition, offset);
         if let Some(other) = self.reported.insert(place, number).filter(|other| *other != number) {
             broken!("batches {other} and {number} were both acknowledged at {place:?}");
         }
@@ -206,11 +204,27 @@ impl Ledger {
         let node = cluster.node(leader);
         let known = node.and_then(|node| node.replicas.partition_metrics(TopicId(topic_id), PartitionIndex(partition)));
         // If the leader was replaced, the others learn of its last commits only later.
-        if end <= reported.base_offset && known.is_some_and(|known| known.high_watermark.0 <= reported.base_offset) {
+        if end <= offset && known.is_some_and(|known| known.high_watermark.0 <= offset) {
             broken!("batch {number} is acknowledged at {place:?}, and the partition is committed up to {end}");
         }
         self.hold(place, number)?;
         Ok(true)
+    }
+
+    /// Sends a batch of any size and with any acks, and does not wait for the response. It may be lost, but not
+    /// duplicated or changed.
+    pub(super) fn produce_unawaited(&mut self, cluster: &Cluster, asked: usize, partition: i32, random: &mut Random) {
+        let Some((leader, topic_id)) = Ledger::leader(cluster, asked, partition) else { return };
+        self.next += 1;
+        let (mut builder, key) = (BatchBuilder::new(BatchOptions::default()), vec![0; random.index(200)]);
+        builder.push(Timestamp(1_700_000_000_000), Some(&key), Some(&self.next.to_be_bytes()), &[]);
+        let batch = builder.finish().expect("a batch of some bytes");
+        let data = PartitionProduceData { index: partition, records: Some(Records::Bytes(&batch)) };
+        let topic = TopicProduceData { topic_id, partition_data: vec![data].into(), ..TopicProduceData::default() };
+        let acks = random.below(3) as i16 - 1;
+        let request =
+            ProduceRequest { acks, timeout_ms: 2000, topic_data: vec![topic].into(), ..ProduceRequest::default() };
+        cluster.send(leader, &request, 13);
     }
 
     /// Asks the leader for the end offset of a partition. Returns whether it returned one.
@@ -348,4 +362,33 @@ impl Ledger {
         }
         Ok(true)
     }
+}
+
+/// Sends a batch, and returns its offset if it was acknowledged.
+fn acknowledged_offset(
+    cluster: &mut Cluster,
+    leader: usize,
+    request: &ProduceRequest<'_>,
+    millis_max: u64,
+) -> Kept<Option<i64>> {
+    let Some(bytes) = cluster.ask(leader, request, 13, millis_max)? else { return Ok(None) };
+    let response: ProduceResponse<'_> = cluster.read(&bytes, 13)?;
+    let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
+    let Some(reported) = reported else { broken!("a Produce response has no partition") };
+    Ok((reported.error_code == 0).then_some(reported.base_offset))
+}
+
+/// Sends the batch with this number, and returns its offset as soon as the leader's next upload has succeeded.
+fn offset_once_uploaded(
+    cluster: &mut Cluster,
+    leader: usize,
+    request: &ProduceRequest<'_>,
+    (partition, number): (i32, u64),
+) -> Kept<Option<i64>> {
+    let uploads = |cluster: &Cluster| cluster.node(leader).map_or(0, |node| node.replicas.diskless_metrics().uploads);
+    let before = uploads(cluster);
+    cluster.send(leader, request, 13);
+    let is_uploaded = cluster.until(1000, |cluster| before < uploads(cluster))?;
+    let stored = cluster.stored(leader, &format!("{TOPIC}-{partition}"));
+    Ok(stored.iter().find(|record| is_uploaded && record.value == number.to_be_bytes()).map(|record| record.offset))
 }

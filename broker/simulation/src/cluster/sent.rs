@@ -14,7 +14,7 @@ use crate::disk::SimulatedDisk;
 use crate::model::Kept;
 
 /// A request that a node is handling.
-pub(super) struct Sent {
+pub struct Sent {
     pub(super) place: usize,
     process: Weak<Apis<SimulatedDisk>>,
     answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
@@ -22,7 +22,7 @@ pub(super) struct Sent {
 
 impl Cluster {
     /// Sends a request to a node. Returns `None` if the node is not serving.
-    pub(super) fn send<'a, Request: Message<'a>>(&self, place: usize, request: &Request, version: i16) -> Option<Sent> {
+    pub fn send<'a, Request: Message<'a>>(&self, place: usize, request: &Request, version: i16) -> Option<Sent> {
         let frame = asking::frame(request, version, CORRELATION);
         let listener = match ApiKey::from_key(Request::KEY).is_some_and(|api| api.facts().on_broker) {
             true => Listener { name: "PLAINTEXT".to_owned(), role: ListenerRole::Broker },
@@ -38,7 +38,10 @@ impl Cluster {
 
 impl Sent {
     /// Returns `None` while the request is pending, `Some(None)` for a closed connection, and otherwise the response.
-    pub(super) fn answered(&self) -> Kept<Option<Option<Vec<u8>>>> {
+    ///
+    /// # Errors
+    /// If the response is malformed.
+    pub fn answered(&self) -> Kept<Option<Option<Vec<u8>>>> {
         match self.answer.take() {
             Some(Answer::Reply(reply)) => asking::whole(&reply).map(Some),
             Some(_) => Ok(Some(None)),

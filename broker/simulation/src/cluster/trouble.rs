@@ -16,6 +16,7 @@ use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
 use super::consumers::{Consumers, GroupTally};
+use super::diskless::{Diskless, DisklessTally};
 use super::groups::Commits;
 use super::member::DIRECTORIES;
 use super::mutant::Mutant;
@@ -38,6 +39,12 @@ const CONSUMERS_STEPS: u32 = 80;
 const COMPACTED_EVERY: u64 = 40;
 /// The first of these seeds. None of them has another workload, since their brokers do not verify transactions.
 const COMPACTED_FIRST: u64 = 15;
+
+/// With diskless topics, one seed in this many has it.
+const COMPACTED_DISKLESS_EVERY: u64 = 10;
+
+/// The most steps with diskless topics, whose steps write more.
+const DISKLESS_STEPS: u32 = 80;
 
 /// One seed in this many has copiers. It has fewer steps, so that it takes no longer than the others.
 const COPIERS_EVERY: u64 = 5;
@@ -80,6 +87,8 @@ pub struct Tally {
     pub replaced: u64,
     /// Offsets that were looked up after their topic had been recreated.
     pub outlived: u64,
+    /// The activity of diskless topics.
+    pub diskless: DisklessTally,
     /// Virtual time, in milliseconds.
     pub millis: u64,
     /// The checksum of [`Cluster::trace`].
@@ -91,7 +100,22 @@ pub struct Tally {
 /// # Errors
 /// The first violation.
 pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
+    perform(Run::new(seed), seed, mutant)
+}
+
+/// Like [`run`], with [diskless topics](super::diskless).
+///
+/// # Errors
+/// The first violation.
+pub fn run_diskless(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     let mut run = Run::new(seed);
+    let (brokers, random) = (run.brokers(), run.random.fork());
+    run.diskless = Some(Diskless::attach(&mut run.cluster, brokers, random));
+    run.scenario.steps = run.scenario.steps.min(DISKLESS_STEPS);
+    perform(run, seed, mutant)
+}
+
+fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     if let Some(mutant) = mutant {
         run.cluster.plant(mutant);
     }
@@ -103,7 +127,8 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         consumers = Some(Consumers::begin(&mut run.cluster, brokers, random)?);
         run.scenario.steps = CONSUMERS_STEPS;
     }
-    if seed % COMPACTED_EVERY == COMPACTED_FIRST {
+    let compacted_every = if run.diskless.is_some() { COMPACTED_DISKLESS_EVERY } else { COMPACTED_EVERY };
+    if seed % compacted_every == COMPACTED_FIRST % compacted_every {
         let (broker, replicas) = (run.brokers().start, run.scenario.layout.brokers.min(3) as i16);
         run.table = Some(Table::begin(&mut run.cluster, broker, replicas)?);
     }
@@ -112,7 +137,9 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         let (broker, replicas) = (run.brokers().start, run.scenario.layout.brokers.min(3) as i16);
         workers = Some(Workers::begin(&mut run.cluster, broker, replicas, run.random.fork())?);
     }
+    run.diskless.iter_mut().try_for_each(|diskless| diskless.begin(&mut run.cluster, &run.scenario))?;
     for step in 0..run.scenario.steps {
+        run.diskless.iter_mut().try_for_each(|diskless| diskless.step(&mut run.cluster, &mut run.ledger))?;
         if let Some(workers) = &mut workers {
             let (asked, partition) = (run.any_broker(), run.any_partition());
             workers.step(&mut run.cluster, asked, partition)?;
@@ -125,6 +152,7 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
             copiers.step(&mut run.cluster)?;
         }
     }
+    run.diskless.iter().for_each(Diskless::heal);
     run.heal()?;
     if let Some(mut workers) = workers {
         let asked = run.brokers().start;
@@ -134,6 +162,10 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     if let Some(mut consumers) = consumers {
         consumers.settle(&mut run.cluster)?;
         run.tally.group = consumers.tally;
+    }
+    if let Some(diskless) = &mut run.diskless {
+        diskless.audit(&mut run.cluster, &mut run.ledger)?;
+        run.tally.diskless = diskless.tally;
     }
     run.tally.leaders = run.cluster.leaders() as u64;
     run.tally.millis = run.cluster.now().instant.as_millis();
@@ -154,6 +186,7 @@ struct Run {
     table: Option<Table>,
     copiers: Option<Copiers>,
     namesakes: Option<Namesakes>,
+    diskless: Option<Diskless>,
     tally: Tally,
 }
 
@@ -175,6 +208,7 @@ impl Run {
             network_faults: NetworkFaults::default(),
             ledger: Ledger::default(),
             table: None,
+            diskless: None,
             tally: Tally::default(),
         };
         if run.commits.is_some() && seed % COPIERS_EVERY == 1 {

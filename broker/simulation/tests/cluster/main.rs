@@ -6,6 +6,7 @@ mod balancing;
 mod configs;
 mod coordinators;
 mod directories;
+mod diskless;
 mod disks;
 mod fencing;
 mod forwarding;

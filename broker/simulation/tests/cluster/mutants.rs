@@ -22,6 +22,8 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold | Mutant::UncleanStopsForgiven => {
             None
         }
+        // These need diskless topics, whose own tests plant them.
+        Mutant::UploadsAcknowledged | Mutant::PointersAcknowledged | Mutant::RangesNotVerified => None,
         Mutant::MetadataUnsynced => Some(21),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),

@@ -1,0 +1,50 @@
+//! Clusters with diskless topics and random faults. `cargo xtask long simulation --diskless` runs more seeds.
+
+use std::panic::catch_unwind;
+
+use ottla_simulation::cluster::mutant::Mutant;
+use ottla_simulation::cluster::trouble::{Tally, run_diskless};
+
+/// Any ten successive seeds have every workload.
+const SEEDS: u64 = 10;
+
+/// Any change to a node shifts what a seed does, so later seeds may have to show what the first ones do not.
+const SEEDS_MAX: u64 = 60;
+
+#[test]
+fn diskless_topics_keep_every_guarantee_despite_faults_of_nodes_and_store() {
+    let tally = |seed| run_diskless(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {}", violation.0));
+    let counts = |tallies: &[Tally]| {
+        let all = |count: fn(&Tally) -> u64| tallies.iter().map(count).sum::<u64>();
+        [
+            ("downloads", all(|one| one.diskless.downloads), 500),
+            ("failed transfers", all(|one| one.diskless.failures), 20),
+            ("steps with a bypass", all(|one| one.diskless.bypassed), 10),
+            ("switches", all(|one| one.diskless.switched), 10),
+            ("swept parcels", all(|one| one.diskless.swept), 10),
+            ("tiered records", all(|one| one.diskless.streamed), 300),
+            ("transactions", all(|one| one.transactions), 3),
+            ("compacted records", all(|one| one.compacted), 3),
+            ("moves", all(|one| one.reassigned), 3),
+            ("ended processes", all(|one| one.ends), 3),
+        ]
+    };
+    let mut tallies: Vec<Tally> = (0..SEEDS).map(tally).collect();
+    while let Some(rare) = counts(&tallies).into_iter().find(|(_, count, count_min)| count < count_min) {
+        assert!((tallies.len() as u64) < SEEDS_MAX, "too little happened: {rare:?}");
+        tallies.push(tally(tallies.len() as u64));
+    }
+    println!("{} seeds: {:?}", tallies.len(), counts(&tallies).map(|(name, count, _)| (name, count)));
+    assert_eq!(tally(0), tallies[0], "a seed is deterministic");
+}
+
+#[test]
+fn every_planted_bug_is_found_and_nothing_without_it() {
+    for mutant in [Mutant::UploadsAcknowledged, Mutant::PointersAcknowledged, Mutant::RangesNotVerified] {
+        let found = (0..SEEDS_MAX)
+            .find_map(|seed| Some((seed, catch_unwind(|| run_diskless(seed, Some(mutant))).ok()?.err()?)));
+        let (seed, violation) = found.unwrap_or_else(|| panic!("no seed finds {}", mutant.name()));
+        println!("{} is found by seed {seed}: {}", mutant.name(), violation.0);
+        assert!(run_diskless(seed, None).is_ok(), "seed {seed} fails without {}, too", mutant.name());
+    }
+}
