@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -33,6 +34,7 @@ pub struct Link {
     pub port: u16,
     /// The condition, and when the link has carried all earlier responses.
     state: Arc<Mutex<(Condition, Instant)>>,
+    received_bytes: Arc<AtomicU64>,
 }
 
 impl Link {
@@ -45,6 +47,7 @@ impl Link {
         let link = Link {
             port: listener.local_addr()?.port(),
             state: Arc::new(Mutex::new((Condition::Healthy, Instant::now()))),
+            received_bytes: Arc::default(),
         };
         let shared = link.clone();
         thread::spawn(move || {
@@ -67,6 +70,11 @@ impl Link {
         self.state().0 = condition;
     }
 
+    /// Returns the bytes that have arrived in both directions. It is complete only if the link was always healthy.
+    pub fn received_bytes(&self) -> u64 {
+        self.received_bytes.load(Ordering::Relaxed)
+    }
+
     fn state(&self) -> MutexGuard<'_, (Condition, Instant)> {
         self.state.lock().expect("no thread panics with the lock")
     }
@@ -76,6 +84,7 @@ impl Link {
         to.set_nodelay(true)?;
         while let length @ 1.. = from.read(&mut buffer)? {
             total += length;
+            self.received_bytes.fetch_add(length as u64, Ordering::Relaxed);
             let condition = self.state().0;
             match condition {
                 Condition::Unreachable => break,

@@ -25,6 +25,8 @@ pub const SECRET: &str = "not-a-secret";
 pub struct S3Server {
     /// Its S3 port on 127.0.0.1.
     pub port: u16,
+    /// The address of its filer, which serves the objects as files below `/buckets`, without signatures.
+    pub filer: String,
     /// The process.
     pub process: Process,
 }
@@ -93,6 +95,6 @@ impl S3Server {
             ensure!(Instant::now() < deadline, "create a bucket: {}", process.last_lines());
             std::thread::sleep(Duration::from_millis(100));
         }
-        Ok(S3Server { port: ports[0], process })
+        Ok(S3Server { port: ports[0], filer, process })
     }
 }

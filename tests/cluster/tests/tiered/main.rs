@@ -1,8 +1,10 @@
-//! A broker's tiered storage on a real S3 server behind a faulty network, and on a directory.
+//! A broker's tiered storage on a real S3 server behind a faulty network, and on a directory. The same store carries the
+//! records of [`diskless`] topics.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
 mod clouds;
+mod diskless;
 mod plugin;
 
 use std::path::Path;

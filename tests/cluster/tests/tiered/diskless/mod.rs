@@ -1,0 +1,22 @@
+//! Diskless topics on brokers in three racks, with a real S3 server that answers as slowly as a cloud's.
+//!
+//! Proxies count the bytes between brokers and the requests to the store, so no claim rests on the brokers' own metrics.
+
+mod cloud;
+mod zones;
+
+mod clients;
+mod faults;
+mod limits;
+mod load;
+mod long;
+mod measure;
+
+/// Returns whether SeaweedFS is available, and prints a notice otherwise.
+fn has_store() -> bool {
+    let is_obtainable = ottla_harness::s3::is_obtainable();
+    if !is_obtainable {
+        println!("skipped: it needs micromamba or OTTLA_WEED");
+    }
+    is_obtainable
+}
