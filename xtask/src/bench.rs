@@ -58,6 +58,9 @@ pub struct Arguments {
     /// Instead, how fast a consumer reads from S3 on a link of 1 Gbit/s.
     #[arg(long, exclusive = true)]
     tiered: bool,
+    /// Instead, the bytes between three zones, their cost and the latency of a topic, with diskless.enable off and on.
+    #[arg(long, exclusive = true)]
+    diskless: bool,
     /// Instead, how long it takes to replace three nodes of Apache Kafka, and how long partitions have no leader meanwhile.
     #[arg(long, exclusive = true)]
     adoption: bool,
@@ -76,7 +79,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
     let broker = build::broker_to_measure()?;
     if arguments.tiered {
-        return tiered(&broker);
+        return with_store(&broker, "measure_the_rate_of_a_consumer");
+    }
+    if arguments.diskless {
+        packages::ensure(packages::CLIENTS)?;
+        return with_store(&broker, "diskless::measure::");
     }
     if arguments.adoption {
         let status = long::adoption::tests("measure_")?.env("OTTLA_BROKER", broker).status();
@@ -147,12 +154,12 @@ fn operator_at_scale(broker: &Path, filter: &str) -> Result<()> {
     Ok(())
 }
 
-/// Runs the measurement of `tests/cluster/tests/tiered` with a release broker.
-fn tiered(broker: &Path) -> Result<()> {
+/// Runs measurements of `tests/cluster/tests/tiered` with a release broker.
+fn with_store(broker: &Path, filter: &str) -> Result<()> {
     let mut tests = Command::new(env!("CARGO"));
     tests
         .args(["test", "--package", "ottla-test-cluster", "--test", "tiered"])
-        .args(["--", "measure_", "--ignored", "--nocapture"])
+        .args(["--", filter, "--ignored", "--nocapture", "--test-threads=1"])
         .env("OTTLA_BROKER", broker)
         .current_dir(place::checkout());
     ensure!(tests.status().context("start the measurement")?.success(), "the measurement failed or missed its goal");

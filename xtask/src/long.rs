@@ -7,6 +7,7 @@
 pub mod adoption;
 mod architectures;
 mod containers;
+mod diskless;
 mod fire;
 mod hostile;
 mod http;
@@ -56,6 +57,9 @@ enum Run {
         /// Run clusters in which the balancer moves replicas.
         #[arg(long, conflicts_with = "clusters")]
         balancing: bool,
+        /// Run clusters with zones, diskless topics and a faulty object store.
+        #[arg(long, conflicts_with_all = ["clusters", "balancing"])]
+        diskless: bool,
     },
     /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
@@ -79,6 +83,8 @@ enum Run {
         #[arg(long)]
         seed: Option<u64>,
     },
+    /// Diskless topics on six brokers in three racks, while the store fails and brokers are killed and restarted.
+    Diskless,
     /// Break pods, disks, the network, the store and the operator on the local Kubernetes, under checked load.
     Fire(fire::Arguments),
     /// Roll three brokers behind slow DNS and load balancers, and measure the longest pause of two producers.
@@ -196,10 +202,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     // Read before the run, because the checkout may change during it.
     let commit = commit()?;
     let finding = match &arguments.run {
-        Run::Simulation { minutes, seeds, from, clusters, balancing } => {
-            let world = match (clusters, balancing) {
-                (true, _) => ("simulation --clusters", Some("--cluster")),
-                (_, true) => ("simulation --balancing", Some("--balancing")),
+        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless } => {
+            let world = match (clusters, balancing, diskless) {
+                (true, _, _) => ("simulation --clusters", Some("--cluster")),
+                (_, true, _) => ("simulation --balancing", Some("--balancing")),
+                (_, _, true) => ("simulation --diskless", Some("--diskless")),
                 _ => ("simulation", None),
             };
             simulation(*minutes, *seeds, *from, world)?
@@ -208,6 +215,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Quorum => quorum()?,
         Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
+        Run::Diskless => diskless::run()?,
         Run::Fire(arguments) => fire::run(arguments)?,
         Run::Roll => kubernetes::roll()?,
         Run::Kubernetes(arguments) => kubernetes::tests(arguments)?,
