@@ -302,3 +302,42 @@ fn a_continued_backup_repeats_the_warnings_of_the_interrupted_one() {
     let warnings = outcome(&shell, BACKUP)["warnings"].to_string();
     assert!(warnings.contains("3 offsets were deleted before any backup had them"), "{warnings}");
 }
+
+#[test]
+fn a_diskless_topic_is_restored_with_its_setting_only_where_that_can_work() {
+    let (store, parcels) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    std::fs::write(parcels.path().join("ottla-store"), "").unwrap();
+    let in_racks = || {
+        let settings = |id| {
+            let root = format!("rsm.config.storage.root={}", parcels.path().display());
+            let store = ["remote.log.storage.system.enable=true", "rsm.config.storage.backend.class=FileSystemStorage"];
+            let fixed = store.into_iter().chain([LONG_SESSIONS]).map(str::to_owned);
+            fixed.chain([root, format!("broker.rack=zone-{id}")]).collect()
+        };
+        let mut cluster = Cluster::start_with(Shape::Combined(3), settings).unwrap();
+        cluster.create("all-brokers-are-there", 1, 3, 1).unwrap();
+        let shell = Shell::new(&cluster.brokers()[&1]);
+        attach(&shell, &store);
+        (shell, cluster)
+    };
+    let (shell, cluster) = in_racks();
+    shell.run("ottla topics create t --config diskless.enable=true && seq 5 | ottla produce t");
+    shell.await_cells("ottla configs describe --topic t diskless.enable", "value", "true");
+    shell.run(BACKUP);
+    let expected = records(&shell, "t");
+    drop(cluster);
+
+    let (shell, cluster) = in_racks();
+    assert_eq!(outcome(&shell, RESTORE)["warnings"].to_string(), "[]");
+    shell.await_cells("ottla configs describe --topic t diskless.enable", "value", "true");
+    assert_eq!(records(&shell, "t"), expected);
+    drop(cluster);
+
+    let (shell, _broker) = Shell::with_broker(&[]);
+    attach(&shell, &store);
+    let warnings = outcome(&shell, RESTORE)["warnings"].to_string();
+    assert!(warnings.contains("diskless.enable was not restored for topic t:"), "{warnings}");
+    assert!(warnings.contains("needs the object store"), "{warnings}");
+    assert_eq!(records(&shell, "t"), expected);
+    shell.run("echo open | ottla produce t");
+}

@@ -12,7 +12,7 @@ use ottla_archive::point;
 use ottla_client::admin::check;
 use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ConfigChange, ConfigSource, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
-use ottla_config::catalogue::IMPORT_KEY;
+use ottla_config::catalogue::{DISKLESS_KEY, IMPORT_KEY};
 
 use crate::cluster::{edges, logs, retry};
 use crate::metadata::{self, unless};
@@ -93,14 +93,11 @@ pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progre
         let written = [(SIZE_KEY.to_owned(), ConfigChange::Delete)].into();
         retry(async || Ok(admin.alter_topic_config(&marker_name, &written).await?)).await?;
     }
-    let plain = Config::new();
-    for (name, config) in plan.topics.iter().map(|(name, topic)| (name, &topic.config)).chain([(&marker_name, &plain)])
-    {
-        let changes = IMPORTING
-            .map(|(key, _)| (key.to_owned(), config.get(key).cloned().map_or(ConfigChange::Delete, ConfigChange::Set)))
-            .into();
-        retry(async || Ok(admin.alter_topic_config(name, &changes).await?)).await?;
+    for (name, topic) in &plan.topics {
+        retry(async || open(admin, name, &topic.config).await).await?;
     }
+    warnings.extend(retry(async || Box::pin(set_diskless(admin, &plan)).await).await?);
+    retry(async || open(admin, &marker_name, &Config::new()).await).await?;
     retry(async || await_open(admin, &marker_name).await).await?;
     Ok(Outcome { time, bytes, summary: format!("restored {subject} ({})", contents(&plan)), warnings })
 }
@@ -222,6 +219,7 @@ async fn check_empty(admin: &mut Admin, plan: &Manifest) -> Result<BTreeMap<Stri
 /// Creates a topic that imports, or converts an empty one with `existing` partitions.
 async fn prepare(admin: &mut Admin, name: &str, topic: &Topic, existing: Option<usize>, brokers: usize) -> Result<()> {
     let (mut config, count) = (topic.config.clone(), topic.logs.len());
+    config.remove(DISKLESS_KEY); // brokers refuse it during an import
     config.extend(IMPORTING.map(|(key, value)| (key.to_owned(), value.to_owned())));
     if existing.is_none() {
         let replication_factor = Some(topic.replicas.min(brokers) as i16);
@@ -254,6 +252,29 @@ async fn set_starts(admin: &mut Admin, plan: &Manifest) -> Result<()> {
         unless(ErrorCode::PolicyViolation, admin.delete_records(starts).await)?;
     }
     Ok(())
+}
+
+/// Ends the import into a topic that has `config` in the backup.
+async fn open(admin: &mut Admin, name: &str, config: &Config) -> Result<()> {
+    let changes = IMPORTING
+        .map(|(key, _)| (key.to_owned(), config.get(key).cloned().map_or(ConfigChange::Delete, ConfigChange::Set)));
+    Ok(admin.alter_topic_config(name, &changes.into()).await?)
+}
+
+/// Restores `diskless.enable`. Returns a warning if the new cluster refuses it, because the topics work without it.
+async fn set_diskless(admin: &mut Admin, plan: &Manifest) -> Result<Option<String>> {
+    let mut refused = Vec::new();
+    for (name, topic) in &plan.topics {
+        let Some(value) = topic.config.get(DISKLESS_KEY) else { continue };
+        let change = [(DISKLESS_KEY.to_owned(), ConfigChange::Set(value.clone()))].into();
+        match admin.alter_topic_config(name, &change).await {
+            Err(error) if error.code() == Some(ErrorCode::InvalidConfig) => refused.push((name, error)),
+            altered => altered?,
+        }
+    }
+    let Some((name, error)) = refused.first() else { return Ok(None) };
+    let others = if refused.len() == 1 { String::new() } else { format!(" and {} more", refused.len() - 1) };
+    Ok(Some(format!("{DISKLESS_KEY} was not restored for topic {name}{others}: {error}")))
 }
 
 /// Fails with a retriable error until all brokers know that the restore has finished, and so accept producers.
