@@ -12,7 +12,7 @@ kafka/my-cluster:
   - addresses: …
     bootstrapServers: …
     name: plain
-  observedGeneration: 4
+  observedGeneration: 5
   operatorLastSuccessfulVersion: 1.0.0
   phase: Ready
   readyBrokers: 1/1

@@ -44,6 +44,6 @@ kafkatopic/my-topic:
     reason: NotSupported
     status: 'True'
     type: Stalled
-  observedGeneration: 3
+  observedGeneration: 4
   topicId: …
   topicName: my-topic
