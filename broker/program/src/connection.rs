@@ -123,7 +123,7 @@ async fn requests(
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let started = Started::now(frames.bytes(&frame));
-        let Handled { answer, may_overlap } = traced(shell, peer, frames.bytes(&frame), started)?;
+        let Handled { answer, may_overlap, weight } = traced(shell, peer, frames.bytes(&frame), started)?;
         let outlives_peer =
             !may_overlap && matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
@@ -133,10 +133,11 @@ async fn requests(
             }
             answer => answer,
         };
-        out.owed.push(answer, started);
+        out.owed.push(answer, started, weight);
         if !may_overlap {
             out.flush(stream).await?;
-        } else if out.owed.is_full() {
+        }
+        while out.owed.is_full() {
             out.send_oldest(stream).await?;
         }
     }

@@ -6,24 +6,23 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::task::{Context, Poll};
 
-use ottla_api::Answer;
+use ottla_api::{Answer, WEIGHT_MAX};
 use ottla_waiting::MaybeReady;
 
 use crate::metrics::{RequestTimes, Started};
 
-/// How many responses a connection may owe. Idempotent producers have at most five requests in flight.
-const OWED_MAX: usize = 8;
-
 /// A queue of answers, each available or pending.
 pub(crate) struct Responses<'a, D> {
-    queue: VecDeque<(MaybeReady<Answer<D>>, Started)>,
+    queue: VecDeque<(MaybeReady<Answer<D>>, Started, usize)>,
+    /// The sum of their weights.
+    weight: usize,
     /// Counts each request when its answer leaves the queue.
     times: &'a RequestTimes,
 }
 
 impl<'a, D> Responses<'a, D> {
     pub(crate) fn new(times: &'a RequestTimes) -> Responses<'a, D> {
-        Responses { queue: VecDeque::new(), times }
+        Responses { queue: VecDeque::new(), weight: 0, times }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -31,11 +30,12 @@ impl<'a, D> Responses<'a, D> {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        OWED_MAX <= self.queue.len()
+        WEIGHT_MAX <= self.weight
     }
 
-    pub(crate) fn push(&mut self, answer: MaybeReady<Answer<D>>, started: Started) {
-        self.queue.push_back((answer, started));
+    pub(crate) fn push(&mut self, answer: MaybeReady<Answer<D>>, started: Started, weight: usize) {
+        self.weight += weight;
+        self.queue.push_back((answer, started, weight));
     }
 
     /// Waits for the oldest answer, and joins it with the replies behind it that are ready too. Never completes if the
@@ -56,14 +56,15 @@ impl<'a, D> Responses<'a, D> {
 
     /// Removes the oldest answer if it is available and wanted.
     fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer<D>) -> bool) -> Option<Answer<D>> {
-        let (oldest, _) = self.queue.front_mut()?;
+        let (oldest, ..) = self.queue.front_mut()?;
         if let MaybeReady::Later(pending) = oldest
             && let Poll::Ready(answer) = pending.as_mut().poll(task)
         {
             *oldest = MaybeReady::Now(answer);
         }
-        let (answer, started) =
-            self.queue.pop_front_if(|(oldest, _)| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))?;
+        let (answer, started, weight) =
+            self.queue.pop_front_if(|(oldest, ..)| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))?;
+        self.weight -= weight;
         self.times.on_answered(started);
         match answer {
             MaybeReady::Now(answer) => Some(answer),
@@ -77,7 +78,7 @@ mod tests {
     use std::pin::pin;
     use std::task::Waker;
 
-    use ottla_api::{Close, Reply};
+    use ottla_api::{Close, Reply, WEIGHT_USUAL};
     use tokio::sync::oneshot;
 
     use super::*;
@@ -99,16 +100,30 @@ mod tests {
     fn ready_replies_are_joined_and_never_overtake_a_pending_one() {
         let (times, started) = (RequestTimes::default(), Started::now(&[]));
         let (mut responses, (commit, committed)) = (Responses::new(&times), oneshot::channel());
-        responses.push(MaybeReady::Now(reply(1)), started);
-        responses.push(MaybeReady::Now(reply(2)), started);
-        responses.push(MaybeReady::Later(Box::pin(async { reply(committed.await.unwrap()) })), started);
-        responses.push(MaybeReady::Now(reply(4)), started);
-        responses.push(MaybeReady::Now(Answer::Close(Close::NoController)), started);
+        responses.push(MaybeReady::Now(reply(1)), started, 1);
+        responses.push(MaybeReady::Now(reply(2)), started, 1);
+        responses.push(MaybeReady::Later(Box::pin(async { reply(committed.await.unwrap()) })), started, 1);
+        responses.push(MaybeReady::Now(reply(4)), started, 1);
+        responses.push(MaybeReady::Now(Answer::Close(Close::NoController)), started, 1);
         assert_eq!(ready(&mut responses), Some(vec![1, 2]));
         assert_eq!(ready(&mut responses), None);
         commit.send(3).unwrap();
         assert_eq!(ready(&mut responses), Some(vec![3, 4]));
         assert_eq!(ready(&mut responses), Some(Vec::new()));
         assert!(responses.is_empty());
+    }
+
+    #[test]
+    fn a_connection_owes_eight_usual_answers_or_many_light_ones() {
+        let (times, started) = (RequestTimes::default(), Started::now(&[]));
+        let mut responses = Responses::new(&times);
+        for (weight, expected) in [(WEIGHT_USUAL, 8), (4, 2000)] {
+            for _ in 0..expected {
+                assert!(!responses.is_full());
+                responses.push(MaybeReady::Now(reply(0)), started, weight);
+            }
+            assert!(responses.is_full());
+            assert_eq!(ready(&mut responses), Some(vec![0; expected]));
+        }
     }
 }

@@ -114,6 +114,15 @@ impl Ledger {
         }
     }
 
+    /// Lets the marker of a transaction travel at once, unless records before it wait for a packing. Returns whether it does.
+    pub fn on_marker(&mut self, epoch: LeaderEpoch, offset: Offset, high_watermark: Offset) -> bool {
+        let is_next = self.epoch == epoch && offset <= self.end.max(high_watermark);
+        if is_next {
+            self.end_packing(epoch, offset.next());
+        }
+        is_next
+    }
+
     /// Handles the end of an upload. Without a time it has failed, and its runs travel as bytes.
     pub fn on_uploaded(&mut self, parcel: ParcelId, stored_at: Option<Instant>) {
         self.entries.retain_mut(|entry| {

@@ -61,6 +61,12 @@ pub(crate) struct Courier<F: Files> {
 }
 
 impl<F: Files> Replicas<F> {
+    /// Returns the longest time by which the store delays a commit: a window, an upload and a download.
+    pub fn diskless_delay_max(&self) -> Duration {
+        let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
+        window + timeout * 2
+    }
+
     /// Returns the counters of diskless topics.
     pub fn diskless_metrics(&self) -> DisklessMetrics {
         let Some(courier) = &self.courier else { return DisklessMetrics::default() };

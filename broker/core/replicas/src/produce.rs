@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
-use ottla_config::diskless::DisklessConfig;
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
@@ -71,13 +70,15 @@ impl Expansion {
 pub struct Produced {
     /// True if the batch is already in the log. False if it was rejected, or if `outcome` will append it later.
     pub is_appended: bool,
+    /// True if its acknowledgement waits for the object store.
+    pub waits_for_store: bool,
     /// The result, once the batch can be acknowledged.
     pub outcome: MaybeReady<Result<Written, NotWritten>>,
 }
 
 impl Produced {
     fn now(outcome: Result<Written, NotWritten>) -> Produced {
-        Produced { is_appended: outcome.is_ok(), outcome: MaybeReady::Now(outcome) }
+        Produced { is_appended: outcome.is_ok(), waits_for_store: false, outcome: MaybeReady::Now(outcome) }
     }
 }
 
@@ -136,7 +137,7 @@ impl<F: Files> Replicas<F> {
                 None => return Produced::now(Err(ErrorCode::RequestTimedOut.into())), // waiting would end in the same error
             },
         };
-        let is_appended = appended.is_ok();
+        let (is_appended, waits_for_store) = (appended.is_ok(), partition.delays_followers());
         let (this, options) = (Arc::clone(self), options.clone());
         let outcome = MaybeReady::Later(Box::pin(async move {
             let appended = async {
@@ -148,12 +149,12 @@ impl<F: Files> Replicas<F> {
             };
             let written = this.acknowledge(&partition, appended, &options, now).await;
             // The time in the store says nothing about the load of this broker.
-            if !partition.delays_followers() {
+            if !waits_for_store {
                 this.record_latency(now);
             }
             written
         }));
-        Produced { is_appended, outcome }
+        Produced { is_appended, waits_for_store, outcome }
     }
 
     /// Waits until a batch is as safe as its producer has asked, or its time is up.
@@ -188,9 +189,9 @@ impl<F: Files> Replicas<F> {
             before(within(options.timeout), committed).await.ok_or(ErrorCode::RequestTimedOut)??;
         } else if options.acks == Acks::Leader && partition.delays_followers() {
             // Every planned change of the leader would otherwise lose the records that wait for their parcel.
-            let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
+            let delay_max = self.diskless_delay_max();
             let committed = partition.committed(appended.last_offset, appended.led_since);
-            before(within(options.timeout.min(window + timeout * 2)), committed).await.transpose()?;
+            before(within(options.timeout.min(delay_max)), committed).await.transpose()?;
         }
         Ok(appended.written)
     }

@@ -96,12 +96,20 @@ pub struct Handled<D> {
     /// True if the connection may start its next produce before this answer is sent. That requires a produce with all
     /// batches appended, from a client that is not throttled.
     pub may_overlap: bool,
+    /// Its share of [`WEIGHT_MAX`] while it overlaps.
+    pub weight: usize,
 }
+
+/// The weight of the answers that a connection may owe, which bounds their memory. One unit is about one batch.
+pub const WEIGHT_MAX: usize = 8 * WEIGHT_USUAL;
+
+/// The weight of most answers. Idempotent producers have at most five requests in flight.
+pub const WEIGHT_USUAL: usize = 1000;
 
 impl<D> From<MaybeReady<Answer<D>>> for Handled<D> {
     /// Wraps an answer that must be sent before the next request is handled.
     fn from(answer: MaybeReady<Answer<D>>) -> Handled<D> {
-        Handled { answer, may_overlap: false }
+        Handled { answer, may_overlap: false, weight: WEIGHT_USUAL }
     }
 }
 

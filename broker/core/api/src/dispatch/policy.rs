@@ -28,11 +28,11 @@ pub(super) fn until_ruled<F: Files>(
 ) -> Handled<DescriptorOf<F>> {
     let inquiry = Arc::new(Inquiry::new(Arc::clone(policy)));
     let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
-    let Handled { mut answer, may_overlap } = handle(apis, &context, Body::new(body.frame, begin));
+    let Handled { mut answer, may_overlap, weight } = handle(apis, &context, Body::new(body.frame, begin));
     // A produce checks no rights after it has waited, so its records need not be copied.
     let may_defer = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
     if !may_defer && !inquiry.has_open_questions() {
-        return Handled { answer, may_overlap };
+        return Handled { answer, may_overlap, weight };
     }
     let Some(frame) = apis.undecided.hold_request(body.frame) else {
         return MaybeReady::Now(Answer::Close(Close::Undecided)).into();

@@ -38,9 +38,9 @@ pub(super) fn charged<'a, F: Files>(
     };
     context.head = context.head.throttled(quota.charge(0.0, arrival));
     let account = account(apis, &context);
-    let Handled { answer, may_overlap } = Account::within(Some(&account), || handle(&context, body));
+    let Handled { answer, may_overlap, weight } = Account::within(Some(&account), || handle(&context, body));
     account.charge(arrival);
-    let MaybeReady::Later(mut answer) = answer else { return Handled { answer, may_overlap } };
+    let MaybeReady::Later(mut answer) = answer else { return Handled { answer, may_overlap, weight } };
     let runtime = Arc::clone(apis.node.runtime());
     // Only running time is charged, not waiting time.
     let answer = MaybeReady::Later(Box::pin(poll_fn(move |task| {
@@ -49,7 +49,7 @@ pub(super) fn charged<'a, F: Files>(
         account.charge(resumed);
         polled
     })));
-    Handled { answer, may_overlap }
+    Handled { answer, may_overlap, weight }
 }
 
 /// Returns the account that charges time to the client's request quota, in percent of a second.

@@ -23,7 +23,7 @@ use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResp
 use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
-    TopicWork, all_results, millis, now, topics,
+    TopicWork, WEIGHT_USUAL, all_results, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -38,7 +38,11 @@ const BY_ID: i16 = 13;
 const RECORD_ERRORS_MAX: usize = 1000;
 
 /// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
-const OVERLAPPING_BATCHES_MAX: usize = 1000;
+const OVERLAPPING_BATCHES_MAX: usize = WEIGHT_USUAL;
+
+/// The weight of a waiting request without its batches, and the bytes of its client id that weigh as much as a batch.
+const REQUEST_WEIGHT: usize = 3;
+const BYTES_OF_WEIGHT: usize = 256;
 
 /// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
@@ -95,11 +99,11 @@ pub(crate) fn handle<'a, F: Files>(
         admission: Admission::Unchecked,
         expansion: Expansion::new(is_compressed),
     };
-    let (written, may_overlap) = match transactional_id.filter(|_| is_transactional) {
-        Some(id) => (Err(in_transaction(apis, id, topics, options.clone(), context.now)), false),
+    let (written, overlap) = match transactional_id.filter(|_| is_transactional) {
+        Some(id) => (Err(in_transaction(apis, id, topics, options.clone(), context.now)), None),
         None => {
-            let (outcomes, may_overlap) = append(apis, context, topics, &options);
-            (all_results(outcomes), may_overlap)
+            let (outcomes, overlap) = append(apis, context, topics, &options);
+            (all_results(outcomes), overlap)
         }
     };
     let throttle_ms = context.head.throttle_ms;
@@ -117,21 +121,22 @@ pub(crate) fn handle<'a, F: Files>(
             })
         }
     };
-    Ok(Handled { answer, may_overlap })
+    Ok(Handled { answer, may_overlap: overlap.is_some(), weight: overlap.unwrap_or(WEIGHT_USUAL) })
 }
 
-/// Appends the batches of a request without transactions. Also returns whether the next request may overlap with it.
+/// Appends the batches of a request without transactions. Also returns its weight, if the next request may overlap with it.
 fn append<'a, F: Files>(
     apis: &Apis<F>,
     context: &Context<'_>,
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: &ProduceOptions,
-) -> (Vec<TopicWork<'a, MaybeReady<Outcome>>>, bool) {
-    let mut appended = 0;
+) -> (Vec<TopicWork<'a, MaybeReady<Outcome>>>, Option<usize>) {
+    let (mut appended, mut waits_for_store) = (0, false);
     let mut produce = |id, index, batch: Job<&[u8]>| match batch {
         Ok(batch) => {
             let produced = apis.node.replicas.produce(id, index, batch, options, context.now);
             appended += usize::from(produced.is_appended);
+            waits_for_store |= produced.waits_for_store;
             produced.outcome
         }
         Err(code) => MaybeReady::Now(Err(code.into())),
@@ -141,7 +146,10 @@ fn append<'a, F: Files>(
     let batches: usize = outcomes.iter().map(|topic| topic.partitions.len().max(1)).sum();
     let is_unthrottled = context.head.throttle_ms == 0;
     let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
-    (outcomes, overlaps && is_unthrottled)
+    // librdkafka sends a request for each partition, and eight of them in the time of an upload would be far too few.
+    let own_weight = || REQUEST_WEIGHT + batches + context.client_id.map_or(0, str::len) / BYTES_OF_WEIGHT;
+    let weight = if waits_for_store { own_weight() } else { WEIGHT_USUAL };
+    (outcomes, (overlaps && is_unthrottled).then_some(weight))
 }
 
 /// Appends the batches of a request in which at least one batch is transactional.

@@ -8,7 +8,7 @@ use ottla_commit_log::Files;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_transactions::transaction::by_topic;
 use ottla_transactions::{Producer, Request, TransactionVersion, TransactionalId};
-use ottla_vocabulary::TopicPartition;
+use ottla_vocabulary::{Duration, TopicPartition};
 use ottla_wire::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use ottla_wire::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, ErrorCode};
 
@@ -64,7 +64,7 @@ impl<F: Files> Transactions<F> {
         // Our coordinators wait for the previous transaction themselves. Those of Apache Kafka answer at once.
         while enlistment.adds.is_some()
             && codes.contains(&ErrorCode::ConcurrentTransactions)
-            && disks.runtime().now().instant < until
+            && disks.runtime().now().instant < until + self.delay_of_markers(&enlistment.partitions)
         {
             disks.sleep(config.transactions.add_backoff).await;
             codes = self.enlist_once(enlistment.clone()).await;
@@ -77,6 +77,16 @@ impl<F: Files> Transactions<F> {
             other => other,
         };
         codes.into_iter().map(for_producer).collect()
+    }
+
+    /// Returns how much longer the markers of the previous transaction may take, if that wrote to the same partitions.
+    /// Some clients pause for seconds after CONCURRENT_TRANSACTIONS.
+    fn delay_of_markers(&self, partitions: &[TopicPartition]) -> Duration {
+        let (image, replicas) = (self.shared.view.image(), &self.shared.replicas);
+        let local =
+            |name: &TopicPartition| replicas.get(image.topics.by_text(name.topic.as_str())?.id, name.partition).ok();
+        let is_delayed = partitions.iter().filter_map(local).any(|partition| partition.delays_followers());
+        if is_delayed { replicas.diskless_delay_max() } else { Duration::ZERO }
     }
 
     async fn enlist_once(&self, enlistment: Enlistment) -> Vec<ErrorCode> {

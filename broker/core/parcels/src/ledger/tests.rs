@@ -86,3 +86,11 @@ fn a_new_leader_epoch_uses_nothing_of_an_earlier_one() {
     assert_eq!(routes(&ledger, next, start()), "b . . . . . .");
     assert_eq!(routes(&ledger, EPOCH, start()), "b b b b b b b");
 }
+
+#[test]
+fn a_marker_waits_only_behind_records_that_wait() {
+    let mut ledger = uploading();
+    assert!(!ledger.on_marker(EPOCH, Offset(7), Offset(0)));
+    assert!(ledger.on_marker(EPOCH, Offset(6), Offset(0)));
+    assert_eq!(routes(&ledger, EPOCH, start()), ". . . . . . b");
+}

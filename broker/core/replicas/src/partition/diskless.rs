@@ -43,11 +43,21 @@ impl<F: Files> Partition<F> {
     }
 
     /// Returns whether followers may get new records late, and a commit can follow when they have them.
-    pub(crate) fn delays_followers(&self) -> bool {
+    pub fn delays_followers(&self) -> bool {
         let settings = self.settings.load();
         settings.is_diskless && {
             let role = self.status().role;
             settings.in_sync_min.min(role.in_sync_cap).max(2) <= role.in_sync
+        }
+    }
+
+    /// Spares a marker the wait for a packing, because the producer's next transaction waits for its commit.
+    pub(super) fn offer_marker(&self, offset: Offset) {
+        if self.settings.load().is_diskless {
+            let (status, seen) = self.read_and_mark();
+            if self.with_ledger(|ledger| ledger.on_marker(status.role.epoch, offset, seen.mark)) {
+                drop(self.wake_followers());
+            }
         }
     }
 

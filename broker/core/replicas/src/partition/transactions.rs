@@ -226,7 +226,9 @@ impl<F: Files> Partition<F> {
         let admission = if marker.version.bumps_epoch() { Admission::BumpedMarker } else { Admission::Unchecked };
         let appender =
             Appender { origin: Origin::Coordinator, acks: Acks::All, led_since, admission, refused_openings: None };
-        self.append(disks, batch, appender, now).map(|(appended, _)| appended).map_err(|refused| refused.code)
+        let (appended, _) = self.append(disks, batch, appender, now).map_err(|refused| refused.code)?;
+        self.offer_marker(appended.last_offset);
+        Ok(appended)
     }
 
     /// Expires unused guards, and producers that have been idle for `producer.id.expiration.ms` or for `early`. Returns
