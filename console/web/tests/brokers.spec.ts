@@ -96,7 +96,6 @@ test("the cost of zones covers only what the visitor may see", async ({ journey,
     await expect(costs.getByRole("term")).toHaveText(["Replication", "Producers", "Consumers"]);
     await expect(costs).toContainText(/Reading topics (orders and salaries|salaries and orders) from a replica/);
     await expect(costs).toContainText("RackAwareReplicaSelector on the brokers.");
-    if (process.env.SHOT) await page.screenshot({ path: process.env.SHOT, fullPage: true });
   });
   await journey.step("a hidden topic and hidden settings are left out", async () => {
     await visit("alice");
