@@ -134,10 +134,7 @@ async fn requests(
             answer => answer,
         };
         out.owed.push(answer, started, weight);
-        if !may_overlap {
-            out.flush(stream).await?;
-        }
-        while out.owed.is_full() {
+        while out.owed.is_full() || !(may_overlap || out.owed.is_empty()) {
             out.send_oldest(stream).await?;
         }
     }
