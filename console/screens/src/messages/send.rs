@@ -160,8 +160,7 @@ async fn build(
         *bytes = Some([prefix, data].concat());
     }
     for (index, (name, value)) in draft.headers.iter().enumerate() {
-        let value =
-            encode(&value.text, value.format).map_err(|rule| unfit(&format!("header {index}"), &rule))?;
+        let value = encode(&value.text, value.format).map_err(|rule| unfit(&format!("header {index}"), &rule))?;
         record.headers.push(Header { name: name.clone().into(), value });
     }
     Ok((record, schemas))
