@@ -20,22 +20,22 @@ pub const WINDOW_MS: &str = "ottla.diskless.window.ms";
 pub const KEYS: &[Key] = &[PARCEL_MIN, TIMEOUT, WINDOW];
 
 const PARCEL_MIN: Key = dynamic(PARCEL_MIN_BYTES, "131072").between(0, 8 << 20).doc(
-    "The fewest bytes of diskless topics in one window that a leader uploads. It sends less than that to its followers \
+    "The fewest bytes of diskless topics in one window that a broker uploads. It sends less than that to other brokers \
      directly. It can be changed dynamically.",
 );
 const TIMEOUT: Key = dynamic(TIMEOUT_MS, "1000").between(1, 10_000).doc(
-    "The time limit of each upload and download for diskless topics. After it, the leader sends the records directly. It \
+    "The time limit of each upload and download for diskless topics. After it, the broker sends the records directly. It \
      can be changed dynamically.",
 );
-const WINDOW: Key = dynamic(WINDOW_MS, "250").between(1, 2000).doc(
-    "How long a leader collects the records of diskless topics before it uploads them. A longer window means fewer \
+const WINDOW: Key = dynamic(WINDOW_MS, "200").between(1, 2000).doc(
+    "How long a broker collects the records of diskless topics before it uploads them. A longer window means fewer \
      requests to the store, and more latency. It can be changed dynamically.",
 );
 
 /// A broker's settings for diskless topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DisklessConfig {
-    /// How long a leader collects records before it uploads them.
+    /// How long a broker collects records before it uploads them.
     pub window: Duration,
     /// The fewest bytes in a window that are worth an upload.
     pub parcel_bytes_min: u32,
@@ -88,10 +88,10 @@ mod tests {
             parcel_bytes_min,
             timeout: Duration::from_millis(timeout),
         };
-        assert_eq!(read(""), config(250, 131_072, 1000));
+        assert_eq!(read(""), config(200, 131_072, 1000));
         assert_eq!(read("ottla.diskless.window.ms=7"), config(7, 131_072, 1000));
-        assert_eq!(read("ottla.diskless.parcel.min.bytes=7"), config(250, 7, 1000));
-        assert_eq!(read("ottla.diskless.timeout.ms=7"), config(250, 131_072, 7));
+        assert_eq!(read("ottla.diskless.parcel.min.bytes=7"), config(200, 7, 1000));
+        assert_eq!(read("ottla.diskless.timeout.ms=7"), config(200, 131_072, 7));
     }
 
     #[test]

@@ -29,10 +29,12 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+pub mod address_zones;
 pub mod bounds;
 pub mod broker;
 pub mod catalogue;
 pub mod claims;
+pub mod client_zones;
 pub mod describe;
 pub mod diskless;
 pub mod document;

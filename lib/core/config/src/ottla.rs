@@ -4,6 +4,7 @@ use std::num::{NonZeroU32, NonZeroU64};
 
 use ottla_vocabulary::Principal;
 
+use crate::client_zones::{self, ClientZones};
 use crate::diskless::{self, DisklessConfig};
 use crate::emptied::{self, Emptied};
 use crate::endpoint::HostPort;
@@ -43,6 +44,8 @@ pub struct OttlaConfig {
     pub lag: Option<LagConfig>,
     /// `ottla.diskless.*`: how the records of diskless topics go through the object store.
     pub diskless: DisklessConfig,
+    /// `ottla.diskless.listener.zones` and `ottla.diskless.address.*`: the zones of clients.
+    pub client_zones: ClientZones,
     /// The settings of schema validation.
     pub schemas: SchemaConfig,
     /// `ottla.accept.metadata.loss`: whether a node gives up committed metadata that the controllers have lost.
@@ -97,9 +100,35 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
          Its copy of the metadata log and the partitions that the controllers do not know are renamed to `*-stray`. Remove the key \
          afterwards.",
     ),
+    (
+        client_zones::ADDRESS_LISTENERS,
+        "listener names, separated by commas",
+        "empty",
+        "The listeners on which a [client's zone](../../run/client-zones.md) is found from its address.",
+    ),
+    (
+        client_zones::ADDRESS_ZONES,
+        "`subnet=zone` entries, separated by commas",
+        "empty",
+        "The zones of client addresses. A subnet is a CIDR range or an address, and an entry may have several, separated by \
+         spaces. The longest prefix wins. A change of the file takes effect without a restart.",
+    ),
+    (
+        client_zones::ADDRESS_ZONES_FILE,
+        "a path, absolute or relative to the configuration file",
+        "empty",
+        "A file with more `subnet=zone` entries, separated by commas or line breaks. A change of either file takes effect \
+         without a restart.",
+    ),
+    (
+        client_zones::LISTENER_ZONES,
+        "`listener:zone` entries, separated by commas",
+        "empty",
+        "The listeners whose clients are all in one [zone](../../run/client-zones.md).",
+    ),
     (diskless::PARCEL_MIN_BYTES, "0 to 8388608", "131072", diskless::KEYS[0].documentation),
     (diskless::TIMEOUT_MS, "1 to 10000", "1000", diskless::KEYS[1].documentation),
-    (diskless::WINDOW_MS, "1 to 2000", "250", diskless::KEYS[2].documentation),
+    (diskless::WINDOW_MS, "1 to 2000", "200", diskless::KEYS[2].documentation),
     (
         emptied::KEY,
         "`broker` and `broker:path` entries, separated by commas",
@@ -227,6 +256,7 @@ impl OttlaConfig {
     pub(crate) fn read(properties: &Properties, file: &Properties, problems: &mut Vec<ConfigError>) -> OttlaConfig {
         let mut config = OttlaConfig { lag: LagConfig::read(properties, problems), ..OttlaConfig::default() };
         config.diskless = DisklessConfig::read(properties, problems);
+        config.client_zones = ClientZones::read(file, problems);
         let mut refuse = |key: &str, value: &str| {
             let allowed = KEYS.iter().find(|(name, ..)| *name == key).map(|(_, allowed, ..)| (*allowed).to_owned());
             let message = format!("Invalid value {value} for configuration {key}");

@@ -152,6 +152,8 @@ impl BrokerConfig {
         // `advertised.listeners`. This also keeps the machine's name, which the layers do not have.
         changed.listeners.advertised_broker.clone_from(&self.listeners.advertised_broker);
         changed.listeners.advertised_controller.clone_from(&self.listeners.advertised_controller);
+        // The map may have been reloaded since the layers were read.
+        changed.ottla.client_zones.addresses.clone_from(&self.ottla.client_zones.addresses);
         sasl::check_providers(&changed)?;
         Ok((changed, warnings))
     }
@@ -176,6 +178,9 @@ impl BrokerConfig {
         } else {
             read_listeners(&values, &merged, roles, &mut warnings)
         };
+        if let (Ok((listeners, ..)), true) = (&place, roles.broker) {
+            ottla.client_zones.check(listeners, &mut problems, &mut warnings);
+        }
         let tiered = tiered::read(&values, &layers.file, roles, &mut problems, &mut warnings);
         let shared_quotas = shared_quotas::read(&layers.file, &mut problems, &mut warnings);
         problems.extend(rules::numbers(&values));
@@ -183,10 +188,7 @@ impl BrokerConfig {
         let (listeners, tls, sasl) = match place {
             Ok(place) if problems.is_empty() => place,
             Ok(_) => return Err(ConfigErrors(problems)),
-            Err(broken) => {
-                problems.extend(broken);
-                return Err(ConfigErrors(problems));
-            }
+            Err(broken) => return Err(ConfigErrors([problems, broken].concat())),
         };
         warnings.sort_by(|a, b| a.key.cmp(&b.key));
         let config = BrokerConfig {

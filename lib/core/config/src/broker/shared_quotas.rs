@@ -40,7 +40,7 @@ const PRINCIPALS: &str = "User:name entries, separated by semicolons";
 const DURATION: &str = "an ISO 8601 duration";
 
 /// Each key with its allowed values, its default and its documentation.
-pub(crate) const KEYS: &[(&str, &str, &str, &str)] = &[
+pub const KEYS: &[(&str, &str, &str, &str)] = &[
     (
         ENABLE,
         "true, false",
