@@ -5,7 +5,7 @@ const FOLDERS: &[&[&str]] =
     &[&["lib"], &["broker", "bridge", "connect", "registry"], &["operator"], &["console"], &["cli"]];
 
 /// The components of the broker's core from the lowest up. Its state machines and storage lie below all of them.
-const COMPONENTS: &[&str] = &["peers", "controller", "replicas", "coordinators", "queues", "node", "api"];
+const COMPONENTS: &[&str] = &["peers", "controller", "replicas", "coordinators", "queues", "stand-ins", "node", "api"];
 
 /// A crate of the product.
 #[derive(Debug)]

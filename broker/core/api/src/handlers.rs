@@ -12,6 +12,7 @@ pub(crate) mod create_topics;
 pub(crate) mod delegation_tokens;
 pub(crate) mod delete_records;
 pub(crate) mod delete_topics;
+pub(crate) mod deliver;
 pub(crate) mod describe_cluster;
 pub(crate) mod describe_log_dirs;
 pub(crate) mod describe_producers;

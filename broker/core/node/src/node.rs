@@ -15,6 +15,7 @@ use ottla_peers::{Identity, Peers};
 use ottla_queues::Queues;
 use ottla_replicas::Replicas;
 use ottla_replicas::fetch_sessions::FetchSessions;
+use ottla_stand_ins::StandIns;
 use ottla_vocabulary::{Duration, Offset};
 use ottla_waiting::{Runtime, before};
 use ottla_wire::ErrorCode;
@@ -44,6 +45,8 @@ pub struct Node<F: Files> {
     pub fetch_sessions: Arc<FetchSessions<F>>,
     /// The records that share groups have in flight.
     pub queues: Arc<Queues<F>>,
+    /// The produces that travel from the zones of clients to leaders. Set if the broker has a store.
+    pub stand_ins: Option<Arc<StandIns<F>>>,
     /// The quota usage of each client.
     pub usage: ClientUsage,
     pub(crate) requests: AtomicU64,
@@ -66,6 +69,13 @@ impl<F: Files> Node<F> {
             peers.another(),
             broker.disks.clone(),
         );
+        let stand_ins = StandIns::new(
+            Arc::clone(&broker.view),
+            Arc::clone(&broker.replicas),
+            broker.coordinators.transactions.clone(),
+            peers.another(),
+            broker.disks.clone(),
+        );
         Node {
             controller: Arc::clone(&broker.controller),
             replicas: Arc::clone(&broker.replicas),
@@ -76,6 +86,7 @@ impl<F: Files> Node<F> {
             producer_ids: Arc::clone(&broker.coordinators.producer_ids),
             fetch_sessions: Arc::new(fetch_sessions),
             queues: Arc::new(queues),
+            stand_ins,
             usage: ClientUsage::new(&broker.view.config()),
             requests: AtomicU64::new(0),
             broker,

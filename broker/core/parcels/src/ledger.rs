@@ -53,9 +53,7 @@ impl Ledger {
     /// Handles a fetch of the offsets that a follower lacks. Returns true if the partition must be added to the list
     /// for the next packing.
     pub fn on_fetch(&mut self, epoch: LeaderEpoch, lacking: Range<Offset>) -> bool {
-        if self.epoch < epoch {
-            *self = Ledger { epoch, end: lacking.start, entries: VecDeque::new(), ..*self };
-        }
+        self.enter(epoch, lacking.start);
         let must_list = !self.is_listed && self.epoch == epoch && self.end < lacking.end;
         if must_list {
             // The follower has received what is before as bytes.
@@ -92,16 +90,13 @@ impl Ledger {
     /// [`Ledger::end_packing`] must follow, before the next packing.
     pub fn begin_packing(&mut self, high_watermark: Offset, now: Instant) -> (LeaderEpoch, Offset) {
         self.is_listed = false;
-        while self.entries.pop_front_if(|entry| entry.offsets.end <= high_watermark || entry.has_expired(now)).is_some()
-        {
-        }
+        self.forget(high_watermark, now);
         (self.epoch, self.end.max(high_watermark))
     }
 
-    /// Adds the next run of a packing, whose upload begins.
+    /// Adds the next run of a packing, whose upload begins. A batch that was relayed during the packing takes precedence.
     pub fn add(&mut self, epoch: LeaderEpoch, offsets: Range<Offset>, pointer: Pointer) {
-        if self.epoch == epoch {
-            debug_assert!(self.entries.back().is_none_or(|last| last.offsets.end <= offsets.start));
+        if self.epoch == epoch && self.entries.back().is_none_or(|last| last.offsets.end <= offsets.start) {
             self.end = self.end.max(offsets.end);
             self.entries.push_back(Entry { offsets, pointer, stored_at: None });
         }
@@ -123,6 +118,24 @@ impl Ledger {
         is_next
     }
 
+    /// Lets a batch that a stand-in has relayed travel at once: in the stand-in's parcel, or else as bytes. If records before
+    /// it wait for a packing, it is packed with them. Call it before the batch becomes visible.
+    pub fn on_relayed(
+        &mut self,
+        epoch: LeaderEpoch,
+        offsets: Range<Offset>,
+        pointer: Option<Pointer>,
+        high_watermark: Offset,
+        now: Instant,
+    ) {
+        self.enter(epoch, high_watermark);
+        self.forget(high_watermark, now);
+        if self.epoch == epoch && offsets.start == self.end.max(high_watermark) {
+            self.end = offsets.end;
+            self.entries.extend(pointer.map(|pointer| Entry { offsets, pointer, stored_at: Some(now) }));
+        }
+    }
+
     /// Handles the end of an upload. Without a time it has failed, and its runs travel as bytes.
     pub fn on_uploaded(&mut self, parcel: ParcelId, stored_at: Option<Instant>) {
         self.entries.retain_mut(|entry| {
@@ -132,6 +145,18 @@ impl Ledger {
             }
             true
         });
+    }
+
+    /// Starts anew at `end` if the epoch is a later one.
+    fn enter(&mut self, epoch: LeaderEpoch, end: Offset) {
+        if self.epoch < epoch {
+            *self = Ledger { epoch, end, entries: VecDeque::new(), ..*self };
+        }
+    }
+
+    fn forget(&mut self, high_watermark: Offset, now: Instant) {
+        let is_useless = |entry: &mut Entry| entry.offsets.end <= high_watermark || entry.has_expired(now);
+        while self.entries.pop_front_if(is_useless).is_some() {}
     }
 }
 

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use bytes::Bytes;
 use ottla_records::crc::crc32c;
-use ottla_records::stored_batches;
+use ottla_records::{HEADER_BYTES, stored_batches};
 use ottla_vocabulary::Offset;
 
 use crate::ParcelId;
@@ -11,11 +12,11 @@ use crate::ParcelId;
 /// The size at which a parcel is full. Larger ones would save few requests, and take longer to transfer.
 pub const PARCEL_BYTES_MAX: u32 = 8 << 20;
 
-/// Consecutive whole batches of one log.
+/// Consecutive whole batches of one log, or a producer's batch that has no offsets yet.
 #[derive(Debug)]
 pub struct Run {
     offsets: Range<Offset>,
-    bytes: Vec<u8>,
+    bytes: Bytes,
     checksum: u32,
 }
 
@@ -30,6 +31,8 @@ pub struct Pointer {
     pub length: u32,
     /// Their CRC-32C. A batch's own covers neither its offset nor its leader epoch, and would fit any other batch too.
     pub checksum: u32,
+    /// The header in the leader's log, if the run is a producer's batch.
+    pub header: Option<[u8; HEADER_BYTES]>,
 }
 
 /// An object that is ready for its upload.
@@ -47,7 +50,12 @@ impl Run {
     /// Takes the result of reading a log at an offset. Returns `None` if it is damaged, or has no record from there on.
     pub fn new(from: Offset, bytes: Vec<u8>) -> Option<Run> {
         let end = stored_batches(&bytes).last()?.ok()?.header().next_offset();
-        (from < end).then(|| Run { offsets: from..end, checksum: crc32c(&bytes), bytes })
+        (from < end).then(|| Run { offsets: from..end, checksum: crc32c(&bytes), bytes: bytes.into() })
+    }
+
+    /// Takes a producer's batch, which nobody has validated. Returns `None` if it is too short to be one.
+    pub fn produced(bytes: Bytes) -> Option<Run> {
+        (HEADER_BYTES <= bytes.len()).then(|| Run { offsets: Range::default(), checksum: crc32c(&bytes), bytes })
     }
 
     /// Returns the offset after its last record.
@@ -77,7 +85,7 @@ pub fn pack<P>(runs: Vec<(P, Run)>, bytes_min: u32, mut new_id: impl FnMut() -> 
         }
         let parcel = parcels.last_mut().expect("one has been added");
         let (position, length) = (parcel.bytes.len() as u32, bytes.len() as u32);
-        parcel.runs.push((partition, offsets, Pointer { parcel: parcel.id, position, length, checksum }));
+        parcel.runs.push((partition, offsets, Pointer { parcel: parcel.id, position, length, checksum, header: None }));
         parcel.bytes.extend_from_slice(&bytes);
         left -= bytes.len();
     }
@@ -104,7 +112,8 @@ pub(crate) mod tests {
 
     /// Packs runs of these sizes, and returns the sizes in each parcel.
     fn packed(mebibytes: &[usize], bytes_min: u32) -> Vec<Vec<u32>> {
-        let run = |size: &usize| ((), Run { offsets: Offset(0)..Offset(1), bytes: vec![0; size << 20], checksum: 0 });
+        let run =
+            |size: &usize| ((), Run { offsets: Offset(0)..Offset(1), bytes: vec![0; size << 20].into(), checksum: 0 });
         let parcels = pack(mebibytes.iter().map(run).collect(), bytes_min, ids());
         parcels.iter().map(|parcel| parcel.runs.iter().map(|(.., pointer)| pointer.length >> 20).collect()).collect()
     }

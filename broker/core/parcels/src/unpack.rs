@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use bytes::Bytes;
 use ottla_records::crc::crc32c;
-use ottla_records::stored_batches;
+use ottla_records::{HEADER_BYTES, stored_batches};
 use ottla_vocabulary::Offset;
 
 use crate::{ParcelId, Pointer};
@@ -20,15 +21,15 @@ pub struct Download {
     /// The position of the first byte.
     pub start: u64,
     /// The bytes.
-    pub bytes: Vec<u8>,
+    pub bytes: Bytes,
 }
 
 impl Download {
     /// Returns the bytes of a pointer, if they are here and intact.
-    pub fn verified(&self, pointer: &Pointer) -> Option<&[u8]> {
+    pub fn verified(&self, pointer: &Pointer) -> Option<Bytes> {
         let start = usize::try_from(pointer.range().start.checked_sub(self.start)?).ok()?;
         let bytes = self.bytes.get(start..)?.get(..pointer.length as usize)?;
-        (self.parcel == pointer.parcel && crc32c(bytes) == pointer.checksum).then_some(bytes)
+        (self.parcel == pointer.parcel && crc32c(bytes) == pointer.checksum).then(|| self.bytes.slice_ref(bytes))
     }
 }
 
@@ -53,10 +54,19 @@ pub fn ranges(pointers: &[Pointer]) -> Vec<(ParcelId, Range<u64>, Vec<usize>)> {
 }
 
 /// Joins the consecutive runs of a partition, up to the first that is missing. Leaves out the batches before `from`,
-/// which the follower has received as bytes.
-pub fn unpack<'a>(runs: impl IntoIterator<Item = Option<&'a [u8]>>, from: Offset) -> Vec<u8> {
+/// which the follower has received as bytes. Each run comes with its [`Pointer::header`].
+pub fn unpack<'a>(
+    runs: impl IntoIterator<Item = (Option<&'a [u8]>, Option<[u8; HEADER_BYTES]>)>,
+    from: Offset,
+) -> Vec<u8> {
     let mut records = Vec::new();
-    for run in runs.into_iter().map_while(|run| run) {
+    for (run, header) in runs {
+        let Some(run) = run else { break };
+        if let Some(header) = header {
+            records.extend_from_slice(&header);
+            records.extend_from_slice(run.get(HEADER_BYTES..).unwrap_or_default());
+            continue;
+        }
         let headers = stored_batches(run).map_while(|batch| Some(*batch.ok()?.header()));
         let known = headers.take_while(|header| header.next_offset() <= from).map(|header| header.batch_bytes());
         records.extend_from_slice(&run[known.sum()..]);
@@ -75,7 +85,8 @@ mod tests {
         let (mut ids, far) = (ids(), GAP_BYTES_MAX as u32);
         let (one, other) = (ids(), ids());
         let places = [(other, 0), (one, 2 * far + 21), (one, far + 10), (one, 0)];
-        let pointers = places.map(|(parcel, position)| Pointer { parcel, position, length: 10, checksum: 0 });
+        let pointers =
+            places.map(|(parcel, position)| Pointer { parcel, position, length: 10, checksum: 0, header: None });
         let far = GAP_BYTES_MAX;
         let expected =
             [(one, 0..far + 20, vec![3, 2]), (one, 2 * far + 21..2 * far + 31, vec![1]), (other, 0..10, vec![0])];
@@ -88,22 +99,29 @@ mod tests {
         let parcel = pack(runs.into(), 0, ids()).remove(0);
         let pointer = parcel.runs[1].2;
         let start = pointer.range().start;
-        let download = |bytes: &[u8]| Download { parcel: parcel.id, start, bytes: bytes.to_vec() };
+        let download = |bytes: &[u8]| Download { parcel: parcel.id, start, bytes: Bytes::copy_from_slice(bytes) };
         let intact = &parcel.bytes[start as usize..];
-        assert_eq!(download(intact).verified(&pointer), Some(&batches(7..9)[..]));
+        assert_eq!(download(intact).verified(&pointer), Some(batches(7..9).into()));
         assert_eq!(download(intact).verified(&parcel.runs[0].2), None);
         for position in 0..intact.len() {
-            let mut changed = download(intact);
-            changed.bytes[position] ^= 1;
-            assert_eq!([changed.verified(&pointer), download(&intact[..position]).verified(&pointer)], [None, None]);
+            let mut changed = intact.to_vec();
+            changed[position] ^= 1;
+            assert_eq!([&changed, &intact[..position]].map(|bytes| download(bytes).verified(&pointer)), [None, None]);
         }
     }
 
     #[test]
     fn records_begin_at_the_offset_of_the_follower_and_never_skip_a_run() {
         let [first, second, third] = [0..3, 3..5, 5..6].map(batches);
-        assert_eq!(unpack([Some(&first[..]), Some(&second)], Offset(2)), batches(2..5));
-        assert_eq!(unpack([Some(&first[..]), None, Some(&third)], Offset(0)), first);
-        assert_eq!(unpack([None, Some(&second[..])], Offset(0)), []);
+        let stored = |runs: &[Option<&[u8]>], from| unpack(runs.iter().map(|run| (*run, None)), Offset(from));
+        assert_eq!(stored(&[Some(&first), Some(&second)], 2), batches(2..5));
+        assert_eq!(stored(&[Some(&first), None, Some(&third)], 0), first);
+        assert!(stored(&[None, Some(&second)], 0).is_empty());
+    }
+
+    #[test]
+    fn a_producers_batch_gets_the_header_of_the_leader() {
+        let [produced, stored] = [0..1, 7..8].map(|offsets| [batches(offsets), b"records".to_vec()].concat());
+        assert_eq!(unpack([(Some(&produced[..]), stored.first_chunk().copied())], Offset(7)), stored);
     }
 }

@@ -158,6 +158,7 @@ impl<F: Files> Queues<F> {
                 timeout: TIMEOUT,
                 admission: Admission::Unchecked,
                 expansion: Expansion::new(false),
+                relayed: None,
             };
             let produced = self.replicas.produce(topic.id, index, batch, &options, self.disks.runtime().now());
             return produced.outcome.get().await.map(drop).map_err(|refused| PeerError::Refused(refused.code));

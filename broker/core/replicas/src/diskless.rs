@@ -2,21 +2,23 @@
 //! decisions, and docs/internals/design/diskless.md the reasons.
 //!
 //! A fetch that finds new records lists its partition with the [`Courier`], which [`upload`]s all listed partitions once
-//! per window. The follower's fetcher then has it [`download`] the pointers. Appending knows nothing of this.
+//! per window. The follower's fetcher then has it [`download`] the pointers.
+//! The crate `stand-ins` uses the courier too, for batches that are uploaded before they are appended.
 
 mod download;
 mod upload;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_config::diskless::DisklessConfig;
-use ottla_parcels::{Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, is_abandoned};
+use ottla_parcels::{Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, Stock, is_abandoned};
 use ottla_peers::ClusterView;
 use ottla_store::{ObjectStore, StoreError, Stored};
-use ottla_vocabulary::{Duration, Now, Timestamp};
-use ottla_waiting::{Disks, Entropy, before};
+use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
+use ottla_waiting::{Disks, Entropy, Watched, before, ranks};
 use parking_lot::Mutex;
 
 use crate::partition::Partition;
@@ -24,6 +26,9 @@ use crate::replicas::Replicas;
 
 /// The pause between two probes of a store that is bypassed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How long an answer to a fetch may be overdue before this broker no longer stands in for that leader.
+const SILENCE_MAX: Duration = Duration::from_secs(3);
 
 /// A broker's requests for parcels since its start. Probes are not counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,7 +50,7 @@ pub struct DisklessMetrics {
 }
 
 /// A broker's access to parcels.
-pub(crate) struct Courier<F: Files> {
+pub struct Courier<F: Files> {
     store: Arc<dyn ObjectStore>,
     /// The cluster's folder.
     root: String,
@@ -56,11 +61,19 @@ pub(crate) struct Courier<F: Files> {
     listed: Mutex<Option<Vec<Arc<Partition<F>>>>>,
     /// The bytes of the parcels that are being uploaded.
     uploading_bytes: AtomicU64,
+    stock: Watched<Stock>,
+    /// Since when each leader has owed an answer to the lane of diskless topics.
+    unanswered: Mutex<BTreeMap<NodeId, Instant>>,
     breaker: Mutex<Breaker>,
     counts: Mutex<DisklessMetrics>,
 }
 
 impl<F: Files> Replicas<F> {
+    /// Returns the access to parcels, if this broker has a store.
+    pub fn courier(&self) -> Option<&Arc<Courier<F>>> {
+        self.courier.as_ref()
+    }
+
     /// Returns the longest time by which the store delays a commit: a window, an upload and a download.
     pub fn diskless_delay_max(&self) -> Duration {
         let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
@@ -85,15 +98,33 @@ impl<F: Files> Courier<F> {
             entropy: Arc::clone(&replicas.entropy),
             listed: Mutex::default(),
             uploading_bytes: AtomicU64::new(0),
+            stock: Watched::new(ranks::TABLE, Stock::default(), Offset::ZERO),
+            unanswered: Mutex::default(),
             breaker: Mutex::default(),
             counts: Mutex::default(),
         }
     }
 
     /// Returns whether records should travel through the store now.
-    pub(crate) fn admits(&self) -> bool {
+    pub fn admits(&self) -> bool {
         let now = self.now().instant;
         self.breaker.lock().admit(now)
+    }
+
+    /// Returns the leaders of diskless partitions that have stopped answering this broker.
+    pub fn silent_leaders(&self) -> Vec<NodeId> {
+        let (now, limit) = (self.now().instant, self.view.config().replication.fetch_wait_max + SILENCE_MAX);
+        self.unanswered.lock().iter().filter(|(_, since)| limit < now.since(**since)).map(|(node, _)| *node).collect()
+    }
+
+    /// Notes whether a leader owes an answer.
+    pub(crate) fn set_unanswered(&self, leader: NodeId, is_unanswered: bool) {
+        let now = self.now().instant;
+        if is_unanswered {
+            self.unanswered.lock().entry(leader).or_insert(now);
+        } else {
+            self.unanswered.lock().remove(&leader);
+        }
     }
 
     fn config(&self) -> DisklessConfig {

@@ -146,6 +146,11 @@ impl<F: Files> Session<F> {
         self.positions.values().map(|position| &position.asked.place)
     }
 
+    /// Returns the request for a partition.
+    pub(crate) fn asked(&self, place: &Place) -> Option<&PartitionRequest> {
+        Some(&self.positions.get(self.keys.get(place)?)?.asked)
+    }
+
     /// Adds a partition or updates its request.
     pub(crate) fn put(&mut self, asked: PartitionRequest) {
         let key = match self.keys.get(&asked.place) {

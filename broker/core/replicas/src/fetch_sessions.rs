@@ -89,6 +89,11 @@ impl<F: Files> BorrowedSession<F> {
         self.session.weight() == 0
     }
 
+    /// Returns the request for a partition, which an earlier fetch of the session may have made.
+    pub fn asked(&self, place: &Place) -> Option<&PartitionRequest> {
+        self.session.asked(place)
+    }
+
     /// Reads the partitions that may have new data. `resolve` looks up and authorizes a topic; its results are cached
     /// until `metadata_end` changes. `near` lists the nodes near a consumer, if replica selection applies.
     pub fn read(

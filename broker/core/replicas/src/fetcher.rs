@@ -117,7 +117,7 @@ impl<F: Files> Fetcher<F> {
             self.collect_changes();
             let due = self.check_unsettled();
             if self.wanted.is_empty() && self.unsettled.is_empty() && self.try_end() {
-                return;
+                return self.set_unanswered(false);
             }
             let view = &self.replicas.view;
             // The leader needs the broker epoch to detect that this follower restarted and may have lost records.
@@ -214,13 +214,16 @@ impl<F: Files> Fetcher<F> {
             include_held: self.lane.traffic != Traffic::CatchUp,
             loads_of,
             accepts_pointers: self.accepts_pointers(),
+            wants_commits: self.lane.traffic == Traffic::Diskless,
             ..self.session.request(&self.wanted, bytes(partition_max))
         };
         let sent = self.now();
+        self.set_unanswered(true);
         let answer = self.peers.send(from, &request, replication.socket_timeout).await?;
         let elapsed = self.now().since(sent);
         let response: FetchResponse<'_> = answer.read()?;
         accepted(response.error_code).map_err(PeerError::Refused)?;
+        self.set_unanswered(false);
         self.session.on_answer(response.session_id);
         self.replicas.inherit_loads(&response);
         let downloaded = self.download(&response).await;

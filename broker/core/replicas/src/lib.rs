@@ -41,5 +41,5 @@ pub mod testing;
 mod throttle;
 mod tiered;
 
-pub use diskless::DisklessMetrics;
+pub use diskless::{Courier, DisklessMetrics};
 pub use replicas::{Replicas, Volumes};

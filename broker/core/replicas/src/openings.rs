@@ -14,6 +14,7 @@ use ottla_records::BatchHeader;
 use ottla_records::crc::{crc32c, crc32c_of_two};
 use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, TopicPartition, Uuid};
 use ottla_waiting::{Lock, ranks};
+use ottla_wire::ErrorCode;
 
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
 const REMEMBERED: Duration = Duration::from_secs(120);
@@ -88,14 +89,24 @@ impl RefusedOpenings {
         }
     }
 
+    /// Notes the error of an opening batch, or that it had none.
+    pub fn on_outcome(&self, batch: OpeningBatch, error: Option<ErrorCode>, now: Instant) {
+        match error {
+            None => self.remove(batch, now),
+            // A producer splits a batch that is too large, and sends the parts.
+            Some(code) if code.is_retriable() || code == ErrorCode::MessageTooLarge => self.insert(batch, now),
+            Some(_) => {}
+        }
+    }
+
     /// Notes a refusal.
-    pub fn insert(&self, batch: OpeningBatch, now: Instant) {
+    fn insert(&self, batch: OpeningBatch, now: Instant) {
         self.expiry.fetch_max((now + REMEMBERED).nanos, Ordering::AcqRel);
         self.refusals.with(|refusals| refusals.insert(batch, now));
     }
 
     /// Forgets the refusal of a batch that has been appended after all.
-    pub fn remove(&self, batch: OpeningBatch, now: Instant) {
+    fn remove(&self, batch: OpeningBatch, now: Instant) {
         if self.has_recent_refusal(now) {
             self.refusals.with(|refusals| refusals.entries.remove(&batch));
         }
@@ -103,7 +114,7 @@ impl RefusedOpenings {
 
     /// Returns whether the batch of a producer that a log does not know would overtake a refused one. That may be of any topic,
     /// because the broker may not have known the topic then.
-    pub(crate) fn would_overtake(&self, header: &BatchHeader, index: PartitionIndex, now: Instant) -> bool {
+    pub fn would_overtake(&self, header: &BatchHeader, index: PartitionIndex, now: Instant) -> bool {
         let of_topic = |checksum| OpeningBatch(header.producer_id, header.producer_epoch, index, checksum);
         let is_refused = |refusals: &mut Refusals<Instant>| {
             refusals.entries.range(of_topic(0)..=of_topic(u32::MAX)).any(|(_, at)| now < *at + REMEMBERED)

@@ -73,7 +73,7 @@ pub struct Partition<F: Files> {
     moving: Moving,
     /// Which fetcher replicates the partition.
     pub(crate) seat: Seat,
-    /// Set once a follower has asked for pointers. No other lock is taken while it is held.
+    /// Set only if the topic is or was diskless. No other lock is taken while it is held.
     ledger: Mutex<Option<Box<Ledger>>>,
     pub(crate) entries: Entries<F>,
     /// Held while the log is opened, so that closing waits for it. Unlike `log`, nothing else needs this lock.
@@ -401,7 +401,7 @@ impl<F: Files> Partition<F> {
     /// Applies the topic's configuration.
     pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
         let this = Arc::clone(self);
-        self.settings.store(Arc::new(settings));
+        self.replace_settings(settings);
         self.schedule_all();
         disks.queue(self.disk(), Work::Serve, move || {
             // Read under the lock, because two changes may get here in either order.

@@ -1,11 +1,13 @@
 //! Appends a produced batch to its partition, and waits until it can be acknowledged.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
+use ottla_parcels::Pointer;
 use ottla_records::Decompressor;
-use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId};
+use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId, TopicPartition};
 use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{BoxFuture, MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
@@ -15,7 +17,7 @@ use crate::replicas::Replicas;
 
 /// The least time that a request gets for its work on this broker. In Kafka a request's timeout bounds only the wait for
 /// other replicas, so clients may send zero. Much more would keep batches in memory for a hanging disk.
-pub(crate) const OWN_WORK_MIN: Duration = Duration::from_secs(5);
+pub const OWN_WORK_MIN: Duration = Duration::from_secs(5);
 
 /// The options of a produce request.
 #[derive(Clone, Debug)]
@@ -30,6 +32,17 @@ pub struct ProduceOptions {
     pub admission: Admission,
     /// Shared by all batches of the request.
     pub expansion: Expansion,
+    /// Set if a stand-in has relayed the request.
+    pub relayed: Option<Arc<BTreeMap<TopicPartition, Relayed>>>,
+}
+
+/// What a stand-in knows about a batch.
+#[derive(Clone, Copy, Debug)]
+pub struct Relayed {
+    /// Its place in a parcel, from which the followers get it too.
+    pub pointer: Option<Pointer>,
+    /// The stand-in has refused or lost its producer's first batch.
+    pub follows_refusal: bool,
 }
 
 /// Counts the decompressed bytes of one request beyond a normal compression ratio. Each batch has its own limit, but a

@@ -9,6 +9,7 @@ use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_node::Node;
+use ottla_stand_ins::StandIns;
 use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
 use ottla_waiting::backlog::Backlog;
@@ -19,6 +20,7 @@ use super::creations::{CreationFailures, InFlight};
 use super::hooks::Hooks;
 use super::peer::{ListenerRole, Peer};
 use super::response::{Encoded, Failure};
+use super::routing::{self, Leaders};
 use super::zones::ZoneTraffic;
 
 /// Serves requests with a node.
@@ -97,6 +99,27 @@ impl<F: Files> Apis<F> {
 
     pub(crate) fn known(&self) -> BrokerState {
         BrokerState { image: self.node.image(), config: self.node.config() }
+    }
+
+    /// Returns the stand-ins if the client is routed.
+    pub(crate) fn stand_ins(&self, context: &Context<'_>) -> Option<&Arc<StandIns<F>>> {
+        self.node.stand_ins.as_ref().filter(|_| routing::is_routed(context))
+    }
+
+    /// Returns the leaders that Metadata names to a client.
+    pub(crate) fn leaders<'a>(&self, context: &Context<'a>) -> Leaders<'a> {
+        let (address, id) = (context.peer.address.ip(), context.client_id.unwrap_or_default());
+        let stand_ins =
+            self.stand_ins(context).filter(|all| !all.share_clients.contains(address, id, context.now.instant));
+        stand_ins.map(|all| Leaders { zone: routing::zone(context), silent: all.silent_leaders() }).unwrap_or_default()
+    }
+
+    /// Notes that a client is a member of a share group, and needs the real leaders.
+    pub(crate) fn on_share_client(&self, context: &Context<'_>) {
+        if let Some(stand_ins) = self.stand_ins(context) {
+            let id = context.client_id.unwrap_or_default();
+            stand_ins.share_clients.insert(context.peer.address.ip(), id, context.now.instant);
+        }
     }
 
     /// Handles a closed connection. A broker that sent heartbeats over it may have died, and its share sessions end.

@@ -7,6 +7,7 @@ use std::iter::Peekable;
 use std::sync::Arc;
 
 use ottla_metadata::image::{Broker, Topic};
+use ottla_replicas::partition::TopicKey;
 use ottla_vocabulary::{NodeId, PartitionIndex, TopicId, TopicName};
 use ottla_wire::{Array, Budget, ErrorCode, WireError};
 
@@ -27,6 +28,14 @@ pub(crate) fn of_name<'a>(context: &Context<'a>, operation: Operation, name: &st
 /// Looks up a topic by name, without authorization.
 pub(crate) fn find<'a>(context: &Context<'a>, name: &str) -> Found<'a> {
     context.view.image.topics.by_text(name).ok_or(ErrorCode::UnknownTopicOrPartition)
+}
+
+/// Looks up a topic as a fetch names it, without authorization.
+pub(crate) fn of_key<'a>(context: &Context<'a>, key: &TopicKey) -> Option<&'a Topic> {
+    match key {
+        TopicKey::Id(id) => context.view.image.topics.get(TopicId(*id)).map(Arc::as_ref),
+        TopicKey::Name(name) => context.view.image.topics.by_text(name).map(Arc::as_ref),
+    }
 }
 
 /// Looks up a topic by id, if the peer may perform the operation on it.

@@ -7,7 +7,6 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady, all};
 use ottla_wire::ErrorCode;
@@ -52,29 +51,9 @@ impl<'a, T> TopicWork<'a, T> {
 }
 
 /// Builds the response from the results of all partitions.
-type AnswerOf<R> = fn(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure>;
+pub(super) type AnswerOf<R> = fn(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure>;
 
 impl<F: Files> Apis<F> {
-    /// Runs each partition's job, and answers with all results.
-    pub(crate) fn run_on_partitions<T: Send + 'static, U: Send + 'static>(
-        self: &Arc<Self>,
-        context: &Context<'_>,
-        topics: Vec<TopicWork<'_, Job<T>>>,
-        act: impl Fn(&Partition<F>, T) -> Job<U> + Clone + Send + 'static,
-        answer: AnswerOf<Job<U>>,
-    ) -> Answered<F> {
-        let results = topics.into_iter().map(|topic| {
-            topic.map(|id, index, job| match job {
-                Ok(job) => {
-                    let act = act.clone();
-                    self.node.replicas.with_partition(id, index, move |partition| act(partition, job))
-                }
-                Err(code) => MaybeReady::Now(Err(code)),
-            })
-        });
-        self.answer_partitions(context, results.collect(), answer)
-    }
-
     /// Answers once the results of all partitions are available.
     pub(crate) fn answer_partitions<U: Send + 'static>(
         self: &Arc<Self>,
@@ -109,7 +88,9 @@ pub(crate) fn all_results<'a, R: Send + 'static>(
     Ok(results.collect())
 }
 
-fn later<R: Send + 'static>(results: Vec<TopicWork<'_, MaybeReady<R>>>) -> BoxFuture<Vec<TopicWork<'static, R>>> {
+pub(super) fn later<R: Send + 'static>(
+    results: Vec<TopicWork<'_, MaybeReady<R>>>,
+) -> BoxFuture<Vec<TopicWork<'static, R>>> {
     let (mut places, mut works) = (Vec::new(), Vec::new());
     for TopicWork { name, id, partitions } in results {
         let indexes: Vec<_> = partitions.iter().map(|partition| partition.index).collect();

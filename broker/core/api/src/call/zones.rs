@@ -7,16 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_replicas::fetch_sessions::PartitionAnswer;
-use ottla_replicas::partition::{Place, TopicKey};
-use ottla_vocabulary::{NodeId, TopicId};
+use ottla_replicas::partition::Place;
+use ottla_vocabulary::NodeId;
 
 use super::context::Context;
-
-/// The keys by which a client id names its zone: those of Inkless and of AutoMQ.
-const KEYS: [&str; 2] = ["diskless_az=", "automq_az="];
-
-/// What stands between the parts of a client id. AutoMQ's have the form of a URL's query.
-const SEPARATORS: [char; 2] = [',', '&'];
+use super::{routing, topics};
 
 /// Why records travel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,9 +57,9 @@ impl Path {
     pub const ALL: [(Path, &str); 3] =
         [(Path::SameZone, "same_zone"), (Path::CrossZone, "cross_zone"), (Path::Unknown, "unknown")];
 
-    /// Returns the path to the zone that the client id names.
+    /// Returns the path to the zone of a client.
     pub(crate) fn to_client(context: &Context<'_>) -> Path {
-        context.client_id.and_then(zone_in).map_or(Path::Unknown, |zone| Path::to_zone(context, zone))
+        routing::zone(context).map_or(Path::Unknown, |zone| Path::to_zone(context, zone))
     }
 
     /// Like [`Path::to_client`], but falls back to the consumer's `client.rack`, which is empty if it is not set.
@@ -121,15 +116,7 @@ impl ZoneTraffic {
     }
 }
 
-/// Returns the zone that a client id names first.
-fn zone_in(client_id: &str) -> Option<&str> {
-    client_id.split(SEPARATORS).find_map(|part| KEYS.iter().find_map(|key| part.trim().strip_prefix(key)))
-}
-
 fn is_being_added(context: &Context<'_>, place: &Place, replica: NodeId) -> bool {
-    let topic = match &place.topic {
-        TopicKey::Id(id) => context.view.image.topics.get(TopicId(*id)),
-        TopicKey::Name(name) => context.view.image.topics.by_text(name),
-    };
+    let topic = topics::of_key(context, &place.topic);
     topic.and_then(|topic| topic.partition(place.partition)).is_some_and(|one| one.adding.contains(&replica))
 }

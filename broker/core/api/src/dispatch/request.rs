@@ -14,7 +14,7 @@ use super::hand_over::hand_over;
 use super::{policy, preflight, throttle};
 use crate::call::{Answer, Answered, Apis, Body, Context, DescriptorOf, Failure, Handled, Peer, now, read, receive};
 use crate::handlers::{
-    acls, alter_replica_log_dirs, api_versions, configs, delegation_tokens, delete_records, describe_cluster,
+    acls, alter_replica_log_dirs, api_versions, configs, delegation_tokens, delete_records, deliver, describe_cluster,
     describe_log_dirs, describe_producers, describe_topic_partitions, envelope, fetch, find_coordinator, group,
     list_offsets, metadata, offset_for_leader_epoch, produce, queue, quotas, sasl, scram_credentials, share_state,
     telemetry, transaction,
@@ -111,7 +111,10 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
         ApiKey::Fetch if context.is_at_controller() => {
             fetch::handle_metadata(apis, context, &read(context, reader)?, budget)
         }
-        ApiKey::Fetch => fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::Fetch => match read(context, reader)? {
+            request if deliver::is_delivery(&request) => deliver::handle(apis, context, &request),
+            request => fetch::handle(apis, context, &request, budget),
+        },
         ApiKey::ShareFetch => queue::fetch::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ShareAcknowledge => queue::acknowledge::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::GetTelemetrySubscriptions => telemetry::subscribe(apis, context, &read(context, reader)?),

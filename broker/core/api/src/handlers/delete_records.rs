@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{Offset, PartitionIndex};
-use ottla_waiting::MaybeReady;
+use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_wire::{Budget, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
 
 use crate::call::{
-    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, TopicWork, millis, topics,
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, millis, topics,
 };
 
 pub(crate) fn handle<'a, F: Files>(
@@ -45,13 +46,30 @@ pub(crate) fn handle<'a, F: Files>(
     }
     context.ensure_decided()?;
     let (replicas, timeout) = (&apis.node.replicas, millis(request.timeout_ms));
-    let deleted = topics.into_iter().map(|topic| {
-        topic.map(|id, index, work| match work {
-            Ok(before) => replicas.delete_records(id, index, before, timeout),
-            Err(code) => MaybeReady::Now(Err(code)),
-        })
-    });
-    apis.answer_partitions(context, deleted.collect(), answer)
+    let delete = |id, index, before| replicas.delete_records(id, index, before, timeout);
+    apis.run_on_leaders(context, topics, request, delete, answer)
+}
+
+impl Referral for DeleteRecordsRequest<'_> {
+    type Question = Offset;
+    type Outcome = Job<Offset>;
+    type Request = DeleteRecordsRequest<'static>;
+
+    fn request(&self, topics: Vec<TopicWork<'static, Offset>>) -> Self::Request {
+        let partition =
+            |one: PartitionWork<Offset>| DeleteRecordsPartition { partition_index: one.index.0, offset: one.work.0 };
+        let topics = topics.into_iter().map(|topic| DeleteRecordsTopic {
+            name: topic.name,
+            partitions: topic.partitions.into_iter().map(partition).collect(),
+        });
+        DeleteRecordsRequest { topics: topics.collect(), timeout_ms: self.timeout_ms }
+    }
+
+    fn read(answer: &PeerAnswer) -> Result<Vec<Self::Outcome>, PeerError> {
+        let response: DeleteRecordsResponse<'_> = answer.read()?;
+        let outcome = |one: DeleteRecordsPartitionResult| accepted(one.error_code).map(|()| Offset(one.low_watermark));
+        Ok(response.topics.iter().flat_map(|topic| Vec::from_iter(&topic.partitions)).map(outcome).collect())
+    }
 }
 
 /// Builds the response, with the new log start offset of each partition.

@@ -7,12 +7,14 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_commit_log::producer_state::ProducerEntry;
+use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{ProducerId, TopicName};
+use ottla_wire::describe_producers_request::TopicRequest;
 use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use ottla_wire::{Budget, DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
 
 use crate::call::topics::{self, Asked};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, TopicWork};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork};
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,
@@ -41,7 +43,29 @@ pub(crate) fn handle<'a, F: Files>(
         let works = works.collect();
         topics.push(TopicWork { name, id: known.map(|found| found.id).unwrap_or_default(), partitions: works });
     }
-    apis.run_on_partitions(context, topics, |partition, ()| partition.producers(describe), answer)
+    let list = |id, index, ()| apis.node.replicas.with_partition(id, index, |partition| partition.producers(describe));
+    apis.run_on_leaders(context, topics, request, list, answer)
+}
+
+impl Referral for DescribeProducersRequest<'_> {
+    type Question = ();
+    type Outcome = Job<Vec<ProducerState>>;
+    type Request = DescribeProducersRequest<'static>;
+
+    fn request(&self, topics: Vec<TopicWork<'static, ()>>) -> Self::Request {
+        let topics = topics.into_iter().map(|topic| TopicRequest {
+            name: topic.name,
+            partition_indexes: topic.partitions.iter().map(|one| one.index.0).collect(),
+        });
+        DescribeProducersRequest { topics: topics.collect() }
+    }
+
+    fn read(answer: &PeerAnswer) -> Result<Vec<Self::Outcome>, PeerError> {
+        let response: DescribeProducersResponse<'_> = answer.read()?;
+        let outcome =
+            |one: PartitionResponse<'_>| accepted(one.error_code).map(|()| Vec::from_iter(&one.active_producers));
+        Ok(response.topics.iter().flat_map(|topic| Vec::from_iter(&topic.partitions)).map(outcome).collect())
+    }
 }
 
 fn describe(id: ProducerId, entry: &ProducerEntry) -> ProducerState {

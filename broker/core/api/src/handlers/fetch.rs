@@ -5,6 +5,7 @@
 //! after each wait. On a controller listener it reads the metadata log, without sessions.
 
 mod response;
+mod routed;
 
 use std::sync::Arc;
 
@@ -25,11 +26,12 @@ use ottla_waiting::{MaybeReady, before};
 use ottla_wire::fetch_response::PartitionLoad;
 use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse};
 
-use self::response::{answer, refuse};
+use self::response::{Copied, answer, answer_consumer, refuse};
+use self::routed::Routed;
 use crate::call::zones::Path;
 use crate::call::{
-    Answer, Answered, Apis, Close, Context, DescriptorOf, Failure, Operation, OwnedContext, Reply, Resource,
-    admit_fetch, millis, now, topics,
+    Answer, Answered, Apis, Close, Context, DescriptorOf, Failure, Operation, OwnedContext, Resource, admit_fetch,
+    millis, now, topics,
 };
 use crate::handlers::quorum::{Sender, refusal};
 
@@ -53,6 +55,8 @@ struct Fetch {
     wait_max: Duration,
     /// The consumer's rack, if it should read from a replica in that rack.
     rack: Option<String>,
+    /// Set for a consumer that may take this broker for the leader of a partition that it follows.
+    routed: Option<Routed>,
     /// Whether the records cross zones.
     path: Path,
     /// When the request arrived, if a follower wants to know how long it was held.
@@ -69,19 +73,19 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     let asked = requested_partitions(context, request, budget)?;
     let forgotten = forgotten(context, request, budget)?;
-    let fetch = Fetch::of(context, request).with_loads(apis, context, request);
+    let fetch = Fetch::of(apis, context, request).with_loads(apis, context, request);
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
     let is_follower = fields.is_initial() && fetch.is_follower() && context.allows_as_node(fetch.replica());
     let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
     let owner = owner(context);
     if context.inquiry.is_some() {
         let kept = apis.node.fetch_sessions.forget_rights(&owner, fields.id);
-        asked
-            .iter()
-            .map(|asked| &asked.place.topic)
-            .chain(&kept)
-            .for_each(|topic| fetch.prefetch_ruling(context, topic));
+        let topics = asked.iter().map(|asked| &asked.place.topic).chain(&kept);
+        topics.for_each(|topic| fetch.prefetch_ruling(context, topic));
         context.ensure_decided()?;
+    }
+    if fetch.routed.is_some() && routed::has_silent_leader(apis) {
+        apis.node.fetch_sessions.forget_rights(&owner, fields.id);
     }
     let begun = apis.node.fetch_sessions.begin(context.now.instant, &owner, fields, kind, asked, &forgotten);
     let mut session = match begun {
@@ -91,8 +95,7 @@ pub(crate) fn handle<F: Files>(
     let progress = fetch.read(apis, context, &mut session);
     let waits = !fetch.wait_max.is_zero() || progress.is_reading;
     if session.is_empty() || fetch.has_enough(progress) || !waits {
-        let reply = fetch.reply(apis, context, &mut session, progress)?;
-        return Ok(MaybeReady::Now(Answer::Reply(reply)));
+        return Ok(fetch.reply(apis, context, &mut session, progress));
     }
     let (apis, late, began) = (Arc::clone(apis), OwnedContext::of(context), context.now.instant);
     Ok(MaybeReady::Later(Box::pin(async move {
@@ -100,7 +103,7 @@ pub(crate) fn handle<F: Files>(
         // While a disk is reading records, the fetch may wait longer than the client asked.
         let (deadline, read_deadline) = (began + fetch.wait_max, began + fetch.wait_max.max(READ_MAX));
         let (mut is_reading, mut resumes) = (progress.is_reading, progress.pause.map(|pause| began + pause));
-        loop {
+        let reply = loop {
             let until = if is_reading && deadline <= runtime.now().instant { read_deadline } else { deadline };
             let expired = async {
                 if fetch.is_follower() && !is_reading {
@@ -124,10 +127,10 @@ pub(crate) fn handle<F: Files>(
             let now = context.now.instant;
             resumes = progress.pause.map(|pause| now + pause);
             if fetch.has_enough(progress) || read_deadline <= now || (!is_reading && (is_late || deadline <= now)) {
-                let reply = fetch.reply(&apis, &context, &mut session, progress);
-                return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
+                break fetch.reply(&apis, &context, &mut session, progress);
             }
-        }
+        };
+        reply.get().await
     })))
 }
 
@@ -147,7 +150,7 @@ pub(crate) fn replica_id(version: i16, request: &FetchRequest<'_>) -> i32 {
 }
 
 impl Fetch {
-    fn of(context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
+    fn of<F: Files>(apis: &Apis<F>, context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
         let has_epoch = REPLICA_STATE <= context.version();
         let replica = replica_id(context.version(), request);
         let bytes_max = u32::try_from(request.max_bytes).unwrap_or(0);
@@ -163,14 +166,18 @@ impl Fetch {
             None => Isolation::of(request.isolation_level),
         };
         let is_rack_aware = context.view.config.replication.rack_aware;
-        let scope = Scope { isolation, any_replica: follower.is_none() && ANY_REPLICA <= context.version() };
+        let is_routed = follower.is_none() && apis.stand_ins(context).is_some();
+        let scope =
+            Scope { isolation, any_replica: is_routed || follower.is_none() && ANY_REPLICA <= context.version() };
+        let reports_committed = is_rack_aware || request.wants_commits;
         let accepts_pointers = request.accepts_pointers && BY_ID <= context.version();
         Fetch {
-            limits: Limits { scope, bytes_max, follower, reports_committed: is_rack_aware, accepts_pointers },
+            limits: Limits { scope, bytes_max, follower, reports_committed, accepts_pointers },
             bytes_min: u64::try_from(request.min_bytes).unwrap_or(0).min(u64::from(bytes_max)),
             wait_max: millis(request.max_wait_ms),
             rack: Some(request.rack_id.to_string())
                 .filter(|rack| is_rack_aware && follower.is_none() && !rack.is_empty()),
+            routed: is_routed.then(|| Routed::of(request, bytes_max)),
             path: match follower {
                 Some(follower) => Path::to_broker(context, follower.node),
                 None => Path::to_consumer(context, &request.rack_id),
@@ -199,7 +206,10 @@ impl Fetch {
 
     /// Reads the partitions that may have changed.
     fn read<F: Files>(&self, apis: &Apis<F>, context: &Context<'_>, session: &mut BorrowedSession<F>) -> Progress {
-        let resolve = |place: &Place| self.resolve(context, place);
+        let resolve = |place: &Place| {
+            let topic = self.resolve(context, place)?;
+            self.routed.map_or(Ok(()), |routed| routed.check(apis, context, topic, place.partition)).map(|()| topic)
+        };
         let near = self.near(context);
         session.read(&apis.node.replicas, context.view.image.end, self.limits, &near, resolve)
     }
@@ -208,29 +218,34 @@ impl Fetch {
     /// records again.
     fn reply<F: Files>(
         &self,
-        apis: &Apis<F>,
+        apis: &Arc<Apis<F>>,
         context: &Context<'_>,
         session: &mut BorrowedSession<F>,
         progress: Progress,
-    ) -> Result<Reply<DescriptorOf<F>>, Failure> {
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
         let head = |session_id| FetchResponse { session_id, ..FetchResponse::default() };
         if self.is_follower() {
             let held = self.held_since.map(|since| context.now.instant.since(since).as_micros());
             let held_micros = held.map_or(-1, |micros| i32::try_from(micros).unwrap_or(i32::MAX));
             let head = FetchResponse { held_micros, loads: self.loads.clone().into(), ..head(session.id) };
-            return answer(context, head, self.take_answers(apis, context, session), None);
+            return MaybeReady::Now(answer(
+                context,
+                head,
+                self.take_answers(apis, context, session),
+                &Copied::new(),
+                None,
+            ));
         }
         if let Err(throttle_ms) = admit_fetch(context, progress.bytes) {
             session.withhold();
             let context = Context { head: context.head.throttled(throttle_ms), ..*context };
-            return answer::<F>(&context, head(session.id), Vec::new(), None);
+            return MaybeReady::Now(answer::<F>(&context, head(session.id), Vec::new(), &Copied::new(), None));
         }
-        let reply = answer(context, head(session.id), self.take_answers(apis, context, session), None)?;
-        if let Some(quota) = context.quota(Kind::Fetch) {
-            // The bytes around the records count too.
-            quota.add(reply.bytes.len() as f64, context.now.instant);
+        let answers = self.take_answers(apis, context, session);
+        match self.routed {
+            None => MaybeReady::Now(answer_consumer(context, session.id, answers, &Copied::new())),
+            Some(routed) => routed.answer(apis, context, session, answers),
         }
-        Ok(reply)
     }
 
     /// Takes the partitions of the response from the session, and counts their records as sent.
@@ -301,7 +316,7 @@ pub(crate) fn handle_metadata<F: Files>(
     budget: &mut Budget,
 ) -> Answered<F> {
     let asked = requested_partitions(context, request, budget)?;
-    let fetch = Fetch::of(context, request);
+    let fetch = Fetch::of(apis, context, request);
     if let Some(code) = refusal(context, Sender::of_fetch(fetch.replica()), request.cluster_id.as_deref()) {
         return refuse(context, code).map(now::<F>);
     }
@@ -331,9 +346,7 @@ pub(crate) fn handle_metadata<F: Files>(
             }
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
-
-            let reply = answer(&context, FetchResponse::default(), vec![read], leader);
-            return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
+            return answer(&context, FetchResponse::default(), vec![read], &Copied::new(), leader);
         }
     })))
 }

@@ -6,21 +6,26 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
-use ottla_vocabulary::{Duration, LeaderEpoch, PartitionIndex, Timestamp};
+use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{MaybeReady, before};
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, TopicWork, topics};
+use crate::call::{
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, topics,
+};
 
 /// The first version whose responses include the leader epoch.
 const EPOCHS: i16 = 4;
 /// The least time that a disk gets. Kafka applies the timeout only to tiered storage, so clients may send a tiny one.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
-/// The query for one partition: the client's current leader epoch, and the offset to look up.
-type Question = (LeaderEpoch, OffsetSpec);
+/// The query for one partition: the client's current leader epoch, the offset to look up, and the timestamp that
+/// stands for it in a request.
+type Question = (LeaderEpoch, OffsetSpec, i64);
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,
@@ -51,7 +56,7 @@ pub(crate) fn handle<'a, F: Files>(
                     if is_search && !searched.insert((found.id, index)) {
                         return Err(ErrorCode::InvalidRequest);
                     }
-                    Ok((LeaderEpoch(partition.current_leader_epoch), spec))
+                    Ok((LeaderEpoch(partition.current_leader_epoch), spec, partition.timestamp))
                 })
             };
             PartitionWork { index, work: question }
@@ -67,22 +72,44 @@ pub(crate) fn handle<'a, F: Files>(
     // Versions before 10 have no timeout.
     let timeout = u64::try_from(request.timeout_ms).ok().filter(|millis| 0 < *millis).map(Duration::from_millis);
     let deadline = timeout.map(|timeout| context.now.instant + timeout.max(TIMEOUT_MIN));
-    let results = topics.into_iter().map(|topic| {
-        topic.map(|id, index, job: Job<Question>| {
-            let found = match job {
-                Ok((known, spec)) => apis.node.replicas.list_offset((id, index), isolation, known, spec),
-                Err(code) => MaybeReady::Now(Err(code)),
-            };
-            match (found, deadline) {
-                (MaybeReady::Later(found), Some(deadline)) => {
-                    let found = before(apis.node.runtime().sleep_until(deadline), found);
-                    MaybeReady::Later(Box::pin(async { found.await.unwrap_or(Err(ErrorCode::RequestTimedOut)) }))
-                }
-                (found, _) => found,
-            }
-        })
-    });
-    apis.answer_partitions(context, results.collect(), answer)
+    let look_up = |id, index, (known, spec, _): Question| match (
+        apis.node.replicas.list_offset((id, index), isolation, known, spec),
+        deadline,
+    ) {
+        (MaybeReady::Later(found), Some(deadline)) => {
+            let found = before(apis.node.runtime().sleep_until(deadline), found);
+            MaybeReady::Later(Box::pin(async { found.await.unwrap_or(Err(ErrorCode::RequestTimedOut)) }))
+        }
+        (found, _) => found,
+    };
+    apis.run_on_leaders(context, topics, request, look_up, answer)
+}
+
+impl Referral for ListOffsetsRequest<'_> {
+    type Question = Question;
+    type Outcome = Job<ListedOffset>;
+    type Request = ListOffsetsRequest<'static>;
+
+    fn request(&self, topics: Vec<TopicWork<'static, Question>>) -> Self::Request {
+        let partition = |PartitionWork { index, work: (known, _, timestamp) }: PartitionWork<Question>| {
+            ListOffsetsPartition { partition_index: index.0, current_leader_epoch: known.0, timestamp }
+        };
+        let topics = topics.into_iter().map(|topic| ListOffsetsTopic {
+            name: topic.name,
+            partitions: topic.partitions.into_iter().map(partition).collect(),
+        });
+        let ListOffsetsRequest { isolation_level, timeout_ms, .. } = *self;
+        ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.collect(), timeout_ms }
+    }
+
+    fn read(answer: &PeerAnswer) -> Result<Vec<Self::Outcome>, PeerError> {
+        let response: ListOffsetsResponse<'_> = answer.read()?;
+        let outcome = |one: ListOffsetsPartitionResponse| {
+            let (offset, epoch) = (Offset(one.offset), LeaderEpoch(one.leader_epoch));
+            accepted(one.error_code).map(|()| ListedOffset { offset, timestamp: Timestamp(one.timestamp), epoch })
+        };
+        Ok(response.topics.iter().flat_map(|topic| Vec::from_iter(&topic.partitions)).map(outcome).collect())
+    }
 }
 
 /// Interprets a requested timestamp. Negative values have special meanings, each from a certain version on; any other

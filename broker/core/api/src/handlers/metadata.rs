@@ -1,5 +1,5 @@
 //! Metadata: lists the brokers, and topics with their leaders. Clients send it at startup and whenever a leader has
-//! moved.
+//! moved. A routed client gets stand-ins as the leaders of diskless topics, with the real leader epochs.
 //!
 //! Needs Describe on each topic. A missing topic is created if auto-creation is enabled and the peer has Create on the
 //! cluster or on the topic.
@@ -16,6 +16,7 @@ use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::metadata_response::{MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic};
 use ottla_wire::{Array, Budget, ErrorCode, MetadataRequest, MetadataResponse};
 
+use crate::call::routing::Leaders;
 use crate::call::{Answered, Apis, Context, OPERATIONS_OMITTED, Operation, Resource, Submit, now, topics};
 use crate::handlers::auto_create;
 
@@ -32,7 +33,7 @@ pub(crate) fn handle<'a, F: Files>(
     budget: &mut Budget,
     submit: impl Submit<F>,
 ) -> Answered<F> {
-    let version = context.version();
+    let (version, leaders) = (context.version(), &apis.leaders(context));
     let with_operations = request.include_topic_authorized_operations;
     let mut missing = Vec::new();
     let mut answered: Vec<MetadataResponseTopic<'a>> = Vec::new();
@@ -45,13 +46,13 @@ pub(crate) fn handle<'a, F: Files>(
         None => {
             let all = context.view.image.topics.sorted();
             let all = all.into_iter().filter(|topic| may_see(context, topic.name.as_str()));
-            answered.extend(all.map(|topic| describe(context, topic, with_operations)));
+            answered.extend(all.map(|topic| describe(context, leaders, topic, with_operations)));
         }
         Some(asked) => {
             // Kafka removes duplicates too.
             for topic in topics::once(asked.collect(budget)?, by_topic, budget)? {
                 budget.charge::<MetadataResponseTopic<'_>>(1)?;
-                answered.push(look_up(context, request, topic, &mut missing));
+                answered.push(look_up(context, leaders, request, topic, &mut missing));
             }
         }
     }
@@ -101,6 +102,7 @@ pub(crate) fn may_see(context: &Context<'_>, name: &str) -> bool {
 /// Describes one requested topic, or returns its error.
 fn look_up<'a>(
     context: &Context<'a>,
+    leaders: &Leaders<'_>,
     request: &MetadataRequest<'_>,
     topic: MetadataRequestTopic<'a>,
     missing: &mut Missing,
@@ -110,7 +112,7 @@ fn look_up<'a>(
         (Some(_), id) if !id.is_zero() && version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
         (None, id) if version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
         (Some(name), id) if id.is_zero() => match topics::of_name(context, Operation::Describe, &name) {
-            Ok(topic) => describe(context, topic, with_operations),
+            Ok(topic) => describe(context, leaders, topic, with_operations),
             Err(ErrorCode::UnknownTopicOrPartition) => {
                 let code = on_missing(context, request, &name, missing);
                 let operations =
@@ -121,7 +123,7 @@ fn look_up<'a>(
             Err(code) => failed(version, code, Some(name), TopicId::default()),
         },
         (_, id) => match topics::of_id(context, Operation::Describe, TopicId(id)) {
-            Ok(topic) => describe(context, topic, with_operations),
+            Ok(topic) => describe(context, leaders, topic, with_operations),
             // A client that may not describe the topic must not learn its name.
             Err(code) => failed(version, code, None, TopicId(id)),
         },
@@ -161,10 +163,15 @@ fn failed<'a>(version: i16, code: ErrorCode, name: Option<Cow<'a, str>>, id: Top
     }
 }
 
-fn describe<'a>(context: &Context<'a>, topic: &'a Topic, with_operations: bool) -> MetadataResponseTopic<'a> {
-    let version = context.version();
+fn describe<'a>(
+    context: &Context<'a>,
+    leaders: &Leaders<'_>,
+    topic: &'a Topic,
+    with_operations: bool,
+) -> MetadataResponseTopic<'a> {
+    let (version, leader_of) = (context.version(), leaders.of(context, topic));
     let partitions = topic.partitions.iter().map(|(index, partition)| {
-        let leader = partition.leader.filter(|leader| topics::endpoint(context, *leader).is_some());
+        let leader = leader_of(partition).filter(|leader| topics::endpoint(context, *leader).is_some());
         let is_known = partition.leader.is_some_and(|leader| context.view.image.cluster.broker(leader).is_some());
         let code = match leader {
             Some(_) => ErrorCode::None,

@@ -5,12 +5,14 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex};
+use ottla_wire::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_wire::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_wire::{Budget, ErrorCode, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::call::{
-    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Resource, TopicWork, topics,
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, Resource, TopicWork, topics,
 };
 
 /// The query for one partition: the client's current leader epoch, and the epoch whose end to look up.
@@ -47,7 +49,35 @@ pub(crate) fn handle<'a, F: Files>(
             partitions,
         });
     }
-    apis.run_on_partitions(context, topics, |partition, (known, epoch)| partition.epoch_end(known, epoch), answer)
+    let look_up = |id, index, (known, epoch): Question| {
+        apis.node.replicas.with_partition(id, index, move |partition| partition.epoch_end(known, epoch))
+    };
+    apis.run_on_leaders(context, topics, request, look_up, answer)
+}
+
+impl Referral for OffsetForLeaderEpochRequest<'_> {
+    type Question = Question;
+    type Outcome = Job<EpochEnd>;
+    type Request = OffsetForLeaderEpochRequest<'static>;
+
+    fn request(&self, topics: Vec<TopicWork<'static, Question>>) -> Self::Request {
+        let partition = |PartitionWork { index, work: (known, epoch) }: PartitionWork<Question>| {
+            OffsetForLeaderPartition { partition: index.0, current_leader_epoch: known.0, leader_epoch: epoch.0 }
+        };
+        let topics = topics.into_iter().map(|topic| OffsetForLeaderTopic {
+            topic: topic.name,
+            partitions: topic.partitions.into_iter().map(partition).collect(),
+        });
+        OffsetForLeaderEpochRequest { replica_id: -1, topics: topics.collect() }
+    }
+
+    fn read(answer: &PeerAnswer) -> Result<Vec<Self::Outcome>, PeerError> {
+        let response: OffsetForLeaderEpochResponse<'_> = answer.read()?;
+        let outcome = |one: EpochEndOffset| {
+            accepted(one.error_code).map(|()| Some((LeaderEpoch(one.leader_epoch), Offset(one.end_offset))))
+        };
+        Ok(response.topics.iter().flat_map(|topic| Vec::from_iter(&topic.partitions)).map(outcome).collect())
+    }
 }
 
 /// The largest epoch up to the requested one, and its end offset; `None` if the requested epoch precedes all known

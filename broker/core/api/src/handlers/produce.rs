@@ -4,6 +4,9 @@
 //! request's frame until they are written to their files. With acks=0 there is no response, and a failure closes the
 //! connection.
 
+mod pending;
+mod routed;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +14,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_records::{BatchView, Codec};
 use ottla_replicas::openings::OpeningBatch;
-use ottla_replicas::partition::{Acks, Admission, NotWritten, Written};
+use ottla_replicas::partition::{Acks, Admission, NotWritten};
 use ottla_replicas::produce::{Expansion, ProduceOptions};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady};
@@ -20,10 +23,11 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
+use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes, own_weight};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
-    TopicWork, WEIGHT_USUAL, all_results, millis, now, topics,
+    TopicWork, WEIGHT_USUAL, all_results, millis, now, routing, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -36,19 +40,6 @@ const BY_ID: i16 = 13;
 /// compressed record can take one or two. If a rejected batch has no record errors, clients apply the batch's error to
 /// all of its records.
 const RECORD_ERRORS_MAX: usize = 1000;
-
-/// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
-const OVERLAPPING_BATCHES_MAX: usize = WEIGHT_USUAL;
-
-/// The weight of a waiting request without its batches, and the bytes of its client id that weigh as much as a batch.
-const REQUEST_WEIGHT: usize = 3;
-const BYTES_OF_WEIGHT: usize = 256;
-
-/// The result of appending a batch.
-type Outcome = Result<Written, NotWritten>;
-
-/// The outcomes of a request, or a future of them.
-type Outcomes<'a> = Result<Vec<TopicWork<'a, Outcome>>, BoxFuture<Vec<TopicWork<'static, Outcome>>>>;
 
 /// Returns whether a frame is a produce.
 pub fn is_produce(frame: &[u8]) -> bool {
@@ -72,12 +63,7 @@ pub(crate) fn handle<'a, F: Files>(
     request: &ProduceRequest<'a>,
     budget: &mut Budget,
 ) -> Result<Handled<DescriptorOf<F>>, Failure> {
-    let acks = match request.acks {
-        0 => Some(Acks::None),
-        1 => Some(Acks::Leader),
-        -1 => Some(Acks::All),
-        _ => None,
-    };
+    let acks = Acks::of(request.acks);
     let transactional_id = request.transactional_id.as_deref();
     let may_transact =
         || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
@@ -98,13 +84,19 @@ pub(crate) fn handle<'a, F: Files>(
         timeout: millis(request.timeout_ms),
         admission: Admission::Unchecked,
         expansion: Expansion::new(is_compressed),
+        relayed: None,
     };
-    let (written, overlap) = match transactional_id.filter(|_| is_transactional) {
+    let transactional_id = transactional_id.filter(|_| is_transactional);
+    let write = |topics| match transactional_id {
         Some(id) => (Err(in_transaction(apis, id, topics, options.clone(), context.now)), None),
         None => {
             let (outcomes, overlap) = append(apis, context, topics, &options);
             (all_results(outcomes), overlap)
         }
+    };
+    let (written, overlap) = match apis.stand_ins(context) {
+        None => write(topics),
+        Some(stand_ins) => routed::hold(stand_ins, context, topics, (transactional_id, &options), write),
     };
     let throttle_ms = context.head.throttle_ms;
     let answer = match note_refused(apis, openings, written) {
@@ -147,8 +139,7 @@ fn append<'a, F: Files>(
     let is_unthrottled = context.head.throttle_ms == 0;
     let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
     // librdkafka sends a request for each partition, and eight of them in the time of an upload would be far too few.
-    let own_weight = || REQUEST_WEIGHT + batches + context.client_id.map_or(0, str::len) / BYTES_OF_WEIGHT;
-    let weight = if waits_for_store { own_weight() } else { WEIGHT_USUAL };
+    let weight = if waits_for_store { own_weight(context, batches) } else { WEIGHT_USUAL };
     (outcomes, (overlaps && is_unthrottled).then_some(weight))
 }
 
@@ -191,14 +182,8 @@ fn note_refused<'a, F: Files>(
         let now = node.runtime().now().instant;
         for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
             let Some(&opening) = openings.get(&place) else { continue };
-            match &partition.work {
-                Ok(_) => node.replicas.refused_openings.remove(opening, now),
-                // A producer splits a batch that is too large, and sends the parts.
-                Err(NotWritten { code, .. }) if code.is_retriable() || *code == ErrorCode::MessageTooLarge => {
-                    node.replicas.refused_openings.insert(opening, now);
-                }
-                Err(_) => {}
-            }
+            let error = partition.work.as_ref().err().map(|refused| refused.code);
+            node.replicas.refused_openings.on_outcome(opening, error, now);
         }
     };
     match written {
@@ -307,7 +292,11 @@ fn answer(context: &Context<'_>, mut topics: Vec<TopicWork<'_, Outcome>>) -> Res
     truncate_record_errors(&mut topics);
     let mut leaders: Vec<NodeId> = Vec::new();
     let responses = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
-        let partition_responses = topic.partitions.into_iter().map(|partition| {
+        let partition_responses = topic.partitions.into_iter().map(|mut partition| {
+            if let Err(refused) = &mut partition.work {
+                let topic = context.view.image.topics.get(topic.id).map(Arc::as_ref);
+                refused.leader.take_if(|_| !routing::may_hint(context, topic));
+            }
             if let Err(NotWritten { leader: Some((leader, _)), .. }) = partition.work
                 && !leaders.contains(&leader)
             {

@@ -181,6 +181,11 @@ impl<F: Files> Broker<F> {
             min_supported_version: range.min,
             max_supported_version: range.max,
         });
+        let diskless = self.replicas.courier().map(|_| Feature {
+            name: ottla_stand_ins::choice::FEATURE.into(),
+            min_supported_version: 0,
+            max_supported_version: 1,
+        });
         // Directories that failed since startup are included: the next heartbeat takes their replicas offline.
         let directories = self.replicas.directories().iter().filter(|directory| directory.keeps_partitions);
         let directories: Vec<Uuid> = directories.filter_map(|directory| directory.id).collect();
@@ -189,7 +194,7 @@ impl<F: Files> Broker<F> {
             cluster_id: self.view.identity.cluster_id.clone().into(),
             incarnation_id: self.view.incarnation,
             listeners: listeners.collect(),
-            features: features.collect(),
+            features: features.chain(diskless).collect(),
             rack: config.rack.clone().map(Into::into),
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),

@@ -21,7 +21,11 @@ fn uploading() -> Ledger {
         let offsets = Offset(2 * i64::from(number))..Offset(2 * i64::from(number) + 2);
         assert!(ledger.on_fetch(EPOCH, Offset(0)..offsets.end));
         assert_eq!(ledger.begin_packing(Offset(0), start()), (EPOCH, offsets.start));
-        ledger.add(EPOCH, offsets.clone(), Pointer { parcel: parcel(number), position: 0, length: 1, checksum: 0 });
+        ledger.add(
+            EPOCH,
+            offsets.clone(),
+            Pointer { parcel: parcel(number), position: 0, length: 1, checksum: 0, header: None },
+        );
         ledger.end_packing(EPOCH, offsets.end);
     }
     ledger
@@ -81,7 +85,11 @@ fn a_new_leader_epoch_uses_nothing_of_an_earlier_one() {
     let (mut ledger, next) = (uploading(), LeaderEpoch(4));
     assert!(ledger.on_fetch(next, Offset(1)..Offset(3)));
     ledger.on_uploaded(parcel(0), Some(start()));
-    ledger.add(EPOCH, Offset(6)..Offset(8), Pointer { parcel: parcel(3), position: 0, length: 1, checksum: 0 });
+    ledger.add(
+        EPOCH,
+        Offset(6)..Offset(8),
+        Pointer { parcel: parcel(3), position: 0, length: 1, checksum: 0, header: None },
+    );
     ledger.end_packing(EPOCH, Offset(8));
     assert_eq!(routes(&ledger, next, start()), "b . . . . . .");
     assert_eq!(routes(&ledger, EPOCH, start()), "b b b b b b b");
@@ -93,4 +101,25 @@ fn a_marker_waits_only_behind_records_that_wait() {
     assert!(!ledger.on_marker(EPOCH, Offset(7), Offset(0)));
     assert!(ledger.on_marker(EPOCH, Offset(6), Offset(0)));
     assert_eq!(routes(&ledger, EPOCH, start()), ". . . . . . b");
+}
+
+#[test]
+fn a_relayed_batch_travels_as_it_came_unless_records_before_it_wait() {
+    let (mut ledger, committed) = (Ledger::default(), Offset(0));
+    let pointer = |number| Pointer { parcel: parcel(number), position: 0, length: 1, checksum: 0, header: None };
+    ledger.on_relayed(EPOCH, Offset(0)..Offset(2), Some(pointer(0)), committed, start());
+    ledger.on_relayed(EPOCH, Offset(2)..Offset(3), None, committed, start());
+    ledger.on_relayed(EPOCH, Offset(4)..Offset(6), Some(pointer(2)), committed, start());
+    assert_eq!(routes(&ledger, EPOCH, start()), "0 0 b . . . .");
+    assert_eq!(ledger.begin_packing(committed, start()), (EPOCH, Offset(3)));
+}
+
+#[test]
+fn a_packing_leaves_out_a_run_that_overlaps_a_relayed_batch() {
+    let mut ledger = Ledger::default();
+    let pointer = |number| Pointer { parcel: parcel(number), position: 0, length: 1, checksum: 0, header: None };
+    ledger.on_relayed(EPOCH, Offset(0)..Offset(2), Some(pointer(0)), Offset(0), start());
+    ledger.add(EPOCH, Offset(0)..Offset(4), pointer(1));
+    ledger.end_packing(EPOCH, Offset(4));
+    assert_eq!(routes(&ledger, EPOCH, start()), "0 0 b b . . .");
 }

@@ -1,70 +1,89 @@
-//! A follower's side: it downloads the ranges that a response points to, all at once.
+//! The receiving side: a broker takes the runs of pointers from its stock, and downloads the others, all at once.
 
 use std::ops::Range;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use ottla_commit_log::Files;
-use ottla_parcels::{Direction, Download, ParcelId, Pointer, ranges};
+use ottla_parcels::{Direction, Download, ParcelId, Pointer, Stocked, ranges};
 use ottla_store::StoreError;
+use ottla_vocabulary::Offset;
 use ottla_waiting::{BoxFuture, all};
 
 use super::Courier;
 
-/// The verified runs of a response.
-#[derive(Debug, Default)]
-pub(crate) struct Runs {
-    downloads: Vec<Vec<u8>>,
-    /// For each pointer, its download and its range in that.
-    places: Vec<Option<(usize, Range<usize>)>>,
-}
-
-impl Runs {
-    /// Returns the bytes of the pointer with this index, unless their download has failed.
-    pub(crate) fn get(&self, index: usize) -> Option<&[u8]> {
-        self.places[index].clone().map(|(download, range)| &self.downloads[download][range])
-    }
-
-    /// Returns whether no download has failed.
-    pub(crate) fn is_complete(&self) -> bool {
-        self.places.iter().all(Option::is_some)
-    }
-}
+/// For how many timeouts a batch stays in stock: an earlier parcel may need one for its upload, and one for its download.
+/// Only refused and duplicate batches stay that long.
+const STOCK_TIMEOUTS: u32 = 3;
 
 impl<F: Files> Courier<F> {
-    /// Downloads and verifies the runs of pointers.
-    pub(crate) async fn download(self: &Arc<Self>, pointers: &[Pointer]) -> Runs {
-        let ranges = ranges(pointers);
-        let request = |(parcel, range, indexes): &(ParcelId, Range<u64>, Vec<usize>)| -> BoxFuture<Option<Vec<u8>>> {
+    /// Returns the verified run of each pointer, unless its download has failed.
+    pub async fn obtain(self: &Arc<Self>, pointers: &[Pointer]) -> Vec<Option<Bytes>> {
+        let stocked = self.stock.until(Offset::ZERO, |stock, _| stock.take(pointers)).await;
+        let absent = pointers.iter().zip(&stocked).filter(|(_, one)| **one == Stocked::Absent);
+        let absent = Vec::from_iter(absent.map(|(pointer, _)| *pointer));
+        let mut downloaded = self.download(&absent).await.into_iter();
+        let run = |stocked| match stocked {
+            Stocked::Here(bytes) => Some(bytes),
+            Stocked::Lost => None,
+            Stocked::Absent => downloaded.next().flatten(),
+        };
+        stocked.into_iter().map(run).collect()
+    }
+
+    /// Begins to download batches that a stand-in has announced.
+    pub fn prefetch(self: &Arc<Self>, mut pointers: Vec<Pointer>) {
+        self.stock.update(|stock| pointers.retain(|pointer| stock.reserve(pointer)));
+        let this = Arc::clone(self);
+        self.disks.runtime().spawn(Box::pin(async move {
+            let runs = this.download(&pointers).await;
+            this.fill(pointers, runs);
+        }));
+    }
+
+    /// Keeps batches that this broker has uploaded as a stand-in, and will need as a follower.
+    pub fn keep(self: &Arc<Self>, mut batches: Vec<(Pointer, Bytes)>) {
+        self.stock.update(|stock| batches.retain(|(pointer, _)| stock.reserve(pointer)));
+        let (pointers, runs) = batches.into_iter().map(|(pointer, bytes)| (pointer, Some(bytes))).unzip();
+        self.fill(pointers, runs);
+    }
+
+    fn fill(self: &Arc<Self>, pointers: Vec<Pointer>, runs: Vec<Option<Bytes>>) {
+        let filled = pointers.iter().zip(runs);
+        drop(self.stock.update_and_wake(|stock| filled.for_each(|(pointer, run)| stock.fill(pointer, run))));
+        let (this, life) = (Arc::clone(self), self.disks.sleep(self.config().timeout * STOCK_TIMEOUTS));
+        self.disks.runtime().spawn(Box::pin(async move {
+            life.await;
+            this.stock.update(|stock| pointers.iter().for_each(|pointer| drop(stock.remove(pointer))));
+        }));
+    }
+
+    async fn download(self: &Arc<Self>, pointers: &[Pointer]) -> Vec<Option<Bytes>> {
+        let ranges = if self.admits() { ranges(pointers) } else { Vec::new() };
+        let request = |(parcel, range, indexes): &(ParcelId, Range<u64>, Vec<usize>)| -> BoxFuture<Vec<Bytes>> {
             let (this, parcel, range) = (Arc::clone(self), *parcel, range.clone());
             let pointers = Vec::from_iter(indexes.iter().map(|index| pointers[*index]));
             Box::pin(async move {
-                let bytes = this.get(parcel, range, &pointers).await;
-                this.on_result(Direction::Download, bytes.as_ref().map(|bytes| bytes.len() as u64));
-                bytes.ok()
+                let runs = this.get(parcel, range.clone(), &pointers).await;
+                this.on_result(Direction::Download, runs.as_ref().map(|_| range.end - range.start));
+                runs.unwrap_or_default()
             })
         };
         let downloads = all(ranges.iter().map(request).collect()).await;
-        let mut runs = Runs { downloads: Vec::new(), places: vec![None; pointers.len()] };
-        for ((_, range, indexes), bytes) in ranges.into_iter().zip(downloads) {
-            let Some(bytes) = bytes else { continue };
-            for index in indexes {
-                let start = (pointers[index].range().start - range.start) as usize;
-                runs.places[index] = Some((runs.downloads.len(), start..start + pointers[index].length as usize));
-            }
-            runs.downloads.push(bytes);
+        let mut runs = vec![None; pointers.len()];
+        for ((.., indexes), downloaded) in ranges.into_iter().zip(downloads) {
+            indexes.into_iter().zip(downloaded).for_each(|(index, run)| runs[index] = Some(run));
         }
         runs
     }
 
     /// Reads a range, and fails unless the runs of all its pointers are intact.
-    async fn get(&self, parcel: ParcelId, range: Range<u64>, pointers: &[Pointer]) -> Result<Vec<u8>, StoreError> {
+    async fn get(&self, parcel: ParcelId, range: Range<u64>, pointers: &[Pointer]) -> Result<Vec<Bytes>, StoreError> {
         let (key, start) = (parcel.key(&self.root), range.start);
         let bytes = self.in_time(&key, self.store.get_range(&key, range)).await?;
         let missing = || StoreError(format!("{key} is missing; all brokers need the same bucket and key.prefix"));
-        let download = Download { parcel, start, bytes: bytes.ok_or_else(missing)? };
-        if pointers.iter().any(|pointer| download.verified(pointer).is_none()) {
-            return Err(StoreError(format!("{key} is corrupt")));
-        }
-        Ok(download.bytes)
+        let download = Download { parcel, start, bytes: bytes.ok_or_else(missing)?.into() };
+        let corrupt = || StoreError(format!("{key} is corrupt"));
+        pointers.iter().map(|pointer| download.verified(pointer).ok_or_else(corrupt)).collect()
     }
 }

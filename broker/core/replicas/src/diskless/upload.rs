@@ -1,12 +1,14 @@
-//! A leader's side: once per window, it reads the new batches of the listed partitions and uploads them.
+//! The sending side: once per window, a leader reads the new batches of the listed partitions and uploads them. A stand-in
+//! brings its batches itself.
 //!
 //! Packings follow each other, and uploads overlap. Whatever fails, the waiting fetches are woken and get bytes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use bytes::Bytes;
 use ottla_commit_log::Files;
-use ottla_parcels::{Direction, Parcel, Run, pack};
+use ottla_parcels::{Direction, Parcel, ParcelId, Pointer, Run, pack};
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_waiting::{BoxFuture, MaybeReady, Woken, all, before};
 
@@ -26,6 +28,22 @@ struct Packed<F: Files> {
 }
 
 impl<F: Files> Courier<F> {
+    /// Uploads producers' batches in this order. Returns the pointer of each that is in the store.
+    pub async fn ship(self: &Arc<Self>, batches: Vec<Bytes>) -> Vec<Option<Pointer>> {
+        let mut pointers = vec![None; batches.len()];
+        if UPLOADING_BYTES_MAX <= self.uploading_bytes() || !self.admits() {
+            return pointers;
+        }
+        let runs = batches.into_iter().enumerate().filter_map(|(index, bytes)| Some((index, Run::produced(bytes)?)));
+        let parcels = pack(runs.collect(), self.config().parcel_bytes_min, || self.new_id());
+        let (uploads, runs): (Vec<_>, Vec<_>) =
+            parcels.into_iter().map(|Parcel { id, bytes, runs }| (self.upload(id, bytes), runs)).unzip();
+        for (is_stored, runs) in all(uploads).await.into_iter().zip(runs) {
+            runs.into_iter().for_each(|(index, _, pointer)| pointers[index] = is_stored.then_some(pointer));
+        }
+        pointers
+    }
+
     /// Adds a partition to the next packing. If no task packs, the window begins now.
     pub(crate) fn list(self: &Arc<Self>, partition: &Arc<Partition<F>>) {
         let is_first = {
@@ -74,9 +92,15 @@ impl<F: Files> Courier<F> {
             one.partition.with_ledger(|ledger| ledger.end_packing(one.epoch, one.end));
         }
         wake(packed.iter());
-        for parcel in parcels {
-            self.uploading_bytes.fetch_add(parcel.bytes.len() as u64, Ordering::Relaxed);
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).upload(parcel)));
+        for Parcel { id, bytes, runs } in parcels {
+            let (this, upload) = (Arc::clone(self), self.upload(id, bytes));
+            self.disks.runtime().spawn(Box::pin(async move {
+                let stored_at = upload.await.then(|| this.now().instant);
+                for (one, ..) in &runs {
+                    one.partition.with_ledger(|ledger| ledger.on_uploaded(id, stored_at));
+                }
+                wake(runs.iter().map(|(one, ..)| one));
+            }));
         }
     }
 
@@ -98,16 +122,16 @@ impl<F: Files> Courier<F> {
         packed.iter().zip(runs).flat_map(|(one, runs)| runs.into_iter().map(|run| (Arc::clone(one), run))).collect()
     }
 
-    async fn upload(self: Arc<Self>, Parcel { id, bytes, runs }: Parcel<Arc<Packed<F>>>) {
-        let length = bytes.len() as u64;
-        let written = self.put(id, bytes).await;
-        self.uploading_bytes.fetch_sub(length, Ordering::Relaxed);
-        self.on_result(Direction::Upload, written.as_ref().map(|()| length));
-        let stored_at = written.ok().map(|()| self.now().instant);
-        for (one, ..) in &runs {
-            one.partition.with_ledger(|ledger| ledger.on_uploaded(id, stored_at));
-        }
-        wake(runs.iter().map(|(one, ..)| one));
+    /// Counts a parcel as being uploaded. The future must run to its end, and returns whether the parcel is stored.
+    fn upload(self: &Arc<Self>, id: ParcelId, bytes: Vec<u8>) -> BoxFuture<bool> {
+        let (this, length) = (Arc::clone(self), bytes.len() as u64);
+        self.uploading_bytes.fetch_add(length, Ordering::Relaxed);
+        Box::pin(async move {
+            let written = this.put(id, bytes).await;
+            this.uploading_bytes.fetch_sub(length, Ordering::Relaxed);
+            this.on_result(Direction::Upload, written.as_ref().map(|()| length));
+            written.is_ok()
+        })
     }
 }
 

@@ -71,11 +71,12 @@ impl<F: Files> Position<F> {
 
 impl<F: Files> PartitionAnswer<F> {
     /// Returns its pointers as a response lists them.
-    pub fn pointers(&self) -> impl Iterator<Item = ParcelPointer> {
-        self.read.pointers.iter().filter_map(|&Pointer { parcel, position, length, checksum }| {
+    pub fn pointers(&self) -> impl Iterator<Item = ParcelPointer<'static>> {
+        self.read.pointers.iter().filter_map(|&Pointer { parcel, position, length, checksum, header }| {
             let TopicKey::Id(topic_id) = self.place.topic else { return None };
             let (partition, parcel_hour, parcel_id) = (self.place.partition.0, parcel.hour, parcel.id);
-            Some(ParcelPointer { topic_id, partition, parcel_hour, parcel_id, position, length, checksum })
+            let header = header.map(Vec::from).unwrap_or_default().into();
+            Some(ParcelPointer { topic_id, partition, parcel_hour, parcel_id, position, length, checksum, header })
         })
     }
 }

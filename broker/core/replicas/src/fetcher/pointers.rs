@@ -22,6 +22,13 @@ impl<F: Files> Fetcher<F> {
             && self.replicas.courier.as_ref().is_some_and(|courier| courier.admits())
     }
 
+    /// Notes whether the leader owes this lane an answer.
+    pub(super) fn set_unanswered(&self, is_unanswered: bool) {
+        if let Some(courier) = self.replicas.courier.as_ref().filter(|_| self.lane.traffic == Traffic::Diskless) {
+            courier.set_unanswered(self.lane.leader, is_unanswered);
+        }
+    }
+
     /// Returns the records that a response points to. The leader offers the missing ones again.
     pub(super) async fn download(&mut self, response: &FetchResponse<'_>) -> BTreeMap<Key, Vec<u8>> {
         let courier = self.replicas.courier.as_ref().filter(|_| !response.pointers.is_empty());
@@ -30,15 +37,25 @@ impl<F: Files> Fetcher<F> {
         for one in &response.pointers {
             indexes.entry((TopicId(one.topic_id), PartitionIndex(one.partition))).or_default().push(pointers.len());
             let parcel = ParcelId { hour: one.parcel_hour, id: one.parcel_id };
-            pointers.push(Pointer { parcel, position: one.position, length: one.length, checksum: one.checksum });
+            let header = one.header.first_chunk().copied();
+            pointers.push(Pointer {
+                parcel,
+                position: one.position,
+                length: one.length,
+                checksum: one.checksum,
+                header,
+            });
         }
-        let runs = courier.download(&pointers).await;
-        if !runs.is_complete() {
+        let runs = courier.obtain(&pointers).await;
+        if runs.contains(&None) {
             self.bytes_until = self.now() + BYTES_AFTER_FAILURE;
         }
         let records = |(key, indexes): (Key, Vec<usize>)| {
             let (_, asked) = self.wanted.get(&key)?;
-            Some((key, unpack(indexes.into_iter().map(|index| runs.get(index)), asked.offset)))
+            Some((
+                key,
+                unpack(indexes.into_iter().map(|index| (runs[index].as_deref(), pointers[index].header)), asked.offset),
+            ))
         };
         indexes.into_iter().filter_map(records).collect()
     }

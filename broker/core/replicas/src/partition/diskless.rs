@@ -4,14 +4,17 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_commit_log::{Files, ReadLimits};
-use ottla_parcels::{Ledger, PARCEL_BYTES_MAX, Route, Run};
-use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
+use ottla_commit_log::{Files, Log, NewBatch, ReadLimits};
+use ottla_parcels::{Ledger, PARCEL_BYTES_MAX, Pointer, Route, Run};
+use ottla_records::{BatchHeader, HEADER_BYTES};
+use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset};
 use ottla_waiting::{Seen, Woken};
 use ottla_wire::ErrorCode;
 
 use super::{Partition, PartitionRequest, Phase, Read};
+use crate::produce::Relayed;
 use crate::replicas::Replicas;
+use crate::settings::TopicSettings;
 
 impl<F: Files> Partition<F> {
     /// Decides how the records that a follower asks for travel, and lists new ones for the next packing. Also returns
@@ -59,6 +62,35 @@ impl<F: Files> Partition<F> {
                 drop(self.wake_followers());
             }
         }
+    }
+
+    /// Spares a relayed batch, which has just been appended at an offset, a second window and a second upload.
+    pub(super) fn offer_relayed(
+        &self,
+        log: &Log<F>,
+        (batch, base_offset, epoch): (NewBatch<'_>, Offset, LeaderEpoch),
+        relayed: &Relayed,
+        now: Instant,
+    ) {
+        let header = BatchHeader { base_offset, partition_leader_epoch: epoch, ..batch.header };
+        // Bytes after the batch are in the parcel, but not in the log.
+        let pointer = relayed.pointer.filter(|pointer| pointer.length as usize == HEADER_BYTES + batch.records.len());
+        let pointer = pointer.map(|pointer| Pointer { header: Some(header.to_bytes()), ..pointer });
+        let offsets = base_offset..header.next_offset();
+        self.with_ledger(|ledger| ledger.on_relayed(epoch, offsets, pointer, log.high_watermark(), now));
+    }
+
+    /// Returns whether the topic is diskless, or has been since this broker started.
+    pub(super) fn may_have_stand_ins(&self) -> bool {
+        self.settings.load().is_diskless || self.ledger.lock().is_some()
+    }
+
+    /// Replaces the settings. A topic that was diskless keeps a ledger, because stand-ins may still hold its batches.
+    pub(super) fn replace_settings(&self, settings: TopicSettings) {
+        if self.settings.load().is_diskless {
+            self.with_ledger(|_| ());
+        }
+        self.settings.store(Arc::new(settings));
     }
 
     pub(crate) fn with_ledger<T>(&self, act: impl FnOnce(&mut Ledger) -> T) -> T {

@@ -224,8 +224,7 @@ impl<F: Files> Partition<F> {
         let batch = BatchView::parse(&bytes).expect("a batch that was just built can be read");
         let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
         let admission = if marker.version.bumps_epoch() { Admission::BumpedMarker } else { Admission::Unchecked };
-        let appender =
-            Appender { origin: Origin::Coordinator, acks: Acks::All, led_since, admission, refused_openings: None };
+        let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since, admission, client: None };
         let (appended, _) = self.append(disks, batch, appender, now).map_err(|refused| refused.code)?;
         self.offer_marker(appended.last_offset);
         Ok(appended)

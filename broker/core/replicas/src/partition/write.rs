@@ -16,7 +16,7 @@ use ottla_wire::ErrorCode;
 
 use super::{Admission, Partition, PartitionStatus, Phase, Role, import};
 use crate::openings::RefusedOpenings;
-use crate::produce::ProduceOptions;
+use crate::produce::{ProduceOptions, Relayed};
 use crate::refusal_log::RefusalLog;
 use crate::replicas::Replicas;
 
@@ -29,6 +29,22 @@ pub enum Acks {
     Leader,
     /// When all in-sync replicas have it.
     All,
+}
+
+impl Acks {
+    /// Converts the field of a request. Returns `None` if it is invalid.
+    pub fn of(code: i16) -> Option<Acks> {
+        [Acks::All, Acks::Leader, Acks::None].into_iter().find(|acks| acks.code() == code)
+    }
+
+    /// Returns the value of that field.
+    pub fn code(self) -> i16 {
+        match self {
+            Acks::None => 0,
+            Acks::Leader => 1,
+            Acks::All => -1,
+        }
+    }
 }
 
 /// Where a batch was written.
@@ -79,7 +95,16 @@ pub(super) struct Appender<'a> {
     pub(super) led_since: Option<LeaderEpoch>,
     pub(super) admission: Admission,
     /// Set for a client's batch.
-    pub(super) refused_openings: Option<&'a RefusedOpenings>,
+    pub(super) client: Option<FromClient<'a>>,
+}
+
+/// How a client's batch has arrived.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FromClient<'a> {
+    refused_openings: &'a RefusedOpenings,
+    relayed: Option<&'a Relayed>,
+    /// Its records were not recompressed.
+    is_unchanged: bool,
 }
 
 /// An appended batch.
@@ -131,8 +156,12 @@ impl<F: Files> Partition<F> {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 let ProduceOptions { acks, admission, .. } = *options;
                 let origin = follows.map_or(Origin::Client, |follows| Origin::Import { follows });
-                let refused_openings = Some(&replicas.refused_openings);
-                let appender = Appender { origin, acks, led_since: None, admission, refused_openings };
+                let client = Some(FromClient {
+                    refused_openings: &replicas.refused_openings,
+                    relayed: options.relayed.as_ref().and_then(|relayed| relayed.get(&self.name)),
+                    is_unchanged: valid.is_unchanged(),
+                });
+                let appender = Appender { origin, acks, led_since: None, admission, client };
                 self.append(&replicas.disks, batch, appender, now)
             }
             (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
@@ -182,7 +211,7 @@ impl<F: Files> Partition<F> {
             acks: Acks::All,
             led_since: Some(led_since),
             admission,
-            refused_openings: None,
+            client: None,
         };
         let appended = self.append(disks, batch, appender, now);
         appended.map(|(appended, _)| appended).map_err(|refused| refused.code)
@@ -193,7 +222,7 @@ impl<F: Files> Partition<F> {
         self: &Arc<Self>,
         disks: &Disks,
         batch: NewBatch<'_>,
-        Appender { origin, acks, led_since, admission, refused_openings }: Appender<'_>,
+        Appender { origin, acks, led_since, admission, client }: Appender<'_>,
         now: Now,
     ) -> Result<(Appended, u64), NotWritten> {
         let (settings, bytes) = (self.settings.load(), HEADER_BYTES + batch.records.len());
@@ -210,11 +239,8 @@ impl<F: Files> Partition<F> {
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
             let log_start = state.log.partition_start();
-            if let Some(refused) = refused_openings {
-                // With acks=0 nothing is retried.
-                let may_follow_another = LeaderEpoch(0) < role.led_since && acks != Acks::None;
-                let elected_at = may_follow_another.then_some(role.elected_at);
-                self.check_opened(&state.log, &batch.header, refused, elected_at, now)?;
+            if let Some(client) = client {
+                self.check_opened(&state.log, &batch.header, client, (role, acks), now)?;
             }
             let skipped = if settings.imports { import::skip_marker(&state.log, &batch.header) } else { None };
             let appended = match skipped.map_or_else(|| state.log.append(batch, role.epoch, origin, now), Ok) {
@@ -241,6 +267,10 @@ impl<F: Files> Partition<F> {
             // A duplicate batch is acknowledged like the original, which may not be committed yet.
             let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
             self.load.on_appended(if records == 0 { 0 } else { bytes });
+            if let Some(FromClient { relayed: Some(relayed), is_unchanged: true, .. }) = client.filter(|_| 0 < records)
+            {
+                self.offer_relayed(&state.log, (batch, appended.base_offset, role.epoch), relayed, now.instant);
+            }
             let (is_due, woken) = self.show(state);
             Ok((
                 (Appended { written, last_offset: appended.last_offset, led_since: role.led_since }, records),
@@ -255,24 +285,35 @@ impl<F: Files> Partition<F> {
         Ok(appended)
     }
 
-    /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another leader.
-    /// The latter is only checked with `elected_at`.
+    /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another broker.
     fn check_opened(
         &self,
         log: &Log<F>,
         header: &BatchHeader,
-        refused: &RefusedOpenings,
-        elected_at: Option<Instant>,
+        FromClient { refused_openings: refused, relayed, .. }: FromClient<'_>,
+        (role, acks): (Role, Acks),
         now: Now,
     ) -> Result<(), NotWritten> {
         let (producer, first_sequence) = (header.producer_id, header.base_sequence);
-        let is_unknown = header.has_producer_id() && log.producers().get(producer).is_none();
-        if is_unknown && refused.would_overtake(header, self.index(), now.instant) {
+        if !header.has_producer_id() || log.producers().get(producer).is_some() {
+            return Ok(());
+        }
+        if relayed.is_some_and(|relayed| relayed.follows_refusal)
+            || refused.would_overtake(header, self.index(), now.instant)
+        {
             let refusal =
                 ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
             return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start(), now.instant));
         }
-        if is_unknown && elected_at.is_some_and(|at| refused.demands_retry(header, &self.name, at, now.instant)) {
+        // A client can change its stand-in at any time, and that has the effect of an election.
+        let elected_at = if relayed.is_some() || self.may_have_stand_ins() {
+            Some(now.instant)
+        } else {
+            (LeaderEpoch(0) < role.led_since).then_some(role.elected_at)
+        };
+        // With acks=0 nothing is retried.
+        if acks != Acks::None && elected_at.is_some_and(|at| refused.demands_retry(header, &self.name, at, now.instant))
+        {
             let message = format!(
                 "Producer {} is unknown here, and a batch before sequence {} may have gone to an earlier leader. Send it again.",
                 producer.0, first_sequence.0

@@ -1,9 +1,11 @@
 //! Encodes the response to a fetch from the results of its partitions.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use ottla_commit_log::Files;
 use ottla_peers::network::Address;
+use ottla_quotas::Kind;
 use ottla_replicas::fetch_sessions::PartitionAnswer;
 use ottla_replicas::partition::{Read, TopicKey};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, Uuid};
@@ -13,17 +15,34 @@ use ottla_wire::fetch_response::{
 };
 use ottla_wire::{ErrorCode, FetchResponse, Records};
 
-use crate::call::{Context, DescriptorOf, Encoded, Failure, Reply, topics};
+use crate::call::{Answer, Context, DescriptorOf, Encoded, Failure, topics};
 
 /// The first version whose responses include the current leader, the diverging epoch and the snapshot id.
 const LEADERS: i16 = 12;
 /// The first version whose responses include the endpoints of leaders.
 const ENDPOINTS: i16 = 16;
 
+/// The records that a stand-in has read from leaders, by the place of their partition in the response.
+pub(super) type Copied = BTreeMap<usize, Vec<u8>>;
+
 /// Builds a response with a top-level error.
 pub(super) fn refuse(context: &Context<'_>, code: ErrorCode) -> Result<Encoded, Failure> {
     let throttle_time_ms = context.head.throttle();
     context.head.encode(&FetchResponse { throttle_time_ms, error_code: code.code(), ..FetchResponse::default() })
+}
+
+/// Builds a consumer's response. The records in files are already charged to its quota, and this charges all other bytes.
+pub(super) fn answer_consumer<F: Files>(
+    context: &Context<'_>,
+    session_id: i32,
+    answers: Vec<PartitionAnswer<F>>,
+    copied: &Copied,
+) -> Answer<DescriptorOf<F>> {
+    let answer = answer(context, FetchResponse { session_id, ..FetchResponse::default() }, answers, copied, None);
+    if let (Answer::Reply(reply), Some(quota)) = (&answer, context.quota(Kind::Fetch)) {
+        quota.add(reply.bytes.len() as f64, context.now.instant);
+    }
+    answer
 }
 
 /// Builds the response, with consecutive partitions of a topic grouped. `head` has the fields that do not depend on
@@ -32,19 +51,23 @@ pub(super) fn answer<F: Files>(
     context: &Context<'_>,
     head: FetchResponse<'static>,
     answers: Vec<PartitionAnswer<F>>,
+    copied: &Copied,
     controller: Option<(NodeId, Address)>,
-) -> Result<Reply<DescriptorOf<F>>, Failure> {
+) -> Answer<DescriptorOf<F>> {
     let mut leaders: Vec<NodeId> = Vec::new();
-    let mut responses: Vec<(TopicKey, Vec<PartitionData<'static>>)> = Vec::new();
+    let mut responses: Vec<(TopicKey, Vec<PartitionData<'_>>)> = Vec::new();
     let mut spans = Vec::new();
     let pointers = answers.iter().flat_map(PartitionAnswer::pointers).collect();
-    for PartitionAnswer { place, read, span } in answers {
+    for (position, PartitionAnswer { place, read, span }) in answers.into_iter().enumerate() {
         if let Some((leader, _)) = read.leader
             && !leaders.contains(&leader)
         {
             leaders.push(leader);
         }
-        let data = partition_data(context.version(), place.partition, read, spans.len() as u32);
+        let mut data = partition_data(context.version(), place.partition, read, spans.len() as u32);
+        if let Some(records) = copied.get(&position) {
+            data.records = Some(Records::Bytes(records));
+        }
         spans.extend(span);
         match responses.last_mut() {
             Some((topic, partitions)) if *topic == place.topic => partitions.push(data),
@@ -80,8 +103,11 @@ pub(super) fn answer<F: Files>(
         node_endpoints: node_endpoints.collect(),
         pointers,
         ..head
-    })?;
-    Ok(encoded.with_spans::<F>(spans))
+    });
+    match encoded {
+        Ok(encoded) => Answer::Reply(encoded.with_spans::<F>(spans)),
+        Err(failure) => Answer::Close(failure.close(context.head)),
+    }
 }
 
 /// Builds one partition of the response. `tag` identifies the span of its records for [`Encoded::with_spans`].

@@ -38,6 +38,7 @@ pub(crate) fn handle<F: Files>(
         Ok(member) => member,
         Err(refusal) => return refuse(context, &refusal).map(now::<F>),
     };
+    apis.on_share_client(context);
     let rights =
         Rights::check(context, named.topics().chain(queues.sessions.with(|sessions| sessions.topics(&member))))?;
     let places: Vec<Place> = named.0.keys().copied().collect();

@@ -7,15 +7,19 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_peers::{PeerAnswer, PeerError};
 use ottla_replicas::partition::Marker;
 use ottla_transactions::{Outcome, Producer, TransactionVersion};
 use ottla_vocabulary::{PartitionIndex, TopicPartition};
+use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_wire::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use ottla_wire::{Budget, ErrorCode, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
+use crate::call::{
+    Answered, Apis, Context, Encoded, Failure, Operation, Referral, Referrals, Resource, TopicWork, topics,
+};
 
 /// A topic of a marker, with its error if it was refused before reaching the partitions.
 struct Topic {
@@ -32,7 +36,7 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     let is_allowed = context.allows_quietly(Operation::Alter, Resource::Cluster)
         || context.allows(Operation::ClusterAction, Resource::Cluster);
-    let (mut asked, mut markers) = (Vec::new(), Vec::new());
+    let (mut asked, mut markers, mut referrals) = (Vec::new(), Vec::new(), Referrals::new(apis, context));
     budget.charge::<(i64, Vec<Topic>)>(request.markers.len())?;
     for entry in &request.markers {
         let marker = Marker {
@@ -52,17 +56,57 @@ pub(crate) fn handle<F: Files>(
             };
             let partitions: Vec<i32> = topic.partition_indexes.iter().collect();
             if let Ok(found) = found {
-                let named = |index: &i32| TopicPartition::new(found.name.clone(), PartitionIndex(*index));
-                markers.extend(partitions.iter().map(|index| (marker, named(index))));
+                for index in partitions.iter().copied().map(PartitionIndex) {
+                    // A stand-in's own replica refuses the marker, and the leader's result replaces that.
+                    referrals.add(markers.len(), found.id, index, &marker);
+                    markers.push((marker, TopicPartition::new(found.name.clone(), index)));
+                }
             }
             of_marker.push(Topic { name: topic.name.into_owned(), refusal: found.err(), partitions });
         }
         asked.push((entry.producer_id, of_marker));
     }
     context.ensure_decided()?;
-    let transactions = apis.node.transactions.clone();
-    let written = async move { transactions.write_markers(markers).await };
+    let (transactions, referred) = (apis.node.transactions.clone(), referrals.ask(request));
+    let written = async move {
+        let mut codes = transactions.write_markers(markers).await;
+        if let Some(referred) = referred {
+            referred.await.into_iter().for_each(|(place, code)| codes[place] = code);
+        }
+        codes
+    };
     Ok(apis.answer_later(context, written, |context, codes| answer(context, asked, codes)))
+}
+
+impl Referral for WriteTxnMarkersRequest<'_> {
+    type Question = Marker;
+    type Outcome = ErrorCode;
+    type Request = WriteTxnMarkersRequest<'static>;
+
+    fn request(&self, topics: Vec<TopicWork<'static, Marker>>) -> Self::Request {
+        let markers = topics.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|one| {
+                let place =
+                    WritableTxnMarkerTopic { name: topic.name.clone(), partition_indexes: vec![one.index.0].into() };
+                WritableTxnMarker {
+                    producer_id: one.work.producer.id.0,
+                    producer_epoch: one.work.producer.epoch.0,
+                    transaction_result: one.work.outcome == Outcome::Commit,
+                    topics: vec![place].into(),
+                    coordinator_epoch: one.work.coordinator_epoch,
+                    transaction_version: one.work.version.0 as i8,
+                }
+            })
+        });
+        WriteTxnMarkersRequest { markers: markers.collect() }
+    }
+
+    fn read(answer: &PeerAnswer) -> Result<Vec<ErrorCode>, PeerError> {
+        let response: WriteTxnMarkersResponse<'_> = answer.read()?;
+        let results =
+            response.markers.iter().filter_map(|marker| marker.topics.iter().next()?.partitions.iter().next());
+        Ok(results.map(|result| ErrorCode::from_code(result.error_code)).collect())
+    }
 }
 
 fn answer(context: &Context<'_>, asked: Vec<(i64, Vec<Topic>)>, codes: Vec<ErrorCode>) -> Result<Encoded, Failure> {

@@ -43,6 +43,12 @@ pub struct FetchRequest<'a> {
     pub loads_of: Array<'a, LoadPartition>,
     /// Versions 12+, tag 10002 in 12+, ignorable.
     pub accepts_pointers: bool,
+    /// Versions 12+, tag 10003 in 12+, ignorable.
+    pub wants_commits: bool,
+    /// Versions 12+, tag 10004 in 12+, ignorable.
+    pub announced: Array<'a, ParcelRange>,
+    /// Versions 12+, tag 10005 in 12+, ignorable.
+    pub delivery: Delivery<'a>,
 }
 
 impl Default for FetchRequest<'_> {
@@ -63,6 +69,9 @@ impl Default for FetchRequest<'_> {
             include_held: false,
             loads_of: Array::default(),
             accepts_pointers: false,
+            wants_commits: false,
+            announced: Array::default(),
+            delivery: Delivery::default(),
         }
     }
 }
@@ -85,6 +94,9 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             include_held: false,
             loads_of: Array::default(),
             accepts_pointers: false,
+            wants_commits: false,
+            announced: Array::default(),
+            delivery: Delivery::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -94,6 +106,9 @@ impl<'a> Element<'a> for FetchRequest<'a> {
                     10000 => value.include_held = reader.bool()?,
                     10001 => value.loads_of = reader.array(form)?,
                     10002 => value.accepts_pointers = reader.bool()?,
+                    10003 => value.wants_commits = reader.bool()?,
+                    10004 => value.announced = reader.array(form)?,
+                    10005 => value.delivery = Delivery::decode(reader, form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -153,6 +168,18 @@ impl<'a> Element<'a> for FetchRequest<'a> {
                     Ok(())
                 })?;
             }
+            if self.wants_commits {
+                tags.field(10003, |writer| {
+                    writer.bool(self.wants_commits);
+                    Ok(())
+                })?;
+            }
+            if !self.announced.is_empty() {
+                tags.field(10004, |writer| writer.array(&self.announced, form))?;
+            }
+            if self.delivery != Delivery::default() {
+                tags.field(10005, |writer| self.delivery.encode(writer, form))?;
+            }
         }
         Ok(())
     }
@@ -164,6 +191,49 @@ impl<'a> Message<'a> for FetchRequest<'a> {
     const VERSION_MIN: i16 = 4;
     const VERSION_MAX: i16 = 18;
     const FLEXIBLE_MIN: i16 = 12;
+}
+
+/// Of [`FetchRequest`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ParcelRange {
+    /// Versions 12+.
+    pub parcel_hour: i32,
+    /// Versions 12+.
+    pub parcel_id: Uuid,
+    /// Versions 12+.
+    pub position: u32,
+    /// Versions 12+.
+    pub length: u32,
+    /// Versions 12+.
+    pub checksum: u32,
+}
+
+impl<'a> Element<'a> for ParcelRange {
+    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            parcel_hour: reader.int32()?,
+            parcel_id: reader.uuid()?,
+            position: reader.uint32()?,
+            length: reader.uint32()?,
+            checksum: reader.uint32()?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+        writer.int32(self.parcel_hour);
+        writer.uuid(self.parcel_id);
+        writer.uint32(self.position);
+        writer.uint32(self.length);
+        writer.uint32(self.checksum);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+
+    fn width(_form: Form) -> Width {
+        Width::BeforeTags(4 + 16 + 4 + 4 + 4)
+    }
 }
 
 /// Of [`FetchRequest`], in versions 15+.
@@ -408,5 +478,126 @@ impl<'a> Element<'a> for LoadPartition {
 
     fn width(_form: Form) -> Width {
         Width::BeforeTags(16 + 4)
+    }
+}
+
+/// Of [`FetchRequest`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Delivery<'a> {
+    /// Versions 12+.
+    pub stream: i64,
+    /// Versions 12+.
+    pub first_number: i64,
+    /// Versions 12+.
+    pub receipts_seen: i64,
+    /// Versions 12+.
+    pub produces: Array<'a, RelayedProduce<'a>>,
+}
+
+impl<'a> Element<'a> for Delivery<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            stream: reader.int64()?,
+            first_number: reader.int64()?,
+            receipts_seen: reader.int64()?,
+            produces: reader.array(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.int64(self.stream);
+        writer.int64(self.first_number);
+        writer.int64(self.receipts_seen);
+        writer.array(&self.produces, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`FetchRequest`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RelayedProduce<'a> {
+    /// Versions 12+.
+    pub connection: u32,
+    /// Versions 12+, null in 12+, default null.
+    pub transactional_id: Option<Cow<'a, str>>,
+    /// Versions 12+.
+    pub produce_version: i16,
+    /// Versions 12+.
+    pub acks: i16,
+    /// Versions 12+.
+    pub timeout_ms: i32,
+    /// Versions 12+.
+    pub batches: Array<'a, RelayedBatch<'a>>,
+}
+
+impl<'a> Element<'a> for RelayedProduce<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            connection: reader.uint32()?,
+            transactional_id: reader.nullable_string(form)?,
+            produce_version: reader.int16()?,
+            acks: reader.int16()?,
+            timeout_ms: reader.int32()?,
+            batches: reader.array(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.uint32(self.connection);
+        writer.nullable_string(self.transactional_id.as_deref(), form)?;
+        writer.int16(self.produce_version);
+        writer.int16(self.acks);
+        writer.int32(self.timeout_ms);
+        writer.array(&self.batches, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`FetchRequest`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RelayedBatch<'a> {
+    /// Versions 12+.
+    pub topic_id: Uuid,
+    /// Versions 12+.
+    pub partition: i32,
+    /// Versions 12+.
+    pub leader_epoch: i32,
+    /// Versions 12+.
+    pub follows_refusal: bool,
+    /// Versions 12+.
+    pub range: ParcelRange,
+    /// Versions 12+.
+    pub bytes: Cow<'a, [u8]>,
+}
+
+impl<'a> Element<'a> for RelayedBatch<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            topic_id: reader.uuid()?,
+            partition: reader.int32()?,
+            leader_epoch: reader.int32()?,
+            follows_refusal: reader.bool()?,
+            range: ParcelRange::decode(reader, form)?,
+            bytes: reader.bytes(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.uuid(self.topic_id);
+        writer.int32(self.partition);
+        writer.int32(self.leader_epoch);
+        writer.bool(self.follows_refusal);
+        self.range.encode(writer, form)?;
+        writer.bytes(&self.bytes, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
     }
 }

@@ -28,7 +28,11 @@ pub struct FetchResponse<'a> {
     /// Versions 12+, tag 10001 in 12+, ignorable.
     pub loads: Array<'a, PartitionLoad<'a>>,
     /// Versions 12+, tag 10002 in 12+, ignorable.
-    pub pointers: Array<'a, ParcelPointer>,
+    pub pointers: Array<'a, ParcelPointer<'a>>,
+    /// Versions 12+, tag 10003 in 12+, ignorable.
+    pub delivery_state: i8,
+    /// Versions 12+, tag 10004 in 12+, ignorable.
+    pub receipts: Array<'a, Receipt<'a>>,
 }
 
 impl Default for FetchResponse<'_> {
@@ -42,6 +46,8 @@ impl Default for FetchResponse<'_> {
             held_micros: -1,
             loads: Array::default(),
             pointers: Array::default(),
+            delivery_state: 0,
+            receipts: Array::default(),
         }
     }
 }
@@ -57,6 +63,8 @@ impl<'a> Element<'a> for FetchResponse<'a> {
             held_micros: -1,
             loads: Array::default(),
             pointers: Array::default(),
+            delivery_state: 0,
+            receipts: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -65,6 +73,8 @@ impl<'a> Element<'a> for FetchResponse<'a> {
                     10000 => value.held_micros = reader.int32()?,
                     10001 => value.loads = reader.array(form)?,
                     10002 => value.pointers = reader.array(form)?,
+                    10003 => value.delivery_state = reader.int8()?,
+                    10004 => value.receipts = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -103,6 +113,15 @@ impl<'a> Element<'a> for FetchResponse<'a> {
             }
             if !self.pointers.is_empty() {
                 tags.field(10002, |writer| writer.array(&self.pointers, form))?;
+            }
+            if self.delivery_state != 0 {
+                tags.field(10003, |writer| {
+                    writer.int8(self.delivery_state);
+                    Ok(())
+                })?;
+            }
+            if !self.receipts.is_empty() {
+                tags.field(10004, |writer| writer.array(&self.receipts, form))?;
             }
         }
         Ok(())
@@ -469,7 +488,7 @@ impl<'a> Element<'a> for PartitionLoad<'a> {
 
 /// Of [`FetchResponse`], in versions 12+.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct ParcelPointer {
+pub struct ParcelPointer<'a> {
     /// Versions 12+.
     pub topic_id: Uuid,
     /// Versions 12+.
@@ -484,10 +503,12 @@ pub struct ParcelPointer {
     pub length: u32,
     /// Versions 12+.
     pub checksum: u32,
+    /// Versions 12+.
+    pub header: Cow<'a, [u8]>,
 }
 
-impl<'a> Element<'a> for ParcelPointer {
-    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+impl<'a> Element<'a> for ParcelPointer<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
         let value = Self {
             topic_id: reader.uuid()?,
             partition: reader.int32()?,
@@ -496,12 +517,13 @@ impl<'a> Element<'a> for ParcelPointer {
             position: reader.uint32()?,
             length: reader.uint32()?,
             checksum: reader.uint32()?,
+            header: reader.bytes(form)?,
         };
         reader.skip_tags()?;
         Ok(value)
     }
 
-    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
         writer.uuid(self.topic_id);
         writer.int32(self.partition);
         writer.int32(self.parcel_hour);
@@ -509,11 +531,99 @@ impl<'a> Element<'a> for ParcelPointer {
         writer.uint32(self.position);
         writer.uint32(self.length);
         writer.uint32(self.checksum);
+        writer.bytes(&self.header, form)?;
         writer.unsigned_varint(0);
         Ok(())
     }
+}
 
-    fn width(_form: Form) -> Width {
-        Width::BeforeTags(16 + 4 + 4 + 16 + 4 + 4 + 4)
+/// Of [`FetchResponse`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Receipt<'a> {
+    /// Versions 12+.
+    pub number: i64,
+    /// Versions 12+.
+    pub batches: Array<'a, BatchReceipt<'a>>,
+}
+
+impl<'a> Element<'a> for Receipt<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self { number: reader.int64()?, batches: reader.array(form)? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.int64(self.number);
+        writer.array(&self.batches, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`FetchResponse`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct BatchReceipt<'a> {
+    /// Versions 12+.
+    pub error_code: i16,
+    /// Versions 12+.
+    pub base_offset: i64,
+    /// Versions 12+.
+    pub log_append_time_ms: i64,
+    /// Versions 12+.
+    pub log_start_offset: i64,
+    /// Versions 12+, null in 12+, default null.
+    pub error_message: Option<Cow<'a, str>>,
+    /// Versions 12+.
+    pub record_errors: Array<'a, RecordError<'a>>,
+}
+
+impl<'a> Element<'a> for BatchReceipt<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            error_code: reader.int16()?,
+            base_offset: reader.int64()?,
+            log_append_time_ms: reader.int64()?,
+            log_start_offset: reader.int64()?,
+            error_message: reader.nullable_string(form)?,
+            record_errors: reader.array(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.int16(self.error_code);
+        writer.int64(self.base_offset);
+        writer.int64(self.log_append_time_ms);
+        writer.int64(self.log_start_offset);
+        writer.nullable_string(self.error_message.as_deref(), form)?;
+        writer.array(&self.record_errors, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`FetchResponse`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RecordError<'a> {
+    /// Versions 12+.
+    pub batch_index: i32,
+    /// Versions 12+.
+    pub reason: Cow<'a, str>,
+}
+
+impl<'a> Element<'a> for RecordError<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self { batch_index: reader.int32()?, reason: reader.string(form)? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.int32(self.batch_index);
+        writer.string(&self.reason, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
     }
 }

@@ -27,6 +27,7 @@ pub(crate) fn handle<F: Files>(
     if let Err(refusal) = check(context, request) {
         return answer(context, Err(refusal)).map(now::<F>);
     }
+    apis.on_share_client(context);
     let topics = request.subscribed_topic_names.as_ref();
     budget.charge::<String>(topics.map_or(0, |topics| topics.len()))?;
     let heartbeat = Heartbeat {

@@ -1,0 +1,36 @@
+//! A stand-in's Fetch that reads nothing: it announces a parcel, delivers produces, or waits for their receipts.
+//!
+//! Needs ClusterAction on the cluster. The stand-in has authorized the producers, and charged their quotas.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::NodeId;
+use ottla_wire::{ErrorCode, FetchRequest, FetchResponse};
+
+use crate::call::zones::{Cause, Path};
+use crate::call::{Answered, Apis, Context, now};
+
+/// Returns whether a Fetch belongs here.
+pub(crate) fn is_delivery(request: &FetchRequest<'_>) -> bool {
+    request.delivery.stream != 0 || !request.announced.is_empty()
+}
+
+pub(crate) fn handle<F: Files>(apis: &Arc<Apis<F>>, context: &Context<'_>, request: &FetchRequest<'_>) -> Answered<F> {
+    let refuse = |code: ErrorCode| {
+        context.head.encode(&FetchResponse { error_code: code.code(), ..FetchResponse::default() }).map(now::<F>)
+    };
+    let sender = NodeId(request.replica_state.replica_id);
+    if !context.is_between_nodes() || !context.allows_as_node(sender) {
+        return refuse(ErrorCode::ClusterAuthorizationFailed);
+    }
+    // Each sender gets state of its own, so their number must have a bound.
+    if context.view.image.cluster.broker(sender).is_none() {
+        return refuse(ErrorCode::BrokerIdNotRegistered);
+    }
+    let Some(stand_ins) = &apis.node.stand_ins else { return refuse(ErrorCode::InvalidRequest) };
+    let lengths =
+        request.delivery.produces.iter().map(|one| one.batches.iter().map(|batch| batch.bytes.len()).sum::<usize>());
+    apis.zone_traffic.add(Cause::Producers, Path::to_broker(context, sender), lengths.sum::<usize>() as u64);
+    Ok(apis.answer_later(context, stand_ins.handle(request), |context, response| context.head.encode(&response)))
+}

@@ -1,0 +1,94 @@
+//! Splits the produce of a routed client: the stand-ins hold its diskless batches, and the others take the ordinary path.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_records::crc::crc32c_of_two;
+use ottla_replicas::produce::ProduceOptions;
+use ottla_stand_ins::{Held, StandIns, Terms};
+use ottla_waiting::{BoxFuture, MaybeReady};
+
+use super::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes, own_weight};
+use crate::call::{Context, Job, PartitionWork, TopicWork};
+
+/// The held bytes that weigh as much as a batch. A connection then holds about 32 MiB at most.
+const HELD_BYTES_OF_WEIGHT: usize = 4096;
+
+type Batches<'a> = Vec<TopicWork<'a, Job<&'a [u8]>>>;
+
+/// Returns the outcomes of a request, and its weight if the next request may overlap with it. `write` does the same for
+/// the batches that are not held.
+pub(super) fn hold<'a, F: Files>(
+    stand_ins: &Arc<StandIns<F>>,
+    context: &Context<'_>,
+    mut topics: Batches<'a>,
+    (transactional_id, options): (Option<&str>, &ProduceOptions),
+    write: impl FnOnce(Batches<'a>) -> (Outcomes<'a>, Option<usize>),
+) -> (Outcomes<'a>, Option<usize>) {
+    let terms = Terms {
+        connection: crc32c_of_two(context.peer.address.to_string().as_bytes(), context.peer.listener.name.as_bytes()),
+        transactional_id: transactional_id.map(Arc::from),
+        version: options.version,
+        acks: options.acks,
+        arrived: context.now.instant,
+        timeout: options.timeout,
+    };
+    let batches = Vec::from_iter(topics.iter().flat_map(|topic| {
+        topic.partitions.iter().filter_map(|partition| Some((topic.id, partition.index, partition.work.ok()?)))
+    }));
+    let Held { outcomes, may_overlap } = stand_ins.hold(context.view.image, &terms, &batches);
+    if outcomes.iter().all(Option::is_none) {
+        return write(topics);
+    }
+    let bytes: usize = batches.iter().map(|(.., bytes)| bytes.len()).sum();
+    let weight = own_weight(context, batches.len()) + bytes / HELD_BYTES_OF_WEIGHT;
+    let may_overlap = may_overlap && context.head.throttle_ms == 0 && batches.len() <= OVERLAPPING_BATCHES_MAX;
+    let held = remove_held(&mut topics, outcomes);
+    let (written, overlap) = if topics.is_empty() { (Ok(Vec::new()), Some(0)) } else { write(topics) };
+    let written = match written {
+        Ok(written) => MaybeReady::Now(flatten(written)),
+        Err(written) => MaybeReady::Later(Box::pin(async { flatten(written.await) })),
+    };
+    (Err(Box::pin(merge(held, written))), overlap.filter(|_| may_overlap).map(|others| others + weight))
+}
+
+/// Removes the held batches from `topics`. Returns all partitions of the request, with the outcomes of the held ones.
+fn remove_held<T>(topics: &mut Batches<'_>, outcomes: Vec<Option<T>>) -> Vec<TopicWork<'static, Option<T>>> {
+    let (mut outcomes, mut whole) = (outcomes.into_iter(), Vec::new());
+    topics.retain(|topic| !topic.partitions.is_empty());
+    topics.retain_mut(|topic| {
+        let mut partitions = Vec::new();
+        topic.partitions.retain(|partition| {
+            let work = partition.work.ok().and_then(|_| outcomes.next().flatten());
+            let stays = work.is_none();
+            partitions.push(PartitionWork { index: partition.index, work });
+            stays
+        });
+        whole.push(TopicWork { name: topic.name.to_string().into(), id: topic.id, partitions });
+        !topic.partitions.is_empty()
+    });
+    whole
+}
+
+fn flatten(topics: Vec<TopicWork<'_, Outcome>>) -> Vec<Outcome> {
+    topics.into_iter().flat_map(|topic| topic.partitions).map(|partition| partition.work).collect()
+}
+
+async fn merge(
+    held: Vec<TopicWork<'static, Option<BoxFuture<Outcome>>>>,
+    written: MaybeReady<Vec<Outcome>>,
+) -> Vec<TopicWork<'static, Outcome>> {
+    let (mut written, mut topics) = (written.get().await.into_iter(), Vec::new());
+    for TopicWork { name, id, partitions: asked } in held {
+        let mut partitions = Vec::new();
+        for PartitionWork { index, work } in asked {
+            let work = match work {
+                Some(held) => held.await,
+                None => written.next().expect("every batch has an outcome"),
+            };
+            partitions.push(PartitionWork { index, work });
+        }
+        topics.push(TopicWork { name, id, partitions });
+    }
+    topics
+}

@@ -1,0 +1,216 @@
+//! The produces that a stand-in holds, from their arrival until their receipt.
+//!
+//! Each leader has a stream, which numbers them by arrival. Uploads end in any order, but a produce is delivered only after
+//! all before it. A stream that fails takes all its produces with it, so none of them overtakes a lost one.
+
+use std::collections::BTreeMap;
+
+use futures_channel::oneshot;
+use ottla_parcels::Pointer;
+use ottla_vocabulary::{NodeId, PartitionIndex, TopicId};
+
+use crate::produce::{Batch, Outcome, Produce};
+
+/// The size at which a delivery is full. It may have to carry its batches, and must then fit a request.
+const DELIVERY_BYTES_MAX: usize = 8 << 20;
+
+/// About the memory of a held batch besides its bytes.
+const BATCH_OVERHEAD: usize = 512;
+
+#[derive(Debug, Default)]
+pub(crate) struct Outbox {
+    streams: BTreeMap<NodeId, Stream>,
+    last_serial: i64,
+    /// The batches that wait for the end of the window. `None` while no task packs.
+    collected: Option<Vec<(Ticket, Batch)>>,
+    /// The number of held batches of each connection and partition.
+    counts: BTreeMap<(u32, TopicId, PartitionIndex), usize>,
+    bytes: usize,
+}
+
+#[derive(Debug, Default)]
+struct Stream {
+    serial: i64,
+    entries: BTreeMap<i64, Entry>,
+    next_number: i64,
+    /// The leader has taken the produces before this number.
+    delivered: i64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Entry {
+    pub(crate) produce: Produce,
+    /// One for each batch.
+    pub(crate) replies: Vec<oneshot::Sender<Outcome>>,
+    /// It does not wait for an upload.
+    pub(crate) is_ready: bool,
+}
+
+/// Finds a batch again after its upload.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ticket {
+    pub(crate) leader: NodeId,
+    serial: i64,
+    number: i64,
+    place: usize,
+}
+
+/// The tasks to start for a new produce.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Starts {
+    /// The task of a stream with this serial number. Only that task ends the stream.
+    pub(crate) stream: Option<i64>,
+    pub(crate) packing: bool,
+}
+
+impl Outbox {
+    /// Returns the memory of all held produces.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Returns whether a connection has a held batch for a partition.
+    pub(crate) fn holds(&self, connection: u32, topic: TopicId, index: PartitionIndex) -> bool {
+        self.counts.contains_key(&(connection, topic, index))
+    }
+
+    pub(crate) fn push(&mut self, leader: NodeId, entry: Entry) -> Starts {
+        let mut starts = Starts { stream: None, packing: !entry.is_ready && self.collected.is_none() };
+        let stream = self.streams.entry(leader).or_insert_with(|| {
+            self.last_serial += 1;
+            starts.stream = Some(self.last_serial);
+            Stream { serial: self.last_serial, ..Stream::default() }
+        });
+        for (place, batch) in entry.produce.batches.iter().enumerate() {
+            *self.counts.entry((entry.produce.terms.connection, batch.topic, batch.index)).or_default() += 1;
+            if !entry.is_ready {
+                let ticket = Ticket { leader, serial: stream.serial, number: stream.next_number, place };
+                self.collected.get_or_insert_default().push((ticket, batch.clone()));
+            }
+        }
+        self.bytes += size(&entry.produce);
+        stream.entries.insert(stream.next_number, entry);
+        stream.next_number += 1;
+        starts
+    }
+
+    /// Ends a window. Returns `None` if it was empty, and the task that packs must end.
+    pub(crate) fn take_collected(&mut self) -> Option<Vec<(Ticket, Batch)>> {
+        self.collected.take_if(|batches| batches.is_empty());
+        self.collected.as_mut().map(std::mem::take)
+    }
+
+    /// Handles the end of the uploads of a window. A batch without a pointer travels as bytes.
+    pub(crate) fn on_shipped(&mut self, shipped: impl IntoIterator<Item = (Ticket, Option<Pointer>)>) {
+        for (ticket, pointer) in shipped {
+            let stream = self.streams.get_mut(&ticket.leader).filter(|stream| stream.serial == ticket.serial);
+            if let Some(entry) = stream.and_then(|stream| stream.entries.get_mut(&ticket.number)) {
+                entry.produce.batches[ticket.place].relayed.pointer = pointer;
+                entry.is_ready = true;
+            }
+        }
+    }
+
+    /// Returns the next produces for a leader with the number of the first, if there are any.
+    pub(crate) fn next_delivery(&self, leader: NodeId) -> Option<(i64, Vec<Produce>)> {
+        let (stream, mut bytes) = (self.streams.get(&leader)?, 0);
+        let entries = stream.entries.range(stream.delivered..).take_while(|(number, entry)| {
+            bytes += size(&entry.produce);
+            entry.is_ready && (**number == stream.delivered || bytes <= DELIVERY_BYTES_MAX)
+        });
+        let produces = Vec::from_iter(entries.map(|(_, entry)| entry.produce.clone()));
+        (!produces.is_empty()).then_some((stream.delivered, produces))
+    }
+
+    /// Notes that a leader has taken the produces before a number.
+    pub(crate) fn on_delivered(&mut self, leader: NodeId, end: i64) {
+        self.streams.entry(leader).and_modify(|stream| stream.delivered = end);
+    }
+
+    /// Returns the end of the delivered numbers, if a leader owes a receipt.
+    pub(crate) fn owed(&self, leader: NodeId) -> Option<i64> {
+        let stream = self.streams.get(&leader)?;
+        stream.entries.range(..stream.delivered).next().map(|_| stream.delivered)
+    }
+
+    /// Removes the produce that a receipt names.
+    pub(crate) fn remove(&mut self, leader: NodeId, number: i64) -> Option<Entry> {
+        let entry = self.streams.get_mut(&leader)?.entries.remove(&number)?;
+        self.release(&entry.produce);
+        Some(entry)
+    }
+
+    /// Ends a stream if it holds nothing. Returns whether it has ended.
+    pub(crate) fn end_if_idle(&mut self, leader: NodeId) -> bool {
+        self.streams.extract_if(leader..=leader, |_, stream| stream.entries.is_empty()).next().is_some()
+    }
+
+    /// Removes all produces of a stream that has failed.
+    pub(crate) fn drain(&mut self, leader: NodeId) -> Vec<Entry> {
+        let entries = self.streams.get_mut(&leader).map(|stream| std::mem::take(&mut stream.entries));
+        entries.unwrap_or_default().into_values().inspect(|entry| self.release(&entry.produce)).collect()
+    }
+
+    fn release(&mut self, produce: &Produce) {
+        self.bytes -= size(produce);
+        for batch in &produce.batches {
+            let key = (produce.terms.connection, batch.topic, batch.index);
+            if let Some(count @ 2..) = self.counts.remove(&key) {
+                self.counts.insert(key, count - 1);
+            }
+        }
+    }
+}
+
+fn size(produce: &Produce) -> usize {
+    let batches: usize = produce.batches.iter().map(|batch| BATCH_OVERHEAD + batch.bytes.len()).sum();
+    batches + produce.terms.transactional_id.as_ref().map_or(0, |id| id.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::produce::tests::{produce, text};
+
+    const LEADER: NodeId = NodeId(1);
+
+    /// Holds a produce in a window of its own, and returns the result of a failed upload.
+    fn window(outbox: &mut Outbox, text: &'static str) -> Vec<(Ticket, Option<Pointer>)> {
+        outbox.push(LEADER, Entry { produce: produce(7, text), replies: Vec::new(), is_ready: false });
+        outbox.take_collected().unwrap().into_iter().map(|(ticket, _)| (ticket, None)).collect()
+    }
+
+    fn next(outbox: &Outbox) -> Option<(i64, String)> {
+        outbox.next_delivery(LEADER).map(|(first, produces)| (first, produces.iter().map(text).collect()))
+    }
+
+    #[test]
+    fn produces_are_delivered_in_their_order_whenever_their_uploads_end() {
+        let mut outbox = Outbox::default();
+        let [a, b, c] = ["a", "b", "c"].map(|text| window(&mut outbox, text));
+        outbox.on_shipped(b);
+        assert_eq!(next(&outbox), None);
+        outbox.on_shipped(a);
+        assert_eq!((next(&outbox), outbox.owed(LEADER)), (Some((0, "ab".into())), None));
+        outbox.on_delivered(LEADER, 2);
+        outbox.on_shipped(c);
+        assert_eq!((next(&outbox), outbox.owed(LEADER)), (Some((2, "c".into())), Some(2)));
+        for number in [1, 0, 2] {
+            assert!(outbox.holds(7, TopicId::default(), PartitionIndex(0)) && !outbox.end_if_idle(LEADER));
+            outbox.remove(LEADER, number).unwrap();
+        }
+        assert!(outbox.counts.is_empty() && outbox.bytes() == 0 && outbox.end_if_idle(LEADER));
+    }
+
+    #[test]
+    fn an_upload_of_a_failed_stream_does_not_release_a_produce_of_the_next() {
+        let mut outbox = Outbox::default();
+        let lost = window(&mut outbox, "a");
+        assert_eq!((outbox.drain(LEADER).len(), outbox.end_if_idle(LEADER)), (1, true));
+        let later = window(&mut outbox, "b");
+        outbox.on_shipped(lost);
+        assert_eq!(next(&outbox), None);
+        outbox.on_shipped(later);
+        assert_eq!(next(&outbox), Some((0, "b".into())));
+    }
+}
