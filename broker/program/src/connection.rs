@@ -83,7 +83,8 @@ async fn requests(
     let peer = &mut peer.clone();
     let pool = if is_for_clients(&shell.node.config(), &peer.listener.name) { &shell.pool } else { &shell.node_pool };
     let mut frames = Frames::new(Arc::clone(pool), limits.frame_bytes_max, limits.idle_max);
-    let mut out = Output { shell, owed: Responses::new(&shell.traffic.requests), idle_max: limits.idle_max };
+    let owed = Responses::new(&shell.traffic.requests);
+    let mut out = Output { shell, owed, idle_max: limits.idle_max, outlives_peer: false };
     loop {
         let is_early = !out.owed.is_empty();
         let frame = tokio::select! {
@@ -124,15 +125,8 @@ async fn requests(
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let started = Started::now(frames.bytes(&frame));
         let Handled { answer, may_overlap, weight } = traced(shell, peer, frames.bytes(&frame), started)?;
-        let outlives_peer =
-            !may_overlap && matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
+        out.outlives_peer = matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
-        let answer = match answer {
-            MaybeReady::Later(answer) if outlives_peer => {
-                MaybeReady::Now(timeout(limits.idle_max, answer).await.or(Err(None))?)
-            }
-            answer => answer,
-        };
         out.owed.push(answer, started, weight);
         while out.owed.is_full() || !(may_overlap || out.owed.is_empty()) {
             out.send_oldest(stream).await?;
@@ -145,6 +139,8 @@ struct Output<'a> {
     shell: &'a Shell,
     owed: Responses<'a, OpenFile>,
     idle_max: Duration,
+    /// The last request has acks=0. Its peer may disconnect while further records are still in the socket.
+    outlives_peer: bool,
 }
 
 impl Output<'_> {
@@ -157,8 +153,12 @@ impl Output<'_> {
     }
 
     async fn send_oldest(&mut self, stream: &mut Stream) -> Result<(), End> {
-        let answer = wait(stream, self.owed.next(), self.idle_max).await.ok_or(None)?;
-        self.deliver(stream, answer).await
+        let answer = if self.outlives_peer {
+            timeout(self.idle_max, self.owed.next()).await.ok()
+        } else {
+            wait(stream, self.owed.next(), self.idle_max).await
+        };
+        self.deliver(stream, answer.ok_or(None)?).await
     }
 
     /// Sends an answer, and then waits for its throttle time.

@@ -222,6 +222,7 @@ impl<F: Files> Node<F> {
     pub async fn stop(self: &Arc<Self>, leave_max: Duration) -> Result<(), FileError> {
         let config = self.config();
         if config.roles.broker && config.session.controlled_shutdown {
+            self.settle_stand_ins().await;
             self.broker.change(|life| life.stage = life.stage.max(Stage::PendingControlledShutdown));
             let leave = self.broker.life.until(Offset::ZERO, |life, _| life.may_stop.then_some(()));
             // A controller that cannot write its log can neither approve the shutdown nor learn of its successor.
@@ -230,6 +231,7 @@ impl<F: Files> Node<F> {
             if before(deadline, leave).await.is_none() {
                 tracing::warn!("the controlled shutdown did not complete; stopping anyway");
             }
+            self.settle_stand_ins().await;
         }
         let epoch = self.broker.view.broker_epoch().unwrap_or(BrokerEpoch(-1));
         self.broker.change(|life| life.stage = Stage::ShuttingDown);
@@ -243,6 +245,12 @@ impl<F: Files> Node<F> {
         let (disks, broker) = (self.broker.disks.clone(), Arc::clone(&self.broker));
         disks.later(METADATA_DISK, Work::Arrange, move || broker.replayed.with(|_| ())).await;
         self.replicas.close(epoch, metadata.is_ok()).await.and(metadata)
+    }
+
+    async fn settle_stand_ins(&self) {
+        if let Some(stand_ins) = &self.stand_ins {
+            stand_ins.settle().await;
+        }
     }
 
     /// Makes a stop in progress skip the controlled shutdown, because the other nodes are stopping too.

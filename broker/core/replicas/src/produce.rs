@@ -9,7 +9,7 @@ use ottla_parcels::Pointer;
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId, TopicPartition};
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{BoxFuture, MaybeReady, Work, before};
+use ottla_waiting::{BoxFuture, MaybeReady, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
@@ -90,8 +90,14 @@ pub struct Produced {
 }
 
 impl Produced {
-    fn now(outcome: Result<Written, NotWritten>) -> Produced {
+    /// Wraps an outcome that is known at once.
+    pub fn now(outcome: Result<Written, NotWritten>) -> Produced {
         Produced { is_appended: outcome.is_ok(), waits_for_store: false, outcome: MaybeReady::Now(outcome) }
+    }
+
+    /// Waits for the outcomes of several batches.
+    pub async fn outcomes(batches: Vec<Produced>) -> Vec<Result<Written, NotWritten>> {
+        all(batches.into_iter().map(|batch| Box::pin(batch.outcome.get()) as BoxFuture<_>).collect()).await
     }
 }
 

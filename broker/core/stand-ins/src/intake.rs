@@ -33,7 +33,7 @@ impl Intake {
         self.check(stream, first)?;
         let mut started = Vec::new();
         for produce in produces.into_iter().skip((self.next_number - first) as usize) {
-            let connection = produce.terms.connection;
+            let connection = produce.fields.connection;
             started.extend((!self.lines.contains_key(&connection)).then_some(connection));
             self.lines.entry(connection).or_default().push_back((self.next_number, produce));
             self.next_number += 1;
@@ -109,7 +109,7 @@ mod tests {
         intake.pop(7).unwrap();
         assert_eq!(take(intake, new, 0, &["c"]), Ok(vec![]), "the running task continues");
         assert_eq!(take(intake, old, 0, &["a"]), Err(Refusal::Ended));
-        intake.on_finished(old, (0, Vec::new()));
+        intake.on_finished(old, Receipt::default());
         assert_eq!((run(intake), intake.receipts(new, 1, 0)), ("0c".into(), Ok(Vec::new())));
     }
 
@@ -118,8 +118,8 @@ mod tests {
         let (intake, stream) = (&mut Intake::default(), stream(1, 1));
         assert_eq!(intake.receipts(stream, 2, 0), Err(Refusal::Ended));
         take(intake, stream, 0, &["a", "b"]).unwrap();
-        [1, 0].into_iter().for_each(|number| intake.on_finished(stream, (number, Vec::new())));
-        let numbers = |seen| Vec::from_iter(intake.receipts(stream, 2, seen).unwrap().iter().map(|one| one.0));
+        [1, 0].into_iter().for_each(|number| intake.on_finished(stream, Receipt { number, ..Receipt::default() }));
+        let numbers = |seen| Vec::from_iter(intake.receipts(stream, 2, seen).unwrap().iter().map(|one| one.number));
         assert_eq!([0, 0, 1, 2].map(numbers), [vec![1, 0], vec![1, 0], vec![0], vec![]]);
     }
 }

@@ -18,7 +18,7 @@ mod send;
 mod share_clients;
 mod stand_ins;
 
-pub use produce::{Outcome, Terms};
+pub use produce::{Outcome, RequestFields};
 pub use send::Held;
 pub use share_clients::ShareClients;
 pub use stand_ins::StandIns;

@@ -15,7 +15,7 @@ use ottla_wire::fetch_request::{Delivery, ParcelRange, RelayedBatch, RelayedProd
 use ottla_wire::fetch_response::{self, BatchReceipt, RecordError};
 use ottla_wire::{FetchRequest, FetchResponse};
 
-use crate::produce::{Batch, Outcome, Produce, Receipt, Refusal, StreamId, Terms};
+use crate::produce::{Batch, Outcome, Produce, Receipt, Refusal, RequestFields, StreamId};
 
 /// The values of `DeliveryState`. A broker that does not know the field sends 0.
 const ACCEPTED: i8 = 1;
@@ -32,12 +32,12 @@ pub(crate) fn announcement(stand_in: NodeId, pointers: &[Pointer]) -> FetchReque
 }
 
 pub(crate) fn delivery(stream: StreamId, first_number: i64, produces: &[Produce], now: Instant) -> FetchRequest<'_> {
-    let produces = produces.iter().map(|Produce { terms, batches }| RelayedProduce {
-        connection: terms.connection,
-        transactional_id: terms.transactional_id.as_deref().map(Cow::Borrowed),
-        produce_version: terms.version,
-        acks: terms.acks.code(),
-        timeout_ms: i32::try_from(terms.remaining(now).as_millis()).unwrap_or(i32::MAX),
+    let produces = produces.iter().map(|Produce { fields, batches }| RelayedProduce {
+        connection: fields.connection,
+        transactional_id: fields.transactional_id.as_deref().map(Cow::Borrowed),
+        produce_version: fields.version,
+        acks: fields.acks.code(),
+        timeout_ms: i32::try_from(fields.deadline.since(now).as_millis()).unwrap_or(i32::MAX),
         batches: batches.iter().map(relayed_batch).collect(),
     });
     request(stream, Delivery { first_number, produces: produces.collect(), ..Delivery::default() })
@@ -58,13 +58,13 @@ pub(crate) fn read_delivery(request: &FetchRequest<'_>, arrived: Instant) -> (St
         relayed: Relayed { pointer: pointer(&batch.range), follows_refusal: batch.follows_refusal },
     };
     let produces = request.delivery.produces.iter().filter(|one| !one.batches.is_empty()).map(|produce| Produce {
-        terms: Terms {
+        fields: RequestFields {
             connection: produce.connection,
             transactional_id: produce.transactional_id.map(Into::into),
             version: produce.produce_version,
             acks: Acks::of(produce.acks).unwrap_or(Acks::All),
-            arrived,
-            timeout: Duration::from_millis(u64::try_from(produce.timeout_ms).unwrap_or(0)),
+            deadline: arrived + Duration::from_millis(u64::try_from(produce.timeout_ms).unwrap_or(0)),
+            is_routed: true,
         },
         batches: produce.batches.iter().map(batch).collect(),
     });
@@ -80,16 +80,22 @@ pub(crate) fn response(result: Result<Vec<Receipt>, Refusal>) -> FetchResponse<'
         Err(Refusal::Ended) => ENDED,
     };
     let mut errors_left = RECORD_ERRORS_MAX;
-    let receipts = result.unwrap_or_default().into_iter().map(|(number, outcomes)| fetch_response::Receipt {
-        number,
-        batches: outcomes.into_iter().map(|outcome| batch_receipt(outcome, &mut errors_left)).collect(),
-    });
+    let receipts =
+        result.unwrap_or_default().into_iter().map(|Receipt { number, outcomes, busy }| fetch_response::Receipt {
+            number,
+            busy_micros: u32::try_from(busy.as_micros()).unwrap_or(u32::MAX),
+            batches: outcomes.into_iter().map(|outcome| batch_receipt(outcome, &mut errors_left)).collect(),
+        });
     FetchResponse { delivery_state, receipts: receipts.collect(), ..FetchResponse::default() }
 }
 
 pub(crate) fn read_response(response: &FetchResponse<'_>) -> Result<Result<Vec<Receipt>, Refusal>, PeerError> {
     accepted(response.error_code).map_err(PeerError::Refused)?;
-    let receipts = response.receipts.iter().map(|one| (one.number, one.batches.iter().map(outcome).collect()));
+    let receipts = response.receipts.iter().map(|one| Receipt {
+        number: one.number,
+        outcomes: one.batches.iter().map(outcome).collect(),
+        busy: Duration::from_micros(one.busy_micros.into()),
+    });
     Ok(match response.delivery_state {
         ACCEPTED => Ok(receipts.collect()),
         NEEDS_BYTES => Err(Refusal::NeedsBytes),
@@ -173,7 +179,8 @@ mod tests {
         let written = Written { base_offset: Offset(7), append_time: Timestamp(8), log_start: Offset(2) };
         let (message, records, log_start) = (Some("bad".into()), vec![(3, "no key".into())], Some(Offset(0)));
         let invalid = NotWritten { message, records, log_start, ..ErrorCode::InvalidRecord.into() };
-        let receipts = vec![(5, vec![Ok(written), Err(invalid), Err(ErrorCode::RequestTimedOut.into())])];
+        let outcomes = vec![Ok(written), Err(invalid), Err(ErrorCode::RequestTimedOut.into())];
+        let receipts = vec![Receipt { number: 5, outcomes, busy: Duration::from_micros(9) }];
         for result in [Ok(receipts), Err(Refusal::NeedsBytes), Err(Refusal::Ended)] {
             let bytes = response(result.clone()).to_bytes(FetchResponse::VERSION_MAX).unwrap();
             assert_eq!(read_response(&Message::from_bytes(&bytes, FetchResponse::VERSION_MAX).unwrap()), Ok(result));

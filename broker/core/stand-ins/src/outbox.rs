@@ -8,14 +8,25 @@ use std::collections::BTreeMap;
 use futures_channel::oneshot;
 use ottla_parcels::Pointer;
 use ottla_vocabulary::{NodeId, PartitionIndex, TopicId};
+use ottla_waiting::Account;
 
 use crate::produce::{Batch, Outcome, Produce};
 
-/// The size at which a delivery is full. It may have to carry its batches, and must then fit a request.
-const DELIVERY_BYTES_MAX: usize = 8 << 20;
+/// From this many held bytes on, the connections that hold the most wait for their responses before they add more. With a
+/// store like S3, that is at about 200 MiB/s.
+const PAUSE_BYTES: usize = 64 << 20;
 
-/// About the memory of a held batch besides its bytes.
-const BATCH_OVERHEAD: usize = 512;
+/// From this many on, their batches are refused with an error that clients retry. At twice as many, all are.
+const REFUSAL_BYTES: usize = 128 << 20;
+
+/// Whether a connection may add to the outbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Room {
+    Plenty,
+    /// For one more request.
+    Little,
+    None,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
@@ -25,6 +36,8 @@ pub(crate) struct Outbox {
     collected: Option<Vec<(Ticket, Batch)>>,
     /// The number of held batches of each connection and partition.
     counts: BTreeMap<(u32, TopicId, PartitionIndex), usize>,
+    /// The memory of each connection, and of all.
+    connections: BTreeMap<u32, usize>,
     bytes: usize,
 }
 
@@ -42,6 +55,8 @@ pub(crate) struct Entry {
     pub(crate) produce: Produce,
     /// One for each batch.
     pub(crate) replies: Vec<oneshot::Sender<Outcome>>,
+    /// Set if the client has a request quota.
+    pub(crate) account: Option<Account>,
     /// It does not wait for an upload.
     pub(crate) is_ready: bool,
 }
@@ -64,9 +79,26 @@ pub(crate) struct Starts {
 }
 
 impl Outbox {
-    /// Returns the memory of all held produces.
-    pub(crate) fn bytes(&self) -> usize {
-        self.bytes
+    /// Spares the connections below the average, so that a stalled partition slows only its own producers.
+    pub(crate) fn room(&self, connection: u32) -> Room {
+        let is_heavy = self.connections.get(&connection).is_some_and(|own| self.bytes <= own * self.connections.len());
+        match if is_heavy { self.bytes } else { self.bytes / 2 } {
+            ..PAUSE_BYTES => Room::Plenty,
+            PAUSE_BYTES..REFUSAL_BYTES => Room::Little,
+            _ => Room::None,
+        }
+    }
+
+    /// Returns the serial number and the end of each stream.
+    pub(crate) fn ends(&self) -> BTreeMap<i64, i64> {
+        self.streams.values().map(|stream| (stream.serial, stream.next_number)).collect()
+    }
+
+    /// Returns whether a produce from before these [`Outbox::ends`] is still held.
+    pub(crate) fn holds_before(&self, ends: &BTreeMap<i64, i64>) -> bool {
+        self.streams
+            .values()
+            .any(|one| ends.get(&one.serial).is_some_and(|end| one.entries.range(..end).next().is_some()))
     }
 
     /// Returns whether a connection has a held batch for a partition.
@@ -82,12 +114,13 @@ impl Outbox {
             Stream { serial: self.last_serial, ..Stream::default() }
         });
         for (place, batch) in entry.produce.batches.iter().enumerate() {
-            *self.counts.entry((entry.produce.terms.connection, batch.topic, batch.index)).or_default() += 1;
+            *self.counts.entry((entry.produce.fields.connection, batch.topic, batch.index)).or_default() += 1;
             if !entry.is_ready {
                 let ticket = Ticket { leader, serial: stream.serial, number: stream.next_number, place };
                 self.collected.get_or_insert_default().push((ticket, batch.clone()));
             }
         }
+        *self.connections.entry(entry.produce.fields.connection).or_default() += size(&entry.produce);
         self.bytes += size(&entry.produce);
         stream.entries.insert(stream.next_number, entry);
         stream.next_number += 1;
@@ -112,11 +145,11 @@ impl Outbox {
     }
 
     /// Returns the next produces for a leader with the number of the first, if there are any.
-    pub(crate) fn next_delivery(&self, leader: NodeId) -> Option<(i64, Vec<Produce>)> {
+    pub(crate) fn next_delivery(&self, leader: NodeId, bytes_max: usize) -> Option<(i64, Vec<Produce>)> {
         let (stream, mut bytes) = (self.streams.get(&leader)?, 0);
         let entries = stream.entries.range(stream.delivered..).take_while(|(number, entry)| {
             bytes += size(&entry.produce);
-            entry.is_ready && (**number == stream.delivered || bytes <= DELIVERY_BYTES_MAX)
+            entry.is_ready && (**number == stream.delivered || bytes <= bytes_max)
         });
         let produces = Vec::from_iter(entries.map(|(_, entry)| entry.produce.clone()));
         (!produces.is_empty()).then_some((stream.delivered, produces))
@@ -153,18 +186,22 @@ impl Outbox {
 
     fn release(&mut self, produce: &Produce) {
         self.bytes -= size(produce);
+        subtract(&mut self.connections, produce.fields.connection, size(produce));
         for batch in &produce.batches {
-            let key = (produce.terms.connection, batch.topic, batch.index);
-            if let Some(count @ 2..) = self.counts.remove(&key) {
-                self.counts.insert(key, count - 1);
-            }
+            subtract(&mut self.counts, (produce.fields.connection, batch.topic, batch.index), 1);
         }
     }
 }
 
 fn size(produce: &Produce) -> usize {
-    let batches: usize = produce.batches.iter().map(|batch| BATCH_OVERHEAD + batch.bytes.len()).sum();
-    batches + produce.terms.transactional_id.as_ref().map_or(0, |id| id.len())
+    produce.batches.iter().map(|batch| produce.fields.size_of(batch.bytes.len())).sum()
+}
+
+/// Lowers a sum, and removes it at zero.
+fn subtract<K: Ord>(sums: &mut BTreeMap<K, usize>, key: K, amount: usize) {
+    if let Some(sum) = sums.remove(&key).filter(|sum| amount < *sum) {
+        sums.insert(key, sum - amount);
+    }
 }
 
 #[cfg(test)]
@@ -176,12 +213,12 @@ mod tests {
 
     /// Holds a produce in a window of its own, and returns the result of a failed upload.
     fn window(outbox: &mut Outbox, text: &'static str) -> Vec<(Ticket, Option<Pointer>)> {
-        outbox.push(LEADER, Entry { produce: produce(7, text), replies: Vec::new(), is_ready: false });
+        outbox.push(LEADER, Entry { produce: produce(7, text), replies: Vec::new(), account: None, is_ready: false });
         outbox.take_collected().unwrap().into_iter().map(|(ticket, _)| (ticket, None)).collect()
     }
 
     fn next(outbox: &Outbox) -> Option<(i64, String)> {
-        outbox.next_delivery(LEADER).map(|(first, produces)| (first, produces.iter().map(text).collect()))
+        outbox.next_delivery(LEADER, 1 << 20).map(|(first, produces)| (first, produces.iter().map(text).collect()))
     }
 
     #[test]
@@ -199,7 +236,23 @@ mod tests {
             assert!(outbox.holds(7, TopicId::default(), PartitionIndex(0)) && !outbox.end_if_idle(LEADER));
             outbox.remove(LEADER, number).unwrap();
         }
-        assert!(outbox.counts.is_empty() && outbox.bytes() == 0 && outbox.end_if_idle(LEADER));
+        assert!(
+            outbox.counts.is_empty()
+                && outbox.connections.is_empty()
+                && outbox.bytes == 0
+                && outbox.end_if_idle(LEADER)
+        );
+    }
+
+    #[test]
+    fn the_connections_that_hold_the_most_are_held_back_first() {
+        let room = |mebibytes: usize| {
+            let connections = BTreeMap::from([(0, (mebibytes - 1) << 20), (1, 1 << 20)]);
+            let outbox = Outbox { connections, bytes: mebibytes << 20, ..Outbox::default() };
+            [0, 1].map(|connection| outbox.room(connection))
+        };
+        use Room::{Little, None, Plenty};
+        assert_eq!([63, 64, 128, 256].map(room), [[Plenty, Plenty], [Little, Plenty], [None, Little], [None, None]]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The terms that a stand-in and a leader share.
+//! The types that a stand-in and a leader share.
 
 use std::sync::Arc;
 
@@ -6,15 +6,21 @@ use bytes::Bytes;
 use ottla_records::BatchHeader;
 use ottla_replicas::openings::OpeningBatch;
 use ottla_replicas::partition::{Acks, NotWritten, Written};
-use ottla_replicas::produce::Relayed;
+use ottla_replicas::produce::{OWN_WORK_MIN, Relayed};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, TopicId};
+
+/// The longest time that a batch is held: the default of `delivery.timeout.ms`.
+const TIMEOUT_MAX: Duration = Duration::from_secs(120);
+
+/// About the memory of a held batch besides its bytes. Its fields in a delivery take less.
+const BATCH_OVERHEAD: usize = 512;
 
 /// The result of producing a batch.
 pub type Outcome = Result<Written, NotWritten>;
 
 /// The fields that all batches of a client's request share.
 #[derive(Clone, Debug)]
-pub struct Terms {
+pub struct RequestFields {
     /// Identifies the client's connection. Two connections with one number only wait for each other.
     pub connection: u32,
     /// Set if a batch is transactional.
@@ -23,16 +29,16 @@ pub struct Terms {
     pub version: i16,
     /// When a batch is acknowledged.
     pub acks: Acks,
-    /// When the request reached this broker.
-    pub arrived: Instant,
-    /// How long it may wait from then on.
-    pub timeout: Duration,
+    /// When it times out. It is not appended later than that, because its client may have sent it another way by then.
+    pub deadline: Instant,
+    /// False if the client is not routed, and its leader only queues the request so that the next one can overlap.
+    pub is_routed: bool,
 }
 
 /// The batches of a client's request that have one leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Produce {
-    pub(crate) terms: Terms,
+    pub(crate) fields: RequestFields,
     pub(crate) batches: Vec<Batch>,
 }
 
@@ -40,7 +46,7 @@ pub(crate) struct Produce {
 pub(crate) struct Batch {
     pub(crate) topic: TopicId,
     pub(crate) index: PartitionIndex,
-    /// The leader epoch at its arrival. After another leader, it could follow later batches of its producer.
+    /// The leader epoch at its arrival. The leader refuses the batch if another broker has led since.
     pub(crate) epoch: LeaderEpoch,
     /// Empty until the leader has downloaded it.
     pub(crate) bytes: Bytes,
@@ -56,8 +62,14 @@ pub(crate) struct StreamId {
     pub(crate) serial: i64,
 }
 
-/// The outcomes of the produce with a number.
-pub(crate) type Receipt = (i64, Vec<Outcome>);
+/// The result of the produce with a number.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Receipt {
+    pub(crate) number: i64,
+    pub(crate) outcomes: Vec<Outcome>,
+    /// The time that it has kept the leader busy, for the client's request quota.
+    pub(crate) busy: Duration,
+}
 
 /// Why a leader does not take a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,10 +80,15 @@ pub(crate) enum Refusal {
     Ended,
 }
 
-impl Terms {
-    /// Returns the rest of the timeout.
-    pub(crate) fn remaining(&self, now: Instant) -> Duration {
-        self.timeout.saturating_sub(now.since(self.arrived))
+impl RequestFields {
+    /// Returns the deadline of a request that arrives now. Clients may send a timeout of zero, or one of days.
+    pub fn deadline(now: Instant, timeout: Duration) -> Instant {
+        now + timeout.clamp(OWN_WORK_MIN, TIMEOUT_MAX)
+    }
+
+    /// Returns an upper bound for what a batch of this length takes in memory and in a delivery.
+    pub(crate) fn size_of(&self, batch_bytes: usize) -> usize {
+        BATCH_OVERHEAD + self.transactional_id.as_ref().map_or(0, |id| id.len()) + batch_bytes
     }
 }
 
@@ -88,11 +105,11 @@ pub(crate) mod tests {
 
     /// Returns a produce of one batch.
     pub(crate) fn produce(connection: u32, text: &'static str) -> Produce {
-        let (arrived, timeout) = Default::default();
-        let terms = Terms { connection, transactional_id: None, version: 9, acks: Acks::All, arrived, timeout };
+        let (acks, deadline) = (Acks::All, Instant::default());
+        let fields = RequestFields { connection, transactional_id: None, version: 9, acks, deadline, is_routed: true };
         let relayed = Relayed { pointer: None, follows_refusal: false };
         let (topic, index, epoch) = (TopicId::default(), PartitionIndex(0), LeaderEpoch(0));
-        Produce { terms, batches: vec![Batch { topic, index, epoch, bytes: text.into(), relayed }] }
+        Produce { fields, batches: vec![Batch { topic, index, epoch, bytes: text.into(), relayed }] }
     }
 
     pub(crate) fn text(produce: &Produce) -> &str {

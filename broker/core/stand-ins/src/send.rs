@@ -6,27 +6,28 @@ mod stream;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use futures_channel::oneshot;
 use ottla_commit_log::Files;
 use ottla_metadata::Image;
+use ottla_replicas::partition::NotWritten;
 use ottla_replicas::produce::Relayed;
-use ottla_vocabulary::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
-use ottla_waiting::BoxFuture;
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use ottla_waiting::{Account, BoxFuture};
 use ottla_wire::ErrorCode;
 
 use crate::choice;
-use crate::outbox::{Entry, Outbox};
-use crate::produce::{Batch, Outcome, Produce, Terms};
+use crate::outbox::{Entry, Outbox, Room};
+use crate::produce::{Batch, Outcome, Produce, RequestFields};
 use crate::stand_ins::StandIns;
 
-/// From this many held bytes on, each connection waits for its response before it adds more. With a store like S3, that
-/// is at about 200 MiB/s.
-const PAUSE_BYTES: usize = 64 << 20;
+/// The size at which a delivery is full, unless `socket.request.max.bytes` is lower. It may have to carry its batches.
+const DELIVERY_BYTES_MAX: usize = 8 << 20;
 
-/// From this many on, batches are refused with an error that clients retry.
-const HELD_BYTES_MAX: usize = 256 << 20;
+/// How often a stopping broker looks at its outbox.
+const SETTLE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The batches of a request, after [`StandIns::hold`].
 pub struct Held {
@@ -45,43 +46,113 @@ struct Destination {
 }
 
 impl<F: Files> StandIns<F> {
-    /// Takes those authorized batches of a routed client that go through the store.
-    pub fn hold(self: &Arc<Self>, image: &Image, terms: &Terms, batches: &[(TopicId, PartitionIndex, &[u8])]) -> Held {
-        let held_bytes = self.outbox.read(Outbox::bytes);
-        let (mut entries, mut may_overlap) = (BTreeMap::new(), held_bytes < PAUSE_BYTES);
+    /// Returns whether a local partition is or was diskless. All others take the ordinary path.
+    pub fn concerns(&self, topic: TopicId, index: PartitionIndex) -> bool {
+        self.replicas.get(topic, index).is_ok_and(|partition| partition.may_have_stand_ins())
+    }
+
+    /// Takes those authorized batches of a request that go through the store.
+    pub fn hold(
+        self: &Arc<Self>,
+        image: &Image,
+        fields: &RequestFields,
+        batches: &[(TopicId, PartitionIndex, &[u8])],
+    ) -> Held {
+        let room = self.outbox.read(|outbox| outbox.room(fields.connection));
+        let (mut by_leader, mut may_overlap) = (BTreeMap::<_, Vec<_>>::new(), room == Room::Plenty);
         let take = |&(topic, index, bytes): &(TopicId, PartitionIndex, &[u8])| -> Option<BoxFuture<Outcome>> {
-            let Destination { leader, epoch, is_queued_only } = self.destination(image, terms, topic, index)?;
+            let Destination { leader, epoch, is_queued_only } = self.destination(image, fields, topic, index)?;
+            let refusal = self.refusal(fields, (topic, index), bytes.len(), room);
             // The pause empties the queue, so that the next batch takes the ordinary path.
-            may_overlap &= !is_queued_only;
-            if HELD_BYTES_MAX <= held_bytes {
-                return Some(Box::pin(ready(Err(ErrorCode::RequestTimedOut.into()))));
+            may_overlap &= !is_queued_only && refusal.is_none();
+            if let Some(refusal) = refusal {
+                return Some(Box::pin(ready(Err(refusal))));
             }
-            let entry = entries.entry(leader).or_insert_with(|| Entry {
-                produce: Produce { terms: terms.clone(), batches: Vec::new() },
-                replies: Vec::new(),
-                is_ready: !self.courier.admits(),
-            });
             let ((reply, outcome), relayed) = (oneshot::channel(), Relayed { pointer: None, follows_refusal: false });
-            entry.produce.batches.push(Batch { topic, index, epoch, bytes: Bytes::copy_from_slice(bytes), relayed });
-            entry.replies.push(reply);
+            let batch = Batch { topic, index, epoch, bytes: Bytes::copy_from_slice(bytes), relayed };
+            by_leader.entry(leader).or_default().push((batch, reply));
             Some(Box::pin(async { outcome.await.unwrap_or_else(|_| Err(stream::LOST.into())) }))
         };
         let outcomes = batches.iter().map(take).collect();
-        entries.into_iter().for_each(|(leader, entry)| self.push(leader, entry));
+        by_leader.into_iter().for_each(|(leader, batches)| self.split(leader, fields, batches));
         Held { outcomes, may_overlap }
     }
 
-    fn destination(&self, image: &Image, terms: &Terms, id: TopicId, index: PartitionIndex) -> Option<Destination> {
+    /// Waits, within a bound, until the produces that are held now have their outcomes. Later ones travel at once, as
+    /// bytes. A broker calls this when it stops, because its clients would otherwise lose or repeat a window of records.
+    pub async fn settle(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
+        let (ends, deadline) = (self.outbox.read(Outbox::ends), self.now() + self.replicas.diskless_delay_max());
+        while self.outbox.read(|outbox| outbox.holds_before(&ends)) && self.now() < deadline {
+            self.disks.sleep(SETTLE_INTERVAL).await;
+        }
+    }
+
+    fn destination(
+        &self,
+        image: &Image,
+        fields: &RequestFields,
+        id: TopicId,
+        index: PartitionIndex,
+    ) -> Option<Destination> {
         let topic = image.topics.get(id)?;
         let partition = topic.partition(index)?;
         let to = |leader, is_queued_only| Destination { leader, epoch: partition.leader_epoch, is_queued_only };
         if partition.leader != Some(self.own()) {
-            return self.represented(image, id, index).map(|leader| to(leader, false));
+            return self
+                .leader_if_standing_in(image, id, index)
+                .filter(|_| fields.is_routed)
+                .map(|leader| to(leader, false));
         }
         // A batch that is appended before its upload would delay those of other zones by a second window.
         let crosses = choice::is_diskless(image, topic) && choice::candidates(image, partition).next().is_some();
-        (crosses || self.outbox.read(|outbox| outbox.holds(terms.connection, id, index)))
-            .then(|| to(self.own(), !crosses))
+        let is_held = crosses || self.outbox.read(|outbox| outbox.holds(fields.connection, id, index));
+        is_held.then(|| to(self.own(), !crosses))
+    }
+
+    /// A batch that fits no request would end the stream that other clients share.
+    fn refusal(
+        &self,
+        fields: &RequestFields,
+        place: (TopicId, PartitionIndex),
+        bytes: usize,
+        room: Room,
+    ) -> Option<NotWritten> {
+        let of_request = (self.view.config().network.request_bytes_max as usize).saturating_sub(fields.size_of(0));
+        let of_topic = self.replicas.get(place.0, place.1).map_or(usize::MAX, |one| one.batch_bytes_max());
+        let (limit, key) = (of_topic, "max.message.bytes").min((of_request, "socket.request.max.bytes"));
+        if limit < bytes {
+            let message = Some(format!("{key}: a batch may have {limit} bytes (got {bytes})"));
+            return Some(NotWritten { message, ..ErrorCode::MessageTooLarge.into() });
+        }
+        (room == Room::None).then(|| ErrorCode::RequestTimedOut.into())
+    }
+
+    /// Adds the batches for one leader to the outbox, as produces that each fit a delivery.
+    fn split(
+        self: &Arc<Self>,
+        leader: NodeId,
+        fields: &RequestFields,
+        batches: Vec<(Batch, oneshot::Sender<Outcome>)>,
+    ) {
+        let is_ready = !fields.is_routed || self.is_stopping.load(Ordering::Relaxed) || !self.courier.admits();
+        let (mut left, bytes_max) = (batches.into_iter().peekable(), self.delivery_bytes_max());
+        while let Some(first) = left.next() {
+            let mut bytes = fields.size_of(first.0.bytes.len());
+            let fitting = std::iter::from_fn(|| {
+                left.next_if(|(batch, _)| {
+                    bytes += fields.size_of(batch.bytes.len());
+                    bytes <= bytes_max
+                })
+            });
+            let (batches, replies) = std::iter::once(first).chain(fitting).unzip();
+            let produce = Produce { fields: fields.clone(), batches };
+            self.push(leader, Entry { produce, replies, account: Account::current(), is_ready });
+        }
+    }
+
+    fn delivery_bytes_max(&self) -> usize {
+        DELIVERY_BYTES_MAX.min(self.view.config().network.request_bytes_max as usize)
     }
 
     fn push(self: &Arc<Self>, leader: NodeId, entry: Entry) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use ottla_commit_log::Files;
 use ottla_coordinators::Transactions;
@@ -26,6 +27,7 @@ pub struct StandIns<F: Files> {
     pub(crate) peers: Peers,
     pub(crate) disks: Disks,
     pub(crate) outbox: Watched<Outbox>,
+    pub(crate) is_stopping: AtomicBool,
     pub(crate) intakes: Lock<BTreeMap<NodeId, Arc<Watched<Intake>>>>,
     /// The clients that need the real leaders.
     pub share_clients: ShareClients,
@@ -48,13 +50,14 @@ impl<F: Files> StandIns<F> {
             peers,
             disks,
             outbox: Watched::new(ranks::TABLE, Outbox::default(), Offset::ZERO),
+            is_stopping: AtomicBool::new(false),
             intakes: Lock::new(ranks::TABLE, BTreeMap::new()),
             share_clients: ShareClients::new(),
         }))
     }
 
     /// Returns the leader of a partition, if this broker stands in for it.
-    pub fn represented(&self, image: &Image, topic: TopicId, index: PartitionIndex) -> Option<NodeId> {
+    pub fn leader_if_standing_in(&self, image: &Image, topic: TopicId, index: PartitionIndex) -> Option<NodeId> {
         let partition = image.topics.get(topic).filter(|topic| choice::is_diskless(image, topic))?.partition(index)?;
         let is_candidate = choice::candidates(image, partition).any(|(node, _)| node == self.own());
         partition.leader.filter(|leader| is_candidate && !self.silent_leaders().contains(leader))

@@ -48,7 +48,9 @@ impl<'a, F: Files, Q: Clone> Referrals<'a, F, Q> {
     /// Adds a question if this broker stands in for its partition, and returns whether it does. `place` comes back with
     /// the outcome.
     pub(crate) fn add(&mut self, place: usize, id: TopicId, index: PartitionIndex, question: &Q) -> bool {
-        let Some(leader) = self.stand_ins.and_then(|all| all.represented(self.image, id, index)) else { return false };
+        let Some(leader) = self.stand_ins.and_then(|all| all.leader_if_standing_in(self.image, id, index)) else {
+            return false;
+        };
         let Some(topic) = self.image.topics.get(id) else { return false };
         let (places, topics) = self.by_leader.entry(leader).or_default();
         let work = PartitionWork { index, work: question.clone() };
@@ -94,7 +96,7 @@ impl<F: Files> Apis<F> {
             count += 1;
             match job {
                 Ok(job) if !referrals.add(count - 1, id, index, &job) => run_here(id, index, job),
-                // The result unless the leader answers.
+                // This stays if the leader does not answer.
                 Ok(_) => MaybeReady::Now(Err(ErrorCode::NotLeaderOrFollower)),
                 Err(code) => MaybeReady::Now(Err(code)),
             }

@@ -4,7 +4,7 @@
 use ottla_config::client_zones::NO_ZONE;
 use ottla_metadata::image::{Partition, Topic};
 use ottla_stand_ins::choice;
-use ottla_vocabulary::NodeId;
+use ottla_vocabulary::{LeaderEpoch, NodeId, PartitionIndex};
 
 use super::context::Context;
 use super::topics;
@@ -44,13 +44,18 @@ pub(crate) fn is_routed(context: &Context<'_>) -> bool {
     }
 }
 
-/// Returns whether an error may name a partition's real leader (KIP-951). A routed client would follow that hint into
-/// another zone; without it, it asks for metadata.
-pub(crate) fn may_hint(context: &Context<'_>, topic: Option<&Topic>) -> bool {
-    !(is_routed(context) && topic.is_some_and(|topic| choice::is_diskless(context.view.image, topic)))
-}
-
 impl Leaders<'_> {
+    /// Returns the leader that an error names (KIP-951). The real one would lead a routed client into another zone.
+    pub(crate) fn hint(
+        &self,
+        context: &Context<'_>,
+        topic: &Topic,
+        index: PartitionIndex,
+    ) -> Option<(NodeId, LeaderEpoch)> {
+        let partition = topic.partition(index)?;
+        Some((self.of(context, topic)(partition)?, partition.leader_epoch))
+    }
+
     /// Returns the function that gives the leader to name for each partition of a topic.
     pub(crate) fn of(&self, context: &Context<'_>, topic: &Topic) -> impl Fn(&Partition) -> Option<NodeId> {
         let zone = self.zone.filter(|_| choice::is_diskless(context.view.image, topic));

@@ -15,7 +15,7 @@ use ottla_commit_log::Files;
 use ottla_records::{BatchView, Codec};
 use ottla_replicas::openings::OpeningBatch;
 use ottla_replicas::partition::{Acks, Admission, NotWritten};
-use ottla_replicas::produce::{Expansion, ProduceOptions};
+use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady};
 use ottla_wire::produce_response::{
@@ -27,7 +27,7 @@ use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes, own_weight};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
-    TopicWork, WEIGHT_USUAL, all_results, millis, now, routing, topics,
+    TopicWork, WEIGHT_USUAL, all_results, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -94,9 +94,16 @@ pub(crate) fn handle<'a, F: Files>(
             (all_results(outcomes), overlap)
         }
     };
-    let (written, overlap) = match apis.stand_ins(context) {
+    let routed = apis.stand_ins(context).map(|_| Arc::clone(apis));
+    let (written, overlap) = match apis.node.stand_ins.as_ref().filter(|_| routed.is_some() || is_transactional) {
         None => write(topics),
         Some(stand_ins) => routed::hold(stand_ins, context, topics, (transactional_id, &options), write),
+    };
+    let answer = move |context: &Context<'_>, mut written: Vec<TopicWork<'_, Outcome>>| {
+        if let Some(apis) = &routed {
+            routed::hint_stand_ins(apis, context, &mut written);
+        }
+        answer(context, written)
     };
     let throttle_ms = context.head.throttle_ms;
     let answer = match note_refused(apis, openings, written) {
@@ -159,7 +166,7 @@ fn in_transaction<F: Files>(
     let topics: Vec<TopicWork<'static, Job<()>>> = topics.collect();
     let written = apis.node.transactions.produce(transactional_id, &batches, options, now);
     Box::pin(async move {
-        let mut written = written.await.into_iter();
+        let mut written = Produced::outcomes(written.await).await.into_iter();
         let mut outcome = |_, _, job: Job<()>| match job {
             Ok(()) => written.next().expect("every batch has an outcome"),
             Err(code) => Err(code.into()),
@@ -292,11 +299,7 @@ fn answer(context: &Context<'_>, mut topics: Vec<TopicWork<'_, Outcome>>) -> Res
     truncate_record_errors(&mut topics);
     let mut leaders: Vec<NodeId> = Vec::new();
     let responses = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
-        let partition_responses = topic.partitions.into_iter().map(|mut partition| {
-            if let Err(refused) = &mut partition.work {
-                let topic = context.view.image.topics.get(topic.id).map(Arc::as_ref);
-                refused.leader.take_if(|_| !routing::may_hint(context, topic));
-            }
+        let partition_responses = topic.partitions.into_iter().map(|partition| {
             if let Err(NotWritten { leader: Some((leader, _)), .. }) = partition.work
                 && !leaders.contains(&leader)
             {

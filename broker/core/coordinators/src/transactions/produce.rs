@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_records::{BatchHeader, BatchView};
-use ottla_replicas::partition::{Admission, FirstBatch, NotWritten, Partition, Written};
-use ottla_replicas::produce::ProduceOptions;
+use ottla_replicas::partition::{Admission, FirstBatch, NotWritten, Partition};
+use ottla_replicas::produce::{ProduceOptions, Produced};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
@@ -18,8 +18,6 @@ use super::{COMMIT_TIMEOUT, Enlistment, Transactions};
 
 /// From this version of Produce on, the broker adds partitions to the transaction.
 const ADDS_PARTITIONS: i16 = 12;
-
-type Outcome = Result<Written, NotWritten>;
 
 /// A batch that waits for its admission.
 struct Held<F: Files> {
@@ -33,33 +31,34 @@ struct Held<F: Files> {
 type Admitted = Result<Admission, NotWritten>;
 
 impl<F: Files> Transactions<F> {
-    /// Appends the batches of a request that has transactional ones, and returns their outcomes in order.
+    /// Appends the batches of a request that has transactional ones, and returns them in order. Does not wait for their commits.
     pub fn produce(
         &self,
         id: &str,
         batches: &[(TopicId, PartitionIndex, &[u8])],
         options: ProduceOptions,
         now: Now,
-    ) -> BoxFuture<Vec<Outcome>> {
+    ) -> BoxFuture<Vec<Produced>> {
         let (replicas, version) =
             (&self.shared.replicas, TransactionVersion::of_request(options.version, ADDS_PARTITIONS));
         let mut producers =
             batches.iter().filter_map(|(_, _, bytes)| transactional(bytes)).map(|one| producer_of(&one));
         let producer = producers.next().unwrap_or(Producer::NONE);
         if producers.any(|other| other != producer) {
-            return Box::pin(ready(vec![Err(ErrorCode::InvalidProducerIdMapping.into()); batches.len()]));
+            let refuse = |_| Produced::now(Err(ErrorCode::InvalidProducerIdMapping.into()));
+            return Box::pin(ready(batches.iter().map(refuse).collect()));
         }
         let (mut held, mut admissions) = (Vec::new(), Vec::new());
         let mut begin = |place, topic, index, bytes| {
             let Some(header) = transactional(bytes).filter(|_| self.enlists(version)) else {
-                return Ok(replicas.produce(topic, index, bytes, &options, now).outcome);
+                return Ok(replicas.produce(topic, index, bytes, &options, now));
             };
             let (partition, first) =
                 (replicas.get(topic, index)?, FirstBatch { producer, sequence: header.base_sequence, version });
             match partition.soon(&self.shared.disks, move |partition| partition.admission(first, now.instant)) {
-                MaybeReady::Now(Ok(admission @ Admission::Open)) => Ok(replicas
-                    .produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now)
-                    .outcome),
+                MaybeReady::Now(Ok(admission @ Admission::Open)) => {
+                    Ok(replicas.produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now))
+                }
                 MaybeReady::Now(Err(refused)) => Err(refused),
                 admission => {
                     let bytes = partition.hold(bytes).ok_or(ErrorCode::RequestTimedOut)?;
@@ -71,9 +70,9 @@ impl<F: Files> Transactions<F> {
             }
         };
         let outcomes = batches.iter().enumerate().map(|(place, &(topic, index, bytes))| {
-            begin(place, topic, index, bytes).unwrap_or_else(|refused| MaybeReady::Now(Err(refused)))
+            begin(place, topic, index, bytes).unwrap_or_else(|refused| Produced::now(Err(refused)))
         });
-        let mut outcomes: Vec<MaybeReady<Outcome>> = outcomes.collect();
+        let mut outcomes: Vec<Produced> = outcomes.collect();
         let adds = version.bumps_epoch().then_some(version);
         let (this, enlistment) =
             (self.clone(), Enlistment { id: TransactionalId::new(id), producer, partitions: Vec::new(), adds });
@@ -86,7 +85,7 @@ impl<F: Files> Transactions<F> {
                     outcomes[held.place] = this.release(&held, admitted, &options, now);
                 }
             }
-            all(outcomes.into_iter().map(|outcome| Box::pin(outcome.get()) as BoxFuture<Outcome>).collect()).await
+            outcomes
         })
     }
 
@@ -115,23 +114,17 @@ impl<F: Files> Transactions<F> {
     }
 
     /// Appends a held batch, within the remaining time of a request that arrived at `received`.
-    fn release(
-        &self,
-        held: &Held<F>,
-        admitted: Admitted,
-        options: &ProduceOptions,
-        received: Now,
-    ) -> MaybeReady<Outcome> {
+    fn release(&self, held: &Held<F>, admitted: Admitted, options: &ProduceOptions, received: Now) -> Produced {
         let now = self.shared.disks.runtime().now();
         let timeout = options.timeout.saturating_sub(now.instant.since(received.instant));
         match admitted {
             Ok(admission) => {
                 let options = ProduceOptions { admission, timeout, ..options.clone() };
-                self.shared.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now).outcome
+                self.shared.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now)
             }
             Err(refused) => {
                 held.partition.count_rejected(&held.bytes);
-                MaybeReady::Now(Err(refused))
+                Produced::now(Err(refused))
             }
         }
     }

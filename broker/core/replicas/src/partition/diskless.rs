@@ -81,7 +81,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Returns whether the topic is diskless, or has been since this broker started.
-    pub(super) fn may_have_stand_ins(&self) -> bool {
+    pub fn may_have_stand_ins(&self) -> bool {
         self.settings.load().is_diskless || self.ledger.lock().is_some()
     }
 

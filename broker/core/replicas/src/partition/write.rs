@@ -80,6 +80,16 @@ impl From<ErrorCode> for NotWritten {
 }
 
 impl NotWritten {
+    /// Returns the error of a batch that may have overtaken another one of its producer.
+    fn too_early(header: &BatchHeader) -> NotWritten {
+        let message = format!(
+            "A batch of producer {} before sequence {} may have gone to another broker. Send it again.",
+            header.producer_id.0, header.base_sequence.0
+        );
+        // Every client retries this code. OUT_OF_ORDER_SEQUENCE_NUMBER is fatal in librdkafka if no batch is missing.
+        NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() }
+    }
+
     /// Returns the error of a replica that does not lead, with the leader that it knows.
     pub(super) fn not_leader(role: Role) -> NotWritten {
         NotWritten { leader: role.leader.map(|leader| (leader, role.epoch)), ..ErrorCode::NotLeaderOrFollower.into() }
@@ -162,7 +172,8 @@ impl<F: Files> Partition<F> {
                     is_unchanged: valid.is_unchanged(),
                 });
                 let appender = Appender { origin, acks, led_since: None, admission, client };
-                self.append(&replicas.disks, batch, appender, now)
+                let appended = self.append(&replicas.disks, batch, appender, now);
+                appended.map_err(|refused| self.doubt_gap(refused, &batch.header, &replicas.refused_openings, now))
             }
             (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
             (Ok(_), Some(rejected)) if rejected.may_be_stale && !has_read_schemas => return Ok(None),
@@ -305,23 +316,24 @@ impl<F: Files> Partition<F> {
                 ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
             return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start(), now.instant));
         }
-        // A client can change its stand-in at any time, and that has the effect of an election.
-        let elected_at = if relayed.is_some() || self.may_have_stand_ins() {
+        // A client changes its broker after an election, but its stand-in at any time.
+        let may_have_moved_at = if relayed.is_some() || self.may_have_stand_ins() {
             Some(now.instant)
         } else {
             (LeaderEpoch(0) < role.led_since).then_some(role.elected_at)
         };
         // With acks=0 nothing is retried.
-        if acks != Acks::None && elected_at.is_some_and(|at| refused.demands_retry(header, &self.name, at, now.instant))
-        {
-            let message = format!(
-                "Producer {} is unknown here, and a batch before sequence {} may have gone to an earlier leader. Send it again.",
-                producer.0, first_sequence.0
-            );
-            // Every client retries this code. OUT_OF_ORDER_SEQUENCE_NUMBER is fatal in librdkafka if no batch is missing.
-            return Err(NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() });
-        }
-        Ok(())
+        let demands_retry = |at| acks != Acks::None && refused.demands_retry(header, &self.name, at, now.instant);
+        if may_have_moved_at.is_some_and(demands_retry) { Err(NotWritten::too_early(header)) } else { Ok(()) }
+    }
+
+    /// Turns the first refusal of a sequence into a retry, if a stand-in may still hold the batch before it. Java's client
+    /// aborts its transaction if it hears of the gap after that batch has succeeded.
+    fn doubt_gap(&self, error: NotWritten, header: &BatchHeader, refused: &RefusedOpenings, now: Now) -> NotWritten {
+        let may_be_early = error.code == ErrorCode::OutOfOrderSequenceNumber
+            && self.may_have_stand_ins()
+            && refused.demands_retry(header, &self.name, now.instant, now.instant);
+        if may_be_early { NotWritten::too_early(header) } else { error }
     }
 
     /// Runs a function that may advance the log start, and publishes the new start before the log is unlocked.

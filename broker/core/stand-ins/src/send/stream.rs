@@ -6,18 +6,17 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_peers::{PeerError, Peers};
 use ottla_records::BatchHeader;
-use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
+use ottla_vocabulary::{BrokerEpoch, Duration, Instant, NodeId, Offset};
 use ottla_waiting::before;
 use ottla_wire::{ErrorCode, FetchRequest};
 
 use crate::messages;
 use crate::outbox::Entry;
-use crate::produce::{Outcome, Produce, Receipt, Refusal, StreamId};
+use crate::produce::{Produce, Receipt, Refusal, StreamId};
 use crate::stand_ins::StandIns;
 
-/// The error of a batch whose stream has failed. As after an election, it may have been appended, and clients ask for
-/// metadata before they retry.
-pub(super) const LOST: ErrorCode = ErrorCode::NotLeaderOrFollower;
+/// The error of a batch whose stream has failed. Clients retry, and know that the batch may have been appended.
+pub(super) const LOST: ErrorCode = ErrorCode::RequestTimedOut;
 
 /// How long an unused stream keeps its connections. It is far below the default of `connections.max.idle.ms`.
 const IDLE_MAX: Duration = Duration::from_secs(30);
@@ -43,12 +42,18 @@ impl<F: Files> StandIns<F> {
         }
         // The next stream must not begin before the losses are noted.
         while !self.outbox.update(|outbox| outbox.end_if_idle(leader)) {
-            self.outbox.update(|outbox| outbox.drain(leader)).into_iter().for_each(|lost| self.reply(lost, Vec::new()));
+            self.outbox
+                .update(|outbox| outbox.drain(leader))
+                .into_iter()
+                .for_each(|lost| self.reply(lost, Receipt::default()));
         }
     }
 
     /// Passes outcomes to the client. The batches without one are lost.
-    fn reply(&self, Entry { produce, replies, .. }: Entry, outcomes: Vec<Outcome>) {
+    fn reply(&self, Entry { produce, replies, account, .. }: Entry, Receipt { outcomes, busy, .. }: Receipt) {
+        if let Some(account) = account {
+            account.charge(Instant { nanos: self.now().nanos.saturating_sub(busy.as_nanos() as u64) });
+        }
         let outcomes = outcomes.into_iter().chain(std::iter::repeat(Err(LOST.into())));
         for ((batch, reply), outcome) in produce.batches.iter().zip(replies).zip(outcomes) {
             self.note_opening(batch.opening(), &outcome);
@@ -60,8 +65,9 @@ impl<F: Files> StandIns<F> {
 impl<F: Files> Stream<'_, F> {
     async fn deliver_until_idle(&self) -> Result<(), Refusal> {
         let StandIns { outbox, disks, replicas, .. } = &**self.stand_ins;
+        let bytes_max = self.stand_ins.delivery_bytes_max();
         loop {
-            let next = outbox.until(Offset::ZERO, |outbox, _| outbox.next_delivery(self.leader));
+            let next = outbox.until(Offset::ZERO, |outbox, _| outbox.next_delivery(self.leader, bytes_max));
             let Some((first, mut produces)) = before(disks.sleep(IDLE_MAX), next).await else {
                 if outbox.update(|outbox| outbox.end_if_idle(self.leader)) {
                     return Ok(());
@@ -102,9 +108,9 @@ impl<F: Files> Stream<'_, F> {
             };
             let Ok(receipts) = receipts else { return };
             seen += receipts.len() as i64;
-            for (number, outcomes) in receipts {
-                if let Some(entry) = outbox.update(|outbox| outbox.remove(self.leader, number)) {
-                    self.stand_ins.reply(entry, outcomes);
+            for receipt in receipts {
+                if let Some(entry) = outbox.update(|outbox| outbox.remove(self.leader, receipt.number)) {
+                    self.stand_ins.reply(entry, receipt);
                 }
             }
         }

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_metadata::image::Topic;
 use ottla_peers::{PeerAnswer, PeerError};
 use ottla_replicas::fetch_sessions::{BorrowedSession, PartitionAnswer};
 use ottla_replicas::partition::{PartitionRequest, Read};
@@ -18,7 +19,7 @@ use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
 use super::response::{Copied, answer_consumer};
 use crate::call::{
-    Answer, Apis, Context, DescriptorOf, OwnedContext, PartitionWork, Referral, Referrals, TopicWork, routing, topics,
+    Answer, Apis, Context, DescriptorOf, OwnedContext, PartitionWork, Referral, Referrals, TopicWork, topics,
 };
 
 /// The most bytes to read from one leader, unless its first batch is larger. Unlike local records, they pass through memory.
@@ -57,7 +58,10 @@ impl Routed {
         let own = context.view.node_id;
         let is_candidate = || choice::candidates(image, partition).any(|(node, _)| node == own);
         let serves = if choice::is_diskless(image, topic) && is_candidate() {
-            apis.node.stand_ins.as_ref().is_some_and(|stand_ins| stand_ins.represented(image, id, index).is_some())
+            apis.node
+                .stand_ins
+                .as_ref()
+                .is_some_and(|stand_ins| stand_ins.leader_if_standing_in(image, id, index).is_some())
         } else {
             partition.leader == Some(own) || (self.has_rack && partition.isr.contains(&own))
         };
@@ -75,10 +79,10 @@ impl Routed {
         let mut referrals = Referrals::new(apis, context);
         for (position, PartitionAnswer { place, read, .. }) in answers.iter_mut().enumerate() {
             let Some(topic) = topics::of_key(context, &place.topic) else { continue };
-            read.leader.take_if(|_| !routing::may_hint(context, Some(topic)));
-            let leads = topic.partition(place.partition).is_some_and(|one| one.leader == Some(context.view.node_id));
-            if !leads && (read.code == ErrorCode::OffsetOutOfRange || read.diverging.is_some()) {
-                // The result unless the leader answers.
+            if matches!(read.code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch) {
+                read.leader = apis.leaders(context).hint(context, topic, place.partition);
+            } else if is_in_doubt(apis, context, (topic, place.partition), read) {
+                // This stays if the leader does not answer.
                 *read = Read::failed(ErrorCode::NotLeaderOrFollower);
                 if let Some(asked) = session.asked(place) {
                     referrals.add(position, topic.id, place.partition, asked);
@@ -128,6 +132,18 @@ impl Referral for Routed {
         let response: FetchResponse<'_> = answer.read()?;
         Ok(response.responses.iter().flat_map(|topic| Vec::from_iter(&topic.partitions)).map(outcome).collect())
     }
+}
+
+/// Returns whether a read would reset a consumer that may take this follower for the leader.
+fn is_in_doubt<F: Files>(
+    apis: &Apis<F>,
+    context: &Context<'_>,
+    (topic, index): (&Topic, PartitionIndex),
+    read: &Read,
+) -> bool {
+    (read.code == ErrorCode::OffsetOutOfRange || read.diverging.is_some())
+        && topic.partition(index).is_some_and(|partition| partition.leader != Some(context.view.node_id))
+        && apis.node.stand_ins.as_ref().is_some_and(|stand_ins| stand_ins.concerns(topic.id, index))
 }
 
 fn outcome(data: PartitionData<'_>) -> (Read, Vec<u8>) {

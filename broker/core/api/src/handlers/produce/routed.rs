@@ -1,15 +1,19 @@
 //! Splits the produce of a routed client: the stand-ins hold its diskless batches, and the others take the ordinary path.
+//!
+//! The transactional batches of other clients are held too, but only in a queue. On the ordinary path they do not overlap,
+//! and librdkafka would wait for one upload for each partition.
 
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_records::crc::crc32c_of_two;
 use ottla_replicas::produce::ProduceOptions;
-use ottla_stand_ins::{Held, StandIns, Terms};
+use ottla_stand_ins::{Held, RequestFields, StandIns};
 use ottla_waiting::{BoxFuture, MaybeReady};
+use ottla_wire::ErrorCode;
 
 use super::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes, own_weight};
-use crate::call::{Context, Job, PartitionWork, TopicWork};
+use crate::call::{Apis, Context, Job, PartitionWork, TopicWork, routing};
 
 /// The held bytes that weigh as much as a batch. A connection then holds about 32 MiB at most.
 const HELD_BYTES_OF_WEIGHT: usize = 4096;
@@ -25,18 +29,21 @@ pub(super) fn hold<'a, F: Files>(
     (transactional_id, options): (Option<&str>, &ProduceOptions),
     write: impl FnOnce(Batches<'a>) -> (Outcomes<'a>, Option<usize>),
 ) -> (Outcomes<'a>, Option<usize>) {
-    let terms = Terms {
+    if !topics.iter().any(|topic| topic.partitions.iter().any(|one| stand_ins.concerns(topic.id, one.index))) {
+        return write(topics);
+    }
+    let fields = RequestFields {
         connection: crc32c_of_two(context.peer.address.to_string().as_bytes(), context.peer.listener.name.as_bytes()),
         transactional_id: transactional_id.map(Arc::from),
         version: options.version,
         acks: options.acks,
-        arrived: context.now.instant,
-        timeout: options.timeout,
+        deadline: RequestFields::deadline(context.now.instant, options.timeout),
+        is_routed: routing::is_routed(context),
     };
     let batches = Vec::from_iter(topics.iter().flat_map(|topic| {
         topic.partitions.iter().filter_map(|partition| Some((topic.id, partition.index, partition.work.ok()?)))
     }));
-    let Held { outcomes, may_overlap } = stand_ins.hold(context.view.image, &terms, &batches);
+    let Held { outcomes, may_overlap } = stand_ins.hold(context.view.image, &fields, &batches);
     if outcomes.iter().all(Option::is_none) {
         return write(topics);
     }
@@ -50,6 +57,20 @@ pub(super) fn hold<'a, F: Files>(
         Err(written) => MaybeReady::Later(Box::pin(async { flatten(written.await) })),
     };
     (Err(Box::pin(merge(held, written))), overlap.filter(|_| may_overlap).map(|others| others + weight))
+}
+
+/// Tells a routed client where to send the batches that have missed their leader.
+pub(super) fn hint_stand_ins<F: Files>(apis: &Apis<F>, context: &Context<'_>, topics: &mut [TopicWork<'_, Outcome>]) {
+    for TopicWork { id, partitions, .. } in topics {
+        for PartitionWork { index, work } in partitions {
+            if let Err(refused) = work
+                && refused.code == ErrorCode::NotLeaderOrFollower
+                && let Some(topic) = context.view.image.topics.get(*id)
+            {
+                refused.leader = apis.leaders(context).hint(context, topic, *index);
+            }
+        }
+    }
 }
 
 /// Removes the held batches from `topics`. Returns all partitions of the request, with the outcomes of the held ones.

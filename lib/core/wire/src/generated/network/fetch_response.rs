@@ -543,18 +543,21 @@ pub struct Receipt<'a> {
     /// Versions 12+.
     pub number: i64,
     /// Versions 12+.
+    pub busy_micros: u32,
+    /// Versions 12+.
     pub batches: Array<'a, BatchReceipt<'a>>,
 }
 
 impl<'a> Element<'a> for Receipt<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self { number: reader.int64()?, batches: reader.array(form)? };
+        let value = Self { number: reader.int64()?, busy_micros: reader.uint32()?, batches: reader.array(form)? };
         reader.skip_tags()?;
         Ok(value)
     }
 
     fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
         writer.int64(self.number);
+        writer.uint32(self.busy_micros);
         writer.array(&self.batches, form)?;
         writer.unsigned_varint(0);
         Ok(())
