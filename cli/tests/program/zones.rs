@@ -65,3 +65,38 @@ fn status_refuses_a_bad_price_and_shows_no_cost_without_racks() {
     let report: Value = serde_json::from_str(&shell.run("ottla status --output json")).unwrap();
     assert_eq!(report.get("zoneCosts"), Some(&Value::Null));
 }
+
+#[test]
+fn a_client_id_that_brokers_route_still_shows_the_real_leaders_and_their_costs() {
+    let store = tempfile::tempdir().unwrap();
+    std::fs::write(store.path().join("ottla-store"), "").unwrap();
+    let properties = |id: i32| {
+        let fixed = [
+            "remote.log.storage.system.enable=true",
+            "rsm.config.storage.backend.class=FileSystemStorage",
+            "ottla.diskless.parcel.min.bytes=0",
+            "ottla.diskless.listener.zones=CLIENTS:zone-1",
+        ];
+        let own = [format!("rsm.config.storage.root={}", store.path().display()), format!("broker.rack=zone-{id}")];
+        fixed.map(str::to_owned).into_iter().chain(own).collect()
+    };
+    let mut cluster = Cluster::start_with(Shape::Combined(3), properties).unwrap();
+    cluster.create("orders", 3, 3, 2).unwrap();
+    let shell = Shell::new(&cluster.brokers()[&1]);
+    shell.run("seq -f %01024.0f 3000 | ottla produce orders");
+    shell.run("ottla topics alter orders --config diskless.enable=true --config compression.type=lz4");
+    until("the status knows the settings of the topic and the brokers", || {
+        let text = shell.run("ottla status --zone-price 1000 -X client.id=shop");
+        let expected = ["is diskless and may recompress", "unless they are routed already", "already look up zones"];
+        anyhow::ensure!(expected.iter().all(|words| text.contains(words)), "{text}");
+        Ok(Some(()))
+    })
+    .unwrap();
+    until("all client ids see the same leaders", || {
+        let leaders = ["ottla-admin", "shop", "shop,diskless_az=zone-2"]
+            .map(|id| shell.cells(&format!("ottla topics describe orders -X client.id={id}"), "leader"));
+        anyhow::ensure!(leaders.iter().all(|seen| *seen == leaders[0]), "{leaders:?}");
+        Ok(Some(()))
+    })
+    .unwrap();
+}

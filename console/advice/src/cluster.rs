@@ -67,6 +67,10 @@ pub struct TopicSettings {
     pub is_tiered: bool,
     /// `diskless.enable`.
     pub is_diskless: bool,
+    /// `ottla.import`.
+    pub is_importing: bool,
+    /// Whether `compression.type` is other than `producer`.
+    pub recompresses: bool,
     /// Whether `cleanup.policy` includes `compact`.
     pub is_compacted: bool,
     /// `retention.ms`; `None` if it is unlimited or the topic is only compacted.

@@ -3,10 +3,11 @@
 //! [`estimate`] takes the facts about a cluster, the loads of its replicas and a price. A rack counts as a zone. The
 //! result is deliberately not a finding: a cost is no fault, and must not change the health of a cluster.
 //!
-//! Reading order: `price`, `crossings`, `store`, `sentences`.
+//! Reading order: `price`, `crossings`, `store`, `routing`, `sentences`.
 
 mod crossings;
 mod price;
+mod routing;
 mod sentences;
 mod store;
 
@@ -15,7 +16,8 @@ use std::collections::BTreeMap;
 use ottla_vocabulary::{Duration, NodeId};
 use serde::Serialize;
 
-use self::crossings::{Crossings, Racks};
+use self::crossings::{Crossings, Mode, Racks};
+use self::routing::Routing;
 use self::store::Uploads;
 use crate::ClusterFacts;
 
@@ -68,6 +70,8 @@ pub struct BrokerSettings {
     pub has_store: bool,
     /// Whether `replica.selector.class` is set.
     pub has_selector: bool,
+    /// Whether `ottla.diskless.listener.zones` or `ottla.diskless.address.listeners` is set.
+    pub locates_clients: bool,
     /// `ottla.diskless.window.ms`.
     pub window: Duration,
     /// `ottla.diskless.parcel.min.bytes`.
@@ -84,6 +88,8 @@ pub struct Estimate {
     pub price_per_gib: Price,
     /// The sum of all causes; `None` if the traffic is not known.
     pub dollars_per_month: Option<f64>,
+    /// The sum if all clients of diskless topics are routed to their zones already.
+    pub dollars_per_month_min: Option<f64>,
     /// The cost by cause; empty if nothing is written or read.
     pub causes: Vec<Cost>,
     /// The cost of finishing the moves under way, which is paid once and is not part of the sum.
@@ -104,6 +110,8 @@ pub struct Cost {
     pub bytes_per_second: Option<f64>,
     /// Their cost.
     pub dollars_per_month: f64,
+    /// Whether the figures include clients that may be routed to their zones, and then cross none.
+    pub is_upper_bound: bool,
 }
 
 /// A cause of cost.
@@ -135,7 +143,7 @@ pub struct Moves {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Saving {
-    /// Its key: `diskless.enable` or `client.rack`.
+    /// Its key: `diskless.enable`, `client.rack`, or `client.id` for routing.
     pub setting: &'static str,
     /// The saving, after the cost of the store's requests.
     pub dollars_per_month: f64,
@@ -150,8 +158,14 @@ pub struct Saving {
 /// The brokers' defaults.
 impl Default for BrokerSettings {
     fn default() -> BrokerSettings {
-        let window = Duration::from_millis(250);
-        BrokerSettings { has_store: false, has_selector: false, window, parcel_bytes_min: 128 << 10 }
+        let window = Duration::from_millis(200);
+        BrokerSettings {
+            has_store: false,
+            has_selector: false,
+            locates_clients: false,
+            window,
+            parcel_bytes_min: 128 << 10,
+        }
     }
 }
 
@@ -176,23 +190,37 @@ pub fn estimate(
         .value
         .iter()
         .map(|(name, topic)| Crossings::measure(name, topic, replicas.get(name).map_or(&[], Vec::as_slice), &racks));
-    let all = Vec::from_iter(measured);
+    let mut all = Vec::from_iter(measured);
+    let without_store = discount_without_store(&mut all, settings);
+    let diskless = Vec::from_iter(all.iter().filter(|topic| topic.is_diskless()));
     let mut uploads = Uploads::new(settings.unwrap_or_default());
-    all.iter().filter(|topic| topic.is_diskless == Some(true)).for_each(|topic| uploads.add(topic));
-    let causes = if all.iter().any(|topic| topic.is_busy) { causes(&all, &uploads, price) } else { Vec::new() };
+    diskless.iter().for_each(|topic| uploads.add(&topic.leaders));
+    let routing = Routing::of(&diskless, uploads.settings, price);
+    let is_busy = all.iter().any(|topic| topic.is_busy);
+    let causes = if is_busy { causes(&all, &uploads, &routing, price) } else { Vec::new() };
     let total = causes.iter().fold(0.0, |sum, cost| sum + cost.dollars_per_month);
+    let total_min = (total - routing.sum()).max(0.0);
     let moving = all.iter().map(|topic| topic.moving_bytes).fold(0, u64::saturating_add);
     let has_others = replicas.keys().any(|name| !topics.value.contains_key(name));
-    let mut notes = Vec::from_iter((!causes.is_empty()).then(|| sentences::assumptions(racks.count)));
+    let mut notes = Vec::from_iter(is_busy.then(|| sentences::assumptions(racks.count)));
+    notes.extend(sentences::range(total_min, total));
     notes.extend(sentences::omissions(&all, &racks, has_others));
+    notes.extend(without_store);
     notes.extend(sentences::below_minimum(&uploads));
-    let savings = [diskless_saving(&all, uploads, settings, price), consumer_saving(&all, settings, price)];
+    notes.extend(Some(uploads.loss(price)).filter(|loss| SAVING_MIN <= *loss).map(sentences::loss));
+    let (advised, saved) = choose_diskless(&all, uploads, price);
+    let savings = [
+        (!advised.is_empty()).then(|| sentences::diskless(&advised, saved, settings)),
+        routing_saving([diskless, advised].concat(), settings, price),
+        consumer_saving(&all, settings, price),
+    ];
     let mut savings = Vec::from_iter(savings.into_iter().flatten());
     savings.sort_by(|one, other| other.dollars_per_month.total_cmp(&one.dollars_per_month));
     Some(Estimate {
-        summary: sentences::summary(racks.count, (!causes.is_empty()).then_some(total), price),
+        summary: sentences::summary(racks.count, is_busy.then_some([total_min, total]), price),
         price_per_gib: price,
         dollars_per_month: Some(total),
+        dollars_per_month_min: Some(total_min),
         causes,
         moves: (0 < moving).then(|| sentences::moves(moving, price)),
         savings,
@@ -200,53 +228,71 @@ pub fn estimate(
     })
 }
 
-fn causes(all: &[Crossings<'_>], uploads: &Uploads, price: Price) -> Vec<Cost> {
+/// Counts diskless topics as ordinary if the brokers no longer have a store, and returns a note that says so.
+fn discount_without_store(all: &mut [Crossings<'_>], settings: Option<BrokerSettings>) -> Option<String> {
+    if settings?.has_store || !all.iter().any(Crossings::is_diskless) {
+        return None;
+    }
+    all.iter_mut().filter(|topic| topic.is_diskless()).for_each(|topic| topic.mode = Mode::Ineligible);
+    Some(sentences::NO_STORE.to_owned())
+}
+
+fn causes(all: &[Crossings<'_>], uploads: &Uploads, routing: &Routing, price: Price) -> Vec<Cost> {
     let sum = |rate: fn(&Crossings<'_>) -> f64| all.iter().fold(0.0, |sum, topic| sum + rate(topic));
-    let ordinary = sum(|topic| if topic.is_diskless == Some(true) { 0.0 } else { topic.replication() });
+    let ordinary = sum(|topic| if topic.is_diskless() { 0.0 } else { topic.replication() });
     let (direct, requests) = uploads.bill();
     let rates = [
-        (Cause::Replication, ordinary + direct),
-        (Cause::Producers, sum(|topic| topic.producers)),
-        (Cause::Consumers, sum(|topic| topic.consumers)),
+        (Cause::Replication, ordinary + direct, false),
+        (Cause::Producers, sum(|topic| topic.producers), 0.0 < routing.producers),
+        (Cause::Consumers, sum(|topic| topic.consumers), 0.0 < routing.consumers),
     ];
-    let costs = rates.map(|(cause, rate)| Cost {
+    let costs = rates.map(|(cause, rate, is_upper_bound)| Cost {
         cause,
         bytes_per_second: Some(rate),
         dollars_per_month: price.per_month(rate),
+        is_upper_bound,
     });
-    let store = Cost { cause: Cause::StoreRequests, bytes_per_second: None, dollars_per_month: requests };
+    let store = Cost {
+        cause: Cause::StoreRequests,
+        bytes_per_second: None,
+        dollars_per_month: requests,
+        is_upper_bound: false,
+    };
     costs.into_iter().chain((0.0 < requests).then_some(store)).collect()
 }
 
+/// Returns the topics that should become diskless, and the dollars per month that this saves.
+///
 /// Topics share a broker's uploads, so several may pay together although none pays alone. This adds them from the
 /// largest down, and keeps those up to the last that has lowered the cost noticeably.
-fn diskless_saving(
-    all: &[Crossings<'_>],
-    mut uploads: Uploads,
-    settings: Option<BrokerSettings>,
-    price: Price,
-) -> Option<Saving> {
-    // The brokers refuse the setting for Kafka's own topics, and other internal ones are not the user's to change.
-    let candidates = all.iter().filter(|topic| topic.is_diskless == Some(false) && !topic.name.starts_with("__"));
+fn choose_diskless<'a>(all: &'a [Crossings<'a>], mut uploads: Uploads, price: Price) -> (Vec<&'a Crossings<'a>>, f64) {
+    let candidates = all.iter().filter(|topic| topic.mode == Mode::Ordinary);
     let mut candidates = Vec::from_iter(candidates.map(|topic| (topic, topic.replication())));
     candidates.sort_by(|(_, one), (_, other)| other.total_cmp(one));
     let (mut without, mut best, mut chosen) = (uploads.dollars_per_month(price), 0.0, 0);
     for (count, (topic, rate)) in (1..).zip(&candidates) {
-        uploads.add(topic);
+        uploads.add(&topic.leaders);
         without += price.per_month(*rate);
         let saved = without - uploads.dollars_per_month(price);
         if best + SAVING_MIN <= saved {
             (best, chosen) = (saved, count);
         }
     }
-    let topics = Vec::from_iter(candidates[..chosen].iter().map(|(topic, _)| topic.name.to_owned()));
-    (0 < chosen).then(|| sentences::diskless(topics, best, settings))
+    (candidates[..chosen].iter().map(|(topic, _)| *topic).collect(), best)
+}
+
+/// Takes the topics that are diskless, and those that should be.
+fn routing_saving(mut topics: Vec<&Crossings<'_>>, settings: Option<BrokerSettings>, price: Price) -> Option<Saving> {
+    let saved = Routing::of(&topics, settings.unwrap_or_default(), price).sum();
+    let avoidable = |topic: &Crossings<'_>| topic.producers_avoidable + topic.consumers_avoidable;
+    topics.retain(|topic| 0.0 < avoidable(topic));
+    topics.sort_by(|one, other| avoidable(other).total_cmp(&avoidable(one)));
+    (SAVING_MIN <= saved).then(|| sentences::routing(&topics, saved, settings))
 }
 
 fn consumer_saving(all: &[Crossings<'_>], settings: Option<BrokerSettings>, price: Price) -> Option<Saving> {
-    let mut topics = Vec::from_iter(all.iter().filter(|topic| 0.0 < topic.consumers_avoidable));
+    let mut topics = Vec::from_iter(all.iter().filter(|topic| !topic.is_diskless() && 0.0 < topic.consumers_avoidable));
     topics.sort_by(|one, other| other.consumers_avoidable.total_cmp(&one.consumers_avoidable));
     let saved = price.per_month(topics.iter().map(|topic| topic.consumers_avoidable).sum());
-    let names = topics.iter().map(|topic| topic.name.to_owned()).collect();
-    (SAVING_MIN <= saved).then(|| sentences::nearest_replica(names, saved, settings))
+    (SAVING_MIN <= saved).then(|| sentences::nearest_replica(&topics, saved, settings))
 }

@@ -4,11 +4,12 @@
 //! A request that fails becomes a gap in the facts, and the others are still made: advice is needed most when parts of
 //! a cluster do not answer. Every request has the timeout of the connection's settings.
 //!
-//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`].
+//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, `real_leaders`, [`conditions()`].
 
 mod cluster;
 mod conditions;
 mod group;
+mod real_leaders;
 mod unread;
 mod zones;
 
@@ -24,9 +25,12 @@ use ottla_vocabulary::Timestamp;
 
 pub use cluster::{Observation, is_balance_meaningful};
 pub use conditions::conditions;
+pub use real_leaders::with_real_leaders;
 
 /// The keys behind [`TopicSettings`].
-const TOPIC_KEYS: [&str; 8] = [
+const TOPIC_KEYS: [&str; 10] = [
+    "compression.type",
+    "ottla.import",
     "diskless.enable",
     "remote.storage.enable",
     "min.insync.replicas",
@@ -50,6 +54,7 @@ impl Observer {
     /// # Errors
     /// If none does.
     pub async fn connect(bootstrap: &[String], settings: Settings) -> Result<Observer, ClientError> {
+        let settings = with_real_leaders(settings);
         let relay = Relay::new(bootstrap, settings.clone());
         Ok(Observer { admin: Admin::connect(bootstrap, settings).await?, relay })
     }
@@ -72,6 +77,8 @@ impl Observer {
                 allows_unclean_election: text("unclean.leader.election.enable") == Some("true"),
                 is_tiered: text("remote.storage.enable") == Some("true"),
                 is_diskless: text("diskless.enable") == Some("true"),
+                is_importing: text("ottla.import") == Some("true"),
+                recompresses: text("compression.type").is_some_and(|codec| codec != "producer"),
                 is_compacted: text("cleanup.policy")?.contains("compact"),
                 retention: limit("retention.ms").map(Duration::from_millis),
                 retention_bytes: limit("retention.bytes"),

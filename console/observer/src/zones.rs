@@ -19,9 +19,13 @@ impl Observer {
         // Brokers describe their own keys only where they are set.
         let (number, default) = (|key: &str| text(key)?.trim().parse::<u32>().ok(), BrokerSettings::default());
         let window_ms = number("ottla.diskless.window.ms").filter(|ms| 0 < *ms);
+        // Brokers withhold the values of the keys that locate clients.
+        let is_withheld = |key: &str| configs.get(key).is_some_and(|config| config.is_sensitive);
+        let is_set = |key: &str| is_withheld(key) || text(key).is_some_and(|value| !value.trim().is_empty());
         Some(BrokerSettings {
             has_store: text("remote.log.storage.system.enable") == Some("true"),
-            has_selector: text("replica.selector.class").is_some_and(|class| !class.is_empty()),
+            has_selector: is_set("replica.selector.class"),
+            locates_clients: is_set("ottla.diskless.listener.zones") || is_set("ottla.diskless.address.listeners"),
             window: window_ms.map_or(default.window, |ms| Duration::from_millis(ms.into())),
             parcel_bytes_min: number("ottla.diskless.parcel.min.bytes").unwrap_or(default.parcel_bytes_min),
         })

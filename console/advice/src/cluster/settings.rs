@@ -17,7 +17,7 @@ struct Rule {
     remedy: &'static str,
 }
 
-const RULES: [Rule; 5] = [
+const RULES: [Rule; 6] = [
     Rule {
         find: |topic, _| (factor(topic) == 1).then(|| "replication factor 1".to_owned()),
         verbs: ["has", "have"],
@@ -54,6 +54,16 @@ const RULES: [Rule; 5] = [
         what: "partitions whose replicas are all in one rack",
         why: "The loss of that rack takes them offline, although the cluster has other racks.",
         remedy: "`ottla balance` spreads replicas over the racks.",
+    },
+    Rule {
+        find: |topic, _| {
+            let found = topic.settings.filter(|settings| settings.is_diskless && settings.recompresses);
+            found.map(|_| "diskless.enable=true, and compression.type is not producer".to_owned())
+        },
+        verbs: ["is", "are"],
+        what: "diskless and may recompress batches",
+        why: "If a producer is routed to its zone and uses another codec, its batches are uploaded twice and wait twice.",
+        remedy: "Set compression.type to producer on the topic, and choose the codec in the producers.",
     },
 ];
 

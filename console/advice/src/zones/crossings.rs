@@ -1,6 +1,6 @@
 //! The bytes of one topic that cross zones, from the placement and the loads of its replicas.
 //!
-//! Brokers do not know where most clients are, so clients count as spread evenly over the zones.
+//! The loads do not show where clients are, so clients count as spread evenly over the zones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,17 +17,34 @@ pub(super) struct Racks<'a> {
     pub(super) missing: BTreeSet<NodeId>,
 }
 
+/// How the records of a topic reach its followers.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Mode {
+    /// Its settings are not known, so it counts as ordinary.
+    #[default]
+    Unknown,
+    /// Directly, and it could be diskless.
+    Ordinary,
+    /// Directly, and it has to stay so.
+    Ineligible,
+    /// Through the store.
+    Diskless,
+}
+
 /// The traffic of a topic between zones. Rates are in bytes per second.
 #[derive(Default)]
 pub(super) struct Crossings<'a> {
     pub(super) name: &'a str,
-    /// `None` if its settings are not known.
-    pub(super) is_diskless: Option<bool>,
+    pub(super) mode: Mode,
     /// Whether anything is written or read.
     pub(super) is_busy: bool,
     /// Its replication, by leader.
     pub(super) leaders: BTreeMap<NodeId, Outflow>,
+    /// Its writes if all producers are routed, by the broker that receives them. A leader stands in for itself.
+    pub(super) stand_ins: BTreeMap<NodeId, Outflow>,
     pub(super) producers: f64,
+    /// The part of `producers` that a replica in the producer's zone could receive.
+    pub(super) producers_avoidable: f64,
     pub(super) consumers: f64,
     /// The part of `consumers` that a replica in the consumer's zone could serve.
     pub(super) consumers_avoidable: f64,
@@ -37,7 +54,7 @@ pub(super) struct Crossings<'a> {
     pub(super) unmeasured: usize,
 }
 
-/// What a leader replicates to other zones.
+/// The records that a broker receives from producers, and that other zones need.
 #[derive(Default)]
 pub(super) struct Outflow {
     /// The bytes per second of one copy.
@@ -79,8 +96,14 @@ impl<'a> Racks<'a> {
 
 impl<'a> Crossings<'a> {
     pub(super) fn measure(name: &'a str, topic: &Topic, replicas: &[Replica], racks: &Racks<'_>) -> Crossings<'a> {
-        let is_diskless = topic.settings.map(|settings| settings.is_diskless);
-        let (mut crossings, mut reads) = (Crossings { name, is_diskless, ..Crossings::default() }, Reads::default());
+        let mode = match topic.settings {
+            None => Mode::Unknown,
+            Some(settings) if settings.is_diskless => Mode::Diskless,
+            // Brokers refuse the setting for imports and Kafka's own topics. Other internal ones are not the user's.
+            Some(settings) if settings.is_importing || name.starts_with("__") => Mode::Ineligible,
+            Some(_) => Mode::Ordinary,
+        };
+        let (mut crossings, mut reads) = (Crossings { name, mode, ..Crossings::default() }, Reads::default());
         let mut sorted = Vec::from_iter(replicas);
         sorted.sort_by_key(|replica| replica.partition);
         for (number, partition) in (0..).zip(&topic.partitions) {
@@ -97,6 +120,10 @@ impl<'a> Crossings<'a> {
         crossings
     }
 
+    pub(super) fn is_diskless(&self) -> bool {
+        self.mode == Mode::Diskless
+    }
+
     /// Returns the bytes per second that followers in other zones need.
     pub(super) fn replication(&self) -> f64 {
         self.leaders.values().fold(0.0, |sum, outflow| sum + outflow.copied)
@@ -111,16 +138,7 @@ impl<'a> Crossings<'a> {
         if racks.missing.contains(&leader.broker) {
             return;
         }
-        let written = f64::from(load.bytes_in);
-        self.producers += written * racks.share_outside(1);
-        // A follower that is away counts too, because it will copy the same bytes later.
-        let remote = Vec::from_iter(partition.replicas.iter().filter(|id| racks.differ(leader.broker, **id)));
-        if 0.0 < written && !remote.is_empty() {
-            let outflow = self.leaders.entry(leader.broker).or_default();
-            outflow.written += written;
-            outflow.copied += written * remote.len() as f64;
-            outflow.followers.extend(remote);
-        }
+        self.add_writes(partition, leader.broker, load.bytes_in.into(), racks);
         let zones = BTreeSet::from_iter(partition.replicas.iter().filter_map(|id| racks.of_broker.get(id))).len();
         for copy in copies {
             let read = copy.load.map_or(0.0, |load| f64::from(load.bytes_out));
@@ -134,5 +152,33 @@ impl<'a> Crossings<'a> {
                 }
             }
         }
+    }
+
+    fn add_writes(&mut self, partition: &Partition, leader: NodeId, written: f64, racks: &Racks<'_>) {
+        self.producers += written * racks.share_outside(1);
+        // A follower that is away counts too, because it will copy the same bytes later.
+        let remote = |from: NodeId| partition.replicas.iter().copied().filter(move |id| racks.differ(from, *id));
+        let copies = remote(leader).count();
+        if written <= 0.0 || copies == 0 {
+            return;
+        }
+        self.leaders.entry(leader).or_default().add(written, copies, remote(leader));
+        let stand_ins = BTreeMap::from_iter(remote(leader).map(|id| (racks.of_broker[&id], id)));
+        let of_zone = written / racks.count as f64;
+        for &id in stand_ins.values() {
+            // Without an upload, the bytes cross once more, on their way to the leader.
+            self.stand_ins.entry(id).or_default().add(of_zone, copies + 1, remote(id));
+        }
+        let routed = of_zone * stand_ins.len() as f64;
+        self.stand_ins.entry(leader).or_default().add(written - routed, copies, remote(leader));
+        self.producers_avoidable += routed;
+    }
+}
+
+impl Outflow {
+    fn add(&mut self, written: f64, crossings: usize, followers: impl Iterator<Item = NodeId>) {
+        self.written += written;
+        self.copied += written * crossings as f64;
+        self.followers.extend(followers);
     }
 }

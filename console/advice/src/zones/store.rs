@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::NodeId;
 
-use super::crossings::{Crossings, Outflow};
+use super::crossings::Outflow;
 use super::price::MONTH_SECONDS;
 use super::{BrokerSettings, Price};
 
@@ -15,7 +15,7 @@ const GET_DOLLARS: f64 = 0.4e-6;
 /// The size at which a broker begins another parcel.
 const PARCEL_BYTES_MAX: f64 = (8 << 20) as f64;
 
-/// The diskless partitions that each broker leads. All of them share its uploads.
+/// The diskless partitions that each broker leads or stands in for. All of them share its uploads.
 pub(super) struct Uploads {
     pub(super) settings: BrokerSettings,
     leaders: BTreeMap<NodeId, Outflow>,
@@ -26,9 +26,9 @@ impl Uploads {
         Uploads { settings, leaders: BTreeMap::new() }
     }
 
-    /// Counts a topic as diskless.
-    pub(super) fn add(&mut self, topic: &Crossings<'_>) {
-        for (leader, added) in &topic.leaders {
+    /// Adds the writes of a topic.
+    pub(super) fn add(&mut self, writes: &BTreeMap<NodeId, Outflow>) {
+        for (leader, added) in writes {
             let outflow = self.leaders.entry(*leader).or_default();
             outflow.written += added.written;
             outflow.copied += added.copied;
@@ -50,6 +50,11 @@ impl Uploads {
     pub(super) fn dollars_per_month(&self, price: Price) -> f64 {
         let (direct, requests) = self.bill();
         price.per_month(direct) + requests
+    }
+
+    /// Returns the dollars per month by which the requests exceed the replication that they replace.
+    pub(super) fn loss(&self, price: Price) -> f64 {
+        self.dollars_per_month(price) - price.per_month(self.leaders.values().map(|outflow| outflow.copied).sum())
     }
 
     /// Returns the leaders that get too few bytes to upload them.

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_advice::ClusterFacts;
 use ottla_advice::cluster::{Broker, Partition, Topic, TopicSettings};
 use ottla_advice::zones::{BrokerSettings, Estimate, Load, Price, Replica, Traffic, dollars, estimate};
+use ottla_advice::{ClusterFacts, inspect_cluster};
 use ottla_vocabulary::{Duration, NodeId};
 use serde_json::json;
 
@@ -32,7 +32,8 @@ impl Cluster {
         let broker = |rack: char| Broker { is_fenced: false, rack: (rack != '-').then(|| rack.to_string()) };
         let brokers = Some(seen((0..).map(NodeId).zip(racks.chars().map(broker)).collect()));
         let facts = ClusterFacts { brokers, topics: Some(seen(BTreeMap::new())), ..ClusterFacts::default() };
-        Cluster { facts, replicas: BTreeMap::new(), settings: Some(BrokerSettings::default()), price: Price::default() }
+        let settings = Some(BrokerSettings { window: Duration::from_millis(250), ..BrokerSettings::default() });
+        Cluster { facts, replicas: BTreeMap::new(), settings, price: Price::default() }
     }
 
     /// Adds a topic. Each partition gets `written` MiB/s, and consumers read `read` MiB/s from its replicas in order.
@@ -53,6 +54,7 @@ impl Cluster {
 
     fn diskless(mut self, name: &str) -> Cluster {
         self.topics().get_mut(name).unwrap().settings.as_mut().unwrap().is_diskless = true;
+        self.settings.as_mut().unwrap().has_store = true;
         self
     }
 
@@ -64,15 +66,25 @@ impl Cluster {
         estimate(&self.facts, &Traffic::Measured(self.replicas.clone()), self.settings, self.price).unwrap()
     }
 
-    /// Compares the dollars of the causes, and then of each saving with its topics.
+    /// Compares the dollars of the causes, and then of each saving with its topics, except that of routing.
     #[track_caller]
     fn check(&self, expected: &str) {
         let Estimate { causes, savings, .. } = self.estimate();
         let causes = causes.iter().map(|cost| format!("{:.2}", cost.dollars_per_month));
         let savings = savings
             .iter()
+            .filter(|one| one.setting != "client.id")
             .map(|one| format!("| {} {} {:.2}", one.setting, one.topics.join(","), one.dollars_per_month));
         assert_eq!(Vec::from_iter(causes.chain(savings)).join(" "), expected);
+    }
+
+    /// Compares the lowest and the highest sum, and then the saving of routing with its topics.
+    #[track_caller]
+    fn check_routing(&self, expected: &str) {
+        let Estimate { dollars_per_month_min: low, dollars_per_month: high, savings, .. } = self.estimate();
+        let saving = savings.iter().find(|one| one.setting == "client.id");
+        let saving = saving.map(|one| format!(" | {} {:.2}", one.topics.join(","), one.dollars_per_month));
+        assert_eq!(format!("{:.2} {:.2}{}", low.unwrap(), high.unwrap(), saving.unwrap_or_default()), expected);
     }
 
     #[track_caller]
@@ -93,31 +105,35 @@ fn a_gib_that_is_produced_to_three_zones_costs_five_cents_and_a_third() {
 
 #[test]
 fn the_text_and_the_json_have_the_same_figures() {
-    let mut cluster = Cluster::new("abca").with("orders", SPREAD, 16.0, &[16.0]);
+    let mut cluster = Cluster::new("abca").with("orders", SPREAD, 16.0, &[4.0]);
     // Broker 3 is in the zone of the first partition's leader, and has copied a third of the second partition.
     let arriving = |partition| Replica { partition, broker: NodeId(3), bytes: 50 << 30, load: None };
     cluster.replicas.get_mut("orders").unwrap().extend([arriving(0), arriving(1)]);
     cluster.price = "0.04".parse().unwrap();
     let expected = "\
-Traffic between the 3 zones costs an estimated $16,425 a month, at $0.04 per GiB.
+Traffic between the 3 zones costs an estimated $13,961 a month, at $0.04 per GiB.
   replication      $9,855  96 MiB/s
   producers        $3,285  32 MiB/s
-  consumers        $3,285  32 MiB/s
+  consumers          $821  8 MiB/s
   Moves under way will copy another 100 GiB between zones, which costs $4.00 once.
   This assumes that the rates of the last hour continue, and that clients are spread evenly over the 3 zones.
 
 · save: `diskless.enable=true` on topic orders would save about $9,672 a month, after the store's requests.
-  do     Set it where producers and consumers can wait about 300 ms longer. It needs the object store of tiered \
+  do     Set it where producers and consumers can wait about 325 ms longer. It needs the object store of tiered \
 storage, which these brokers do not have yet.
 
-· save: Reading topic orders from a replica in the consumer's zone would save about $3,285 a month.
+· save: Routing the clients of topic orders to their own zones would save up to $3,285 a month, once `diskless.enable` is set.
+  do     Add `,diskless_az=ZONE` to each `client.id`, or let the brokers look up zones by listener or address. Share \
+consumers still read from the leader.
+
+· save: Reading topic orders from a replica in the consumer's zone would save about $821 a month.
   do     Set `client.rack` on each consumer to its zone, and \
 `replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector` on the brokers.";
     assert_eq!(cluster.estimate().to_string(), expected);
     let json = json!(cluster.estimate());
     assert_eq!(
         json["causes"][0],
-        json!({"cause": "replication", "bytesPerSecond": 100_663_296.0, "dollarsPerMonth": 9855.0})
+        json!({"cause": "replication", "bytesPerSecond": 100_663_296.0, "dollarsPerMonth": 9855.0, "isUpperBound": false})
     );
     assert_eq!([&json["pricePerGib"], &json["moves"]["dollars"]], [0.04, 4.0]);
 }
@@ -139,11 +155,60 @@ fn a_diskless_topic_costs_requests_instead_of_replication() {
     cluster(48.0).check("0.00 4927.50 0.00 365.82");
     // A window of 128 KiB is just uploaded, and one of 64 KiB is not.
     cluster(0.5).check("0.00 51.33 0.00 182.91");
+    cluster(0.5).says("requests cost $29 a month more than the replication that they replace.");
     cluster(0.25).check("76.99 25.66 0.00");
-    cluster(0.25)
-        .says("Diskless topics save nothing on brokers 0, 1 and 2, where they get less than 128 KiB in 250 ms.");
-    let settings = Some(BrokerSettings { window: Duration::from_secs(1), ..BrokerSettings::default() });
+    cluster(0.25).says(
+        "Diskless topics count as ordinary on brokers 0, 1 and 2, where they average less than 128 KiB in 250 ms.",
+    );
+    let settings =
+        Some(BrokerSettings { window: Duration::from_secs(1), has_store: true, ..BrokerSettings::default() });
     Cluster { settings, ..cluster(0.25) }.check("0.00 25.66 0.00 45.73");
+}
+
+#[test]
+fn a_diskless_topic_saves_nothing_without_a_store() {
+    let mut cluster = Cluster::new("abc").with("t", SPREAD, 16.0, &[]).diskless("t");
+    cluster.settings.as_mut().unwrap().has_store = false;
+    cluster.check("4927.50 1642.50 0.00");
+    cluster.check_routing("6570.00 6570.00");
+    cluster.says("Diskless topics save nothing, because the brokers have no object store.");
+}
+
+#[test]
+fn routing_saves_at_most_what_replicas_in_the_zones_of_clients_can_take() {
+    let cluster = |placement, written, read| Cluster::new("abc").with("t", placement, written, read).diskless("t");
+    cluster(SPREAD, 16.0, &[]).check_routing("182.91 1825.41 | t 1642.50");
+    // Consumers count once, and not at all if followers serve them.
+    cluster(SPREAD, 16.0, &[16.0]).check_routing("182.91 3467.91 | t 3285.00");
+    cluster(SPREAD, 16.0, &[16.0]).check("0.00 1642.50 1642.50 182.91");
+    cluster(SPREAD, 16.0, &[16.0, 16.0, 16.0]).check_routing("182.91 1825.41 | t 1642.50");
+    // One zone has no replica, and the only stand-in pays $56.7648 for uploads of its own.
+    cluster(&[&[0, 1]], 24.0, &[]).check_routing("524.15 878.01 | t 353.86");
+    cluster(&[&[0]], 24.0, &[]).check_routing("821.25 821.25");
+    // Stand-ins that get too little send the bytes to the leader.
+    cluster(SPREAD, 0.25, &[]).check_routing("102.66 102.66");
+    // The clients of an ordinary topic cannot be routed yet, so they do not lower the sum.
+    cluster(SPREAD, 8.0, &[]).with("u", SPREAD, 16.0, &[]).check_routing("6752.91 7574.16 | u,t 2463.75");
+}
+
+#[test]
+fn the_cost_of_clients_that_may_be_routed_is_an_upper_bound() {
+    let cluster = Cluster::new("abc").with("t", SPREAD, 8.0, &[8.0, 8.0, 8.0]).diskless("t");
+    cluster.says("costs an estimated $183 to $1,004 a month");
+    cluster.says("\n  producers      up to $821  16 MiB/s\n  consumers           $0.00 ");
+    cluster.says("The lower sum holds if all clients of diskless topics are routed");
+    cluster.says("would save up to $821 a month, unless they are routed already.");
+}
+
+#[test]
+fn only_a_diskless_topic_is_warned_of_recompression() {
+    for (is_diskless, recompresses) in [(true, true), (true, false), (false, true)] {
+        let mut cluster = Cluster::new("abc").with("t", SPREAD, 0.0, &[]);
+        let settings = TopicSettings { is_diskless, recompresses, ..TopicSettings::default() };
+        cluster.topics().get_mut("t").unwrap().settings = Some(settings);
+        let text = inspect_cluster(&cluster.facts, seen(()).as_of).to_string();
+        assert_eq!(text.contains("1 topic is diskless and may recompress"), is_diskless && recompresses, "{text}");
+    }
 }
 
 #[test]
@@ -162,6 +227,9 @@ fn diskless_is_advised_only_where_it_pays() {
         .with("u", SPREAD, 0.25, &[])
         .check("76.99 1642.50 0.00 182.91 | diskless.enable u 76.99");
     one("__consumer_offsets", 16.0).check("4927.50 1642.50 0.00");
+    let mut mirrored = one("t", 16.0);
+    mirrored.topics().get_mut("t").unwrap().settings.as_mut().unwrap().is_importing = true;
+    mirrored.check("4927.50 1642.50 0.00");
     Cluster { price: "0".parse().unwrap(), ..one("t", 16.0) }.check("0.00 0.00 0.00");
 }
 
@@ -182,8 +250,15 @@ fn consumers_cross_no_zone_if_they_read_from_a_replica_in_their_own() {
 fn a_remedy_says_only_what_is_known_of_the_brokers() {
     let mut cluster = Cluster::new("abc").with("t", SPREAD, 16.0, &[16.0]);
     let window = Duration::from_millis(100);
-    cluster.settings = Some(BrokerSettings { has_store: true, has_selector: true, window, parcel_bytes_min: 0 });
-    cluster.says("can wait about 150 ms longer.\n");
+    cluster.settings = Some(BrokerSettings {
+        has_store: true,
+        has_selector: true,
+        locates_clients: true,
+        window,
+        parcel_bytes_min: 0,
+    });
+    cluster.says("The brokers already look up zones by listener or address.");
+    cluster.says("can wait about 250 ms longer.\n");
     cluster.says("to its zone. The brokers already have a replica selector.");
     cluster.settings = None;
     cluster.says("300 ms longer. It needs the object store of tiered storage.\n");
@@ -196,7 +271,7 @@ fn a_hidden_topic_changes_no_figure() {
     let mut cluster = visible().with("secret", SPREAD, 16.0, &[16.0]).diskless("secret");
     cluster.topics().remove("secret");
     let mut found = cluster.estimate();
-    assert_eq!(found.notes.remove(1), "Topics that the brokers do not show you are left out.");
+    assert_eq!(found.notes.remove(2), "Topics that the brokers do not show you are left out.");
     assert_eq!(found, visible().estimate());
 }
 

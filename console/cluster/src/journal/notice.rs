@@ -122,6 +122,9 @@ fn settings((old, new): (TopicSettings, TopicSettings)) -> Vec<Difference> {
             ("compaction", if one.is_compacted { "on" } else { "off" }.to_owned()),
             ("retention.ms", limit(one.retention.map(|time| time.as_millis()))),
             ("retention.bytes", limit(one.retention_bytes.map(u128::from))),
+            ("recompression", if one.recompresses { "on" } else { "off" }.to_owned()),
+            ("remote.storage.enable", one.is_tiered.to_string()),
+            ("ottla.import", one.is_importing.to_string()),
             ("diskless.enable", one.is_diskless.to_string()),
             ("segment.bytes", one.segment_bytes.to_string()),
         ]

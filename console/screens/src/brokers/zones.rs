@@ -1,6 +1,6 @@
 //! The estimated cost of traffic between zones as the page receives it, in the words of `ottla status`.
 
-use ottla_advice::zones::{Estimate, dollars};
+use ottla_advice::zones::Estimate;
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -40,7 +40,7 @@ impl From<Estimate> for ZoneCosts {
         let causes = causes.into_iter().map(|cost| ZoneCost {
             cause: cost.cause.label().to_owned(),
             bytes_per_second: cost.bytes_per_second,
-            per_month: dollars(cost.dollars_per_month),
+            per_month: cost.amount(),
         });
         let savings = savings.into_iter().map(|one| ZoneSaving {
             setting: one.setting.to_owned(),
