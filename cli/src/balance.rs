@@ -105,9 +105,7 @@ struct Options {
 /// Runs the command.
 pub(crate) fn run(state: &Path, Arguments { options, administration }: Arguments) -> Result<()> {
     let request = options.request(administration.action.as_ref())?;
-    administration
-        .with_real_leaders()
-        .run(state, async move |admin, _, output| balance(admin, request, &options, output).await)
+    administration.run(state, async move |admin, _, output| balance(admin, request, &options, output).await)
 }
 
 async fn balance(admin: &mut Admin, mut request: Request, options: &Options, output: Output) -> Result<()> {

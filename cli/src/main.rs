@@ -174,19 +174,11 @@ struct Administration<Action: Subcommand> {
     target: Target,
     #[command(flatten)]
     output: Output,
-    #[arg(skip)]
-    needs_real_leaders: bool,
 }
 
 impl<Action: Subcommand> Administration<Action> {
-    /// Marks a command that shows leaders or decides by them. The others keep the user's client id, and so its quotas.
-    fn with_real_leaders(self) -> Self {
-        Administration { needs_real_leaders: true, ..self }
-    }
-
     fn run(self, state: &Path, run: impl AsyncFnOnce(&mut Admin, Option<Action>, Output) -> Result<()>) -> Result<()> {
         let (addresses, settings) = self.target.connection(state, "")?;
-        let settings = if self.needs_real_leaders { ottla_observer::with_real_leaders(settings) } else { settings };
         clusters::runtime()?.block_on(async {
             let mut admin = Admin::connect(&addresses, settings).await?;
             run(&mut admin, self.action, self.output).await
@@ -217,16 +209,13 @@ fn main() -> ExitCode {
         Command::Down(arguments) => down::run(&state, &arguments),
         Command::Produce(arguments) => produce::run(&state, &arguments),
         Command::Consume(arguments) => consume::run(&state, &arguments),
-        Command::Topics(arguments) if arguments.action.as_ref().is_some_and(topics::Action::is_about_leaders) => {
-            arguments.with_real_leaders().run_beside_operator(&state, topics::run)
-        }
         Command::Topics(arguments) => arguments.run_beside_operator(&state, topics::run),
         Command::Groups(arguments) => arguments.run(&state, groups::run),
         Command::Configs(arguments) => arguments.run_beside_operator(&state, configs::run),
         Command::Quotas(arguments) => arguments.run_beside_operator(&state, quotas::run),
         Command::Acls(arguments) => arguments.run_beside_operator(&state, acls::run),
         Command::Tokens(arguments) => arguments.run(&state, tokens::run),
-        Command::Transactions(arguments) => arguments.with_real_leaders().run(&state, transactions::run),
+        Command::Transactions(arguments) => arguments.run(&state, transactions::run),
         Command::Balance(arguments) => balance::run(&state, arguments),
         Command::Reassign(arguments) => arguments.run(&state, reassign::run),
         Command::LogDirs(arguments) => arguments.run(&state, log_dirs::run),

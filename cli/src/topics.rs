@@ -70,13 +70,6 @@ pub(crate) enum Action {
     },
 }
 
-impl Action {
-    /// Returns whether it shows which brokers lead, or changes that.
-    pub(crate) fn is_about_leaders(&self) -> bool {
-        matches!(self, Action::Describe(_) | Action::ElectLeaders { .. })
-    }
-}
-
 /// Options of `ottla topics describe`.
 #[derive(Debug, Args)]
 pub(crate) struct Describe {

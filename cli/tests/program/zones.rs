@@ -67,7 +67,7 @@ fn status_refuses_a_bad_price_and_shows_no_cost_without_racks() {
 }
 
 #[test]
-fn a_client_id_that_brokers_route_still_shows_the_real_leaders_and_their_costs() {
+fn a_listener_that_routes_still_shows_the_real_leaders_and_their_costs() {
     let store = tempfile::tempdir().unwrap();
     std::fs::write(store.path().join("ottla-store"), "").unwrap();
     let properties = |id: i32| {
@@ -86,16 +86,16 @@ fn a_client_id_that_brokers_route_still_shows_the_real_leaders_and_their_costs()
     shell.run("seq -f %01024.0f 3000 | ottla produce orders");
     shell.run("ottla topics alter orders --config diskless.enable=true --config compression.type=lz4");
     until("the status knows the settings of the topic and the brokers", || {
-        let text = shell.run("ottla status --zone-price 1000 -X client.id=shop");
+        let text = shell.run("ottla status --zone-price 1000");
         let expected = ["is diskless and may recompress", "unless they are routed already", "already look up zones"];
         anyhow::ensure!(expected.iter().all(|words| text.contains(words)), "{text}");
         Ok(Some(()))
     })
     .unwrap();
-    until("all client ids see the same leaders", || {
-        let leaders = ["ottla-admin", "shop", "shop,diskless_az=zone-2"]
+    until("only the routed client id sees stand-ins", || {
+        let leaders = ["ottla-admin", "shop,diskless_az=none", "shop"]
             .map(|id| shell.cells(&format!("ottla topics describe orders -X client.id={id}"), "leader"));
-        anyhow::ensure!(leaders.iter().all(|seen| *seen == leaders[0]), "{leaders:?}");
+        anyhow::ensure!(leaders[0] == leaders[1] && leaders[0] != leaders[2], "{leaders:?}");
         Ok(Some(()))
     })
     .unwrap();

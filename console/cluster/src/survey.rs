@@ -22,7 +22,7 @@ use ottla_advice::zones::{BrokerSettings, has_zones};
 use ottla_advice::{ClusterFacts, Gap, Seen};
 use ottla_client::admin::members::MetadataLog;
 use ottla_client::{ClientError, Settings};
-use ottla_observer::{Observer, gap, is_balance_meaningful, with_real_leaders};
+use ottla_observer::{Observer, gap, is_balance_meaningful};
 use ottla_vocabulary::{NodeId, Timestamp};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -153,7 +153,7 @@ impl Link {
         {
             return Ok((link, nodes));
         }
-        let settings = with_real_leaders(Settings { timeout: TIMEOUT, ..connection.settings.clone() });
+        let settings = Settings { timeout: TIMEOUT, ..connection.settings.clone() };
         let mut brokers = Brokers::new(&[connection.bootstrap.clone(), cluster.addresses()].concat(), settings.clone());
         // This passes over brokers that hang, which the observer's single connection would try first again and again.
         let answering = brokers.discover().await?;

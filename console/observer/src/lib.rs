@@ -4,12 +4,11 @@
 //! A request that fails becomes a gap in the facts, and the others are still made: advice is needed most when parts of
 //! a cluster do not answer. Every request has the timeout of the connection's settings.
 //!
-//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, `real_leaders`, [`conditions()`].
+//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`].
 
 mod cluster;
 mod conditions;
 mod group;
-mod real_leaders;
 mod unread;
 mod zones;
 
@@ -25,7 +24,6 @@ use ottla_vocabulary::Timestamp;
 
 pub use cluster::{Observation, is_balance_meaningful};
 pub use conditions::conditions;
-pub use real_leaders::with_real_leaders;
 
 /// The keys behind [`TopicSettings`].
 const TOPIC_KEYS: [&str; 10] = [
@@ -54,7 +52,6 @@ impl Observer {
     /// # Errors
     /// If none does.
     pub async fn connect(bootstrap: &[String], settings: Settings) -> Result<Observer, ClientError> {
-        let settings = with_real_leaders(settings);
         let relay = Relay::new(bootstrap, settings.clone());
         Ok(Observer { admin: Admin::connect(bootstrap, settings).await?, relay })
     }
