@@ -167,6 +167,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
     beside.spawn(kerberos.keep_refreshing(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
+    beside.spawn(config_file::keep_address_zones(Arc::clone(&shell), live.clone()));
     beside.spawn(keep_tracing(Arc::clone(&shell), live));
     if let Some(source) = options.keep.clone() {
         beside.spawn(crate::volume::keep(source, config.quorum.metadata_log_dir.clone().into()));
@@ -359,6 +360,11 @@ impl Running {
         stopped.context("close the node")?;
         tracing::info!(millis = start.elapsed().as_millis() as u64, "stopped");
         Ok(())
+    }
+
+    /// Returns the configuration in force.
+    pub fn config(&self) -> Arc<BrokerConfig> {
+        self.shell.node.config()
     }
 
     /// Returns a function that makes a shutdown in progress stop waiting for other nodes.

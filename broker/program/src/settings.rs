@@ -53,7 +53,8 @@ pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
 /// Like [`load`], in a given environment.
 pub(crate) fn load_in(options: &Serve, environment: &Environment) -> Result<(BrokerConfig, Vec<String>)> {
     let mut remarks = Vec::new();
-    let (config, warnings) = configure(&gather(options, environment, &mut remarks)?)?;
+    let (mut config, warnings) = configure(&gather(options, environment, &mut remarks)?)?;
+    crate::config_file::add_address_zones(options, &mut config)?;
     // Do not warn about the defaults of `--dev`.
     let is_requested = |key: &str| !options.dev || options.overrides.iter().any(|(name, _)| name == key);
     remarks.extend(warnings.iter().filter(|warning| is_requested(&warning.key)).map(ToString::to_string));

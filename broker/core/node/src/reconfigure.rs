@@ -4,8 +4,16 @@
 //! version may have written the records. Only the conflicting keys are then ignored. Falling back to the file entirely
 //! could, for example, delete records that a dynamic retention setting keeps.
 
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::address_zones::AddressZones;
 use ottla_config::error::{ConfigErrors, Warnings};
 use ottla_config::{BrokerConfig, Properties};
+use ottla_controller::METADATA_DISK;
+use ottla_waiting::Work;
+
+use crate::node::Node;
 
 /// Keys that depend on each other: removing only one of them may leave the other in conflict with the file.
 const LISTENER_KEYS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
@@ -49,6 +57,22 @@ pub(crate) fn in_force(now: &BrokerConfig, mut dynamic: Dynamic) -> Result<InFor
             dynamic.remove(&name);
             left_out.push((name, errors.to_string()));
         }
+    }
+}
+
+impl<F: Files> Node<F> {
+    /// Replaces the zones of client addresses, which the shell reads from files.
+    pub async fn set_address_zones(&self, addresses: Arc<AddressZones>) {
+        let broker = Arc::clone(&self.broker);
+        // Dynamic settings are applied under the same lock, so neither change can undo the other.
+        let replace = move || {
+            broker.replayed.with(|_| {
+                let mut config = BrokerConfig::clone(&broker.view.config());
+                config.ottla.client_zones.addresses = addresses;
+                broker.view.set_config(config);
+            });
+        };
+        self.broker.disks.later(METADATA_DISK, Work::Serve, replace).await;
     }
 }
 

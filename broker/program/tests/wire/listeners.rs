@@ -142,3 +142,22 @@ async fn unfinished_frames_of_clients_do_not_delay_other_nodes() {
         assert!(is_open, "the answer came only after a client had timed out");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_node_takes_up_changed_zones_of_addresses() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("zones");
+    std::fs::write(&file, "10.0.0.1=a").unwrap();
+    let setting = format!("--override=ottla.diskless.address.zones.file={}", file.display());
+    let running = broker(&folder.path().join("data"), &[&setting]).await.running;
+    let zones = || running.config().ottla.client_zones.addresses.to_string();
+    assert_eq!(zones(), "10.0.0.1=a");
+    std::fs::write(&file, "10.0.0.1=b").unwrap();
+    let changed = async {
+        while zones() != "10.0.0.1=b" {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), changed).await.unwrap();
+    running.stop().await.unwrap();
+}
