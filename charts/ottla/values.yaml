@@ -164,7 +164,7 @@ rbac:
   adoption: true
   # Lets the operator create pods and claims. Only an adopted pool with gaps in its node ids needs that.
   createPods: false
-  # A ClusterRole to read nodes and volumes: for racks, for listeners of type nodeport, and to recognize lost local volumes.
+  # A ClusterRole to read nodes and volumes: for racks and the zones of clients, for listeners of type nodeport, and to recognize lost local volumes.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.
   readDefinitions: true

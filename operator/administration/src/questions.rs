@@ -48,6 +48,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Object(_)
         | Question::MachineLabel { .. }
         | Question::MachineAddresses(_)
+        | Question::MachineNetworks(_)
         | Question::MissingMachine(_)
         | Question::MayCreate(_)
         | Question::Custody { .. }

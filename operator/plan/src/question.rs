@@ -24,6 +24,7 @@ use crate::access::Access;
 use crate::adoption::Custody;
 use crate::platform::Socket;
 use crate::quotas::Quotas;
+use crate::rules::client_zones::MachineNetwork;
 use crate::rules::metrics::{self, CheckedRules};
 use crate::world::World;
 
@@ -80,6 +81,8 @@ pub enum Question {
     },
     /// The addresses of a machine.
     MachineAddresses(String),
+    /// The zones and addresses of all machines that have this rack label.
+    MachineNetworks(String),
     /// Whether this PersistentVolume is tied to a machine that no longer exists.
     MissingMachine(String),
     /// Whether the operator has the permission to create objects of this kind in the namespace.
@@ -137,6 +140,8 @@ pub enum Answer {
     MachineLabel(Result<Option<String>, String>),
     /// To [`Question::MachineAddresses`]: the first address of each type, such as `InternalIP`, or why the machine cannot be read.
     MachineAddresses(Result<BTreeMap<String, String>, String>),
+    /// To [`Question::MachineNetworks`]: the machines, or why they cannot be listed.
+    MachineNetworks(Result<Vec<MachineNetwork>, String>),
     /// To [`Question::MissingMachine`]: that machine, if there is one, or why the volume or the machines cannot be read.
     MissingMachine(Result<Option<String>, String>),
     /// To [`Question::MayCreate`].
@@ -469,6 +474,7 @@ impl Question {
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
+            Question::MachineNetworks(_) => Some(Answer::MachineNetworks(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
             Question::MayCreate(_) => Some(Answer::MayCreate(true)),
             Question::Custody { .. } => Some(Answer::Custody(None)),

@@ -16,7 +16,7 @@
 //! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics` |
 //! | volumes | `add_volume`, `remove_volume`, `resizing`, `new_disks` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
-//! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`console`] |
+//! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
 //! | changes without a restart | `pods`, `reconfigure`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
 //! | restarts and drains | [`roll`], `evictions`, [`settling`], [`upgrade`] |
 //! | other objects | [`backup`], `controllers`, `pruning` |
@@ -29,6 +29,7 @@ pub mod backup;
 pub(crate) mod capacities;
 pub(crate) mod certificates;
 pub(crate) mod checks;
+pub mod client_zones;
 pub mod console;
 pub(crate) mod controllers;
 pub(crate) mod default_quotas;

@@ -10,9 +10,9 @@ use crate::rules::evictions::{self, Evictions};
 use crate::rules::logging::{self, OperatorLevels};
 use crate::rules::upgrade::{self, Upgrading};
 use crate::rules::{
-    Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, detached,
-    founding, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume,
-    roll, services,
+    Pass, Steps, absences, addresses, backup, capacities, checks, client_zones, console, controllers, default_quotas,
+    detached, founding, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal,
+    remove_volume, roll, services,
 };
 use crate::upkeep::Upkeep;
 use crate::{access, platform, render, status};
@@ -100,7 +100,9 @@ pub(crate) fn assemble(
     let nodes = founding::hold_back(pass, nodes, &issuing);
     let (config, log_levels) = logging::decide(pass, &spec, findings);
     let (config, metrics_rules) = metrics::decide(pass, &spec, config, findings);
-    (Cluster { spec, nodes, listeners, config, metrics_rules }, certificates, log_levels, issuing)
+    let (address_zones, mapping) = client_zones::decide(pass, &spec, findings);
+    let cluster = Cluster { spec, nodes, listeners, config, metrics_rules, address_zones };
+    (cluster, certificates, log_levels, Steps::from_iter([issuing, mapping]))
 }
 
 /// Adds the statuses to a plan, and the parts that depend on them: backups, topics, users and healing.

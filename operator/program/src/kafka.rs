@@ -123,7 +123,8 @@ impl Kafkas {
         // Even if actions failed, topics and users are served as long as there are brokers.
         match plan.access.clone() {
             Some(access) => {
-                let mut link = Link::new(access, plan.topics.clone(), plan.is_at_rest()).with_users(plan.users.clone());
+                let mut link =
+                    Link::new(access, plan.topics.clone(), plan.are_brokers_at_rest()).with_users(plan.users.clone());
                 link.is_dormant = plan.is_dormant;
                 context.clusters.learn(namespace, name, link.with_log_levels(plan.log_levels));
                 context.balancers.learn(Cluster::of(&seen.kafka, &plan, &seen.world), plan.log_levels);

@@ -33,6 +33,7 @@ mod keys;
 mod kubernetes;
 mod leader;
 mod logging;
+mod machine_networks;
 mod members;
 mod metrics;
 mod metrics_rules;

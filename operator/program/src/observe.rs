@@ -24,6 +24,7 @@ use crate::compact::CompactAny;
 use crate::error::{Attempt, Error};
 use crate::keys::Keys;
 use crate::kubernetes;
+use crate::machine_networks;
 use crate::metrics_rules;
 use crate::owner::{self, Owner, Reference};
 
@@ -139,6 +140,10 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
                 addresses => Answer::MachineAddresses(addresses.map_err(|error| error.to_string())),
             }
         }
+        Question::MachineNetworks(label) => match machine_networks::list(client, label).await {
+            Err(error) if !error.is_answer() => return Err(error),
+            machines => Answer::MachineNetworks(machines.map_err(|error| error.to_string())),
+        },
         Question::MissingMachine(volume) => match missing_machine(client, volume).await {
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),

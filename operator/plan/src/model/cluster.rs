@@ -18,6 +18,8 @@ pub(crate) struct Cluster {
     pub(crate) config: BTreeMap<String, String>,
     /// The rules that name the nodes' metrics.
     pub(crate) metrics_rules: Option<String>,
+    /// The zones of the machines' addresses, if a listener looks clients up in them.
+    pub(crate) address_zones: Option<String>,
 }
 
 /// The nodes that belong to a cluster now, including those that are leaving.

@@ -29,6 +29,7 @@ impl fmt::Display for Question {
             Question::Login { access, name, .. } => write!(f, "which rights does {name} have, as {access} sees it?"),
             Question::Password(purpose) => write!(f, "which new password is there for {purpose}?"),
             Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),
+            Question::MachineNetworks(key) => write!(f, "which addresses do the nodes with the label {key} have?"),
             Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
             Question::MissingMachine(volume) => write!(f, "is volume {volume} tied to a node that is gone?"),
             Question::MayCreate(kind) => write!(f, "may the operator create a {}?", kind.name()),

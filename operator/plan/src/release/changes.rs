@@ -17,11 +17,14 @@ use crate::rules::Pass;
 const OLDEST: Series = (0, 1);
 
 /// The keys that older brokers accept and ignore, each with the first series that acts on it.
-const NEWER_KEYS: [(&str, Series); 11] = [
+const NEWER_KEYS: [(&str, Series); 14] = [
     (ottla_config::broker::shared_quotas::CLASS, (1, 0)),
     ("num.recovery.threads.per.data.dir", (1, 0)),
     ("num.replica.fetchers", (1, 0)),
     (ottla_config::ottla::ACCEPT_METADATA_LOSS, (1, 0)),
+    (ottla_config::client_zones::ADDRESS_LISTENERS, (1, 0)),
+    (ottla_config::client_zones::ADDRESS_ZONES, (1, 0)),
+    (ottla_config::client_zones::LISTENER_ZONES, (1, 0)),
     (ottla_config::diskless::PARCEL_MIN_BYTES, (1, 0)),
     (ottla_config::diskless::TIMEOUT_MS, (1, 0)),
     (ottla_config::diskless::WINDOW_MS, (1, 0)),

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::rules::upgrade::origin::Origin;
-use crate::rules::{add_volume, reconfigure};
+use crate::rules::{add_volume, client_zones, reconfigure};
 use crate::validate::METADATA_VERSION;
 use crate::world::World;
 
@@ -68,6 +68,8 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);
     data.extend(cluster.metrics_rules.clone().map(|rules| (crate::rules::metrics::RULES_FILE.to_owned(), rules)));
+    let address_zones = cluster.address_zones.clone().filter(|_| pool.is_broker);
+    data.extend(address_zones.map(|text| (client_zones::MAP_FILE.to_owned(), text)));
     let map = ConfigMap {
         metadata: metadata(cluster, &names::pool_config(&cluster.name, &pool.name), &labels, &template),
         data: Some(data),

@@ -16,7 +16,7 @@ use super::security;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::platform;
 use crate::release::Change;
-use crate::rules::{addresses, hosts, reconfigure};
+use crate::rules::{addresses, client_zones, hosts, reconfigure};
 
 /// The controllers that a node contacts at startup.
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
@@ -107,7 +107,7 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let directories: Vec<String> = (0..pool.storage.volumes.len()).map(directory).collect();
     set("log.dirs", directories.join(","));
     set("metadata.log.dir", directory(pool.storage.metadata));
-    entries
+    client_zones::translate(cluster, |name| sockets.iter().any(|socket| socket.name == name), entries)
 }
 
 /// Returns the settings by which a node finds the controllers. A leader that has both static voters and bootstrap servers

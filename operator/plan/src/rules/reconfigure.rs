@@ -20,7 +20,7 @@ use crate::model::{Cluster, Departing, Node, Pool, Spec};
 use crate::plan::{Action, Scope};
 use crate::question::{Inquiry, Setting};
 use crate::render;
-use crate::rules::{Pass, Steps, remove_volume};
+use crate::rules::{Pass, Steps, client_zones, remove_volume};
 use crate::validate;
 use crate::world::World;
 
@@ -40,9 +40,10 @@ struct Changes {
 
 /// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
 pub(crate) fn is_without_restart(key: &str) -> bool {
-    // The authorizer and tiered storage read their keys at startup. They are not in the key table.
+    // The keys of the authorizer, tiered storage and listeners' zones are read at startup. They are not in the key table.
     !ottla_config::broker::authorization::is_known(key)
         && !providers::is_declaration(key)
+        && !client_zones::LISTENER_KEYS.contains(&key)
         && !key.starts_with(ottla_config::broker::tiered::PREFIX)
         && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.support, Support::By(_)))
 }

@@ -4,7 +4,7 @@ use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::Pod;
 
 use crate::access;
-use crate::model::Cluster;
+use crate::model::{Cluster, Spec};
 use crate::question::{Answer, Question};
 use crate::rules::Pass;
 
@@ -12,8 +12,8 @@ const ENABLED: &str = "remote.log.storage.system.enable";
 /// The most topics that a message names.
 const NAMED_MAX: usize = 5;
 
-pub(crate) fn is_enabled(cluster: &Cluster) -> bool {
-    cluster.config.get(ENABLED).is_some_and(|value| value == "true")
+pub(crate) fn is_enabled(spec: &Spec) -> bool {
+    spec.draft.config.get(ENABLED).is_some_and(|value| value == "true")
 }
 
 /// Asks the brokers for their tiered topics, if their files have a store and the resource no longer has.

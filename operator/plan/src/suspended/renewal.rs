@@ -49,7 +49,8 @@ pub(crate) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Option<Renewal
     found.warnings.retain(|warning| warning.reason == Reason::CertificateAuthority);
     findings.warnings.extend(found.warnings);
     certificates.secrets.iter_mut().for_each(parts::mark);
-    let cluster = Cluster { config: spec.draft.config.clone(), metrics_rules: None, spec, nodes, listeners };
+    let config = spec.draft.config.clone();
+    let cluster = Cluster { config, metrics_rules: None, address_zones: None, spec, nodes, listeners };
     Some(Renewal { cluster, certificates, again_at: issuing.again_at })
 }
 

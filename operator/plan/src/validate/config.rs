@@ -19,7 +19,7 @@ use crate::outdated;
 use crate::release::{Change, Release};
 use crate::rules::reconfigure;
 
-/// The prefixes of keys that the operator manages: Strimzi's list, followed by two keys of our own.
+/// The prefixes of keys that the operator manages: Strimzi's list, followed by keys of our own.
 const FORBIDDEN: &[&str] = &[
     "listeners",
     "advertised.",
@@ -53,6 +53,7 @@ const FORBIDDEN: &[&str] = &[
     "client.quota.callback.static.excluded.principal.name.list",
     "prometheus.metrics.reporter.",
     "cordoned.log.dirs",
+    ottla_config::client_zones::ADDRESS_ZONES_FILE,
     ottla_config::emptied::KEY,
     ottla_config::ottla::UNBOUND_NODES,
     ottla_config::ottla::RESERVED_PRINCIPALS,

@@ -289,6 +289,21 @@ fn the_settings_of_diskless_topics_wait_for_the_upgrade() {
 }
 
 #[test]
+fn the_zones_of_clients_wait_for_the_upgrade() {
+    let mut rig = Rig::held();
+    let files =
+        |rig: &Rig| rig.namespace.world.named(ObjectKind::ConfigMap, "my-cluster-a-config").unwrap()["data"].clone();
+    rig.edit("/kafka/config", json!({}));
+    let before = files(&rig);
+    let config = json!({"ottla.diskless.address.listeners": "plain", "ottla.diskless.address.zones": "10.0.0.0/8=a"});
+    assert_eq!(rig.edit("/kafka/config", config), NONE);
+    assert_eq!(files(&rig), before);
+    rig.assert_says("Warning", "ottla.diskless.address.listeners has no effect in release 0.1.0");
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), PODS);
+    assert!(files(&rig).to_string().contains("ottla.diskless.address.listeners=PLAIN-9092"));
+}
+
+#[test]
 fn logins_that_would_stop_an_older_broker_are_refused() {
     let unsigned =
         "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=a;";

@@ -5,6 +5,7 @@
 mod adoption;
 mod backup;
 mod certificates;
+mod client_zones;
 mod console;
 mod convergence;
 mod evictions;

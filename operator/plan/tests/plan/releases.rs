@@ -76,7 +76,8 @@ fn the_nodes_of_a_release_never_change() {
 fn the_keys_that_nodes_read_at_startup_are_known() {
     let keys = ottla_config::catalogue::broker_keys().filter(|key| matches!(key.support, Support::By(_)));
     let fixed = keys.filter(|key| key.update == Update::ReadOnly).map(|key| key.name);
-    let fixed = BTreeSet::from_iter(fixed.chain(ottla_config::ottla::KEYS.iter().map(|(name, ..)| *name)));
+    let own = ottla_config::ottla::KEYS.iter().chain(ottla_config::broker::shared_quotas::KEYS);
+    let fixed = BTreeSet::from_iter(fixed.chain(own.map(|(name, ..)| *name)));
     let description = "Before you accept a new key, add it to NEWER_KEYS in src/release/changes.rs.";
     insta::assert_snapshot!("keys", Vec::from_iter(fixed).join("\n"), description);
 }

@@ -105,6 +105,8 @@ pub struct Namespace {
     pub tiered_topics: Vec<String>,
     /// The topics that are described with `diskless.enable`, with its value.
     pub diskless_topics: BTreeMap<String, String>,
+    /// The machines' zones and addresses, if the operator may list them.
+    pub networks: Option<Vec<ottla_plan::rules::client_zones::MachineNetwork>>,
     /// The failures of services and stores that the brokers report, by key.
     pub failures: BTreeMap<String, Setting>,
     /// Why brokers do not answer, if they do not.
@@ -192,6 +194,7 @@ impl Namespace {
     }
 
     /// Answers a question as the API server or the brokers would.
+    // A table of the answers to each question.
     pub fn answer(&self, question: &Question) -> Answer {
         match question {
             Question::Object(key) if key.kind == ObjectKind::Route && !self.has_routers => {
@@ -252,6 +255,7 @@ impl Namespace {
                     [("InternalIP", format!("10.0.0.{number}")), ("ExternalIP", format!("192.0.2.{number}"))];
                 Answer::MachineAddresses(Ok(addresses.map(|(kind, address)| (kind.to_owned(), address)).into()))
             }
+            Question::MachineNetworks(_) => Answer::MachineNetworks(self.networks.clone().ok_or("forbidden".into())),
             Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
             Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
             Question::Custody { .. } => unreachable!("only workers and bridges follow a Kafka"),
