@@ -5,6 +5,7 @@
 //! in `tests/end-to-end`.
 
 mod admission;
+mod client_zones;
 mod console;
 mod election;
 mod healing;
