@@ -50,13 +50,8 @@ impl<F: Files> Position<F> {
         let found = self.partition.get_or_insert_with(|| find(&self.asked.place)).clone();
         let partition = match found {
             Ok(partition) => partition,
-            Err(code) => {
-                progress.is_urgent = true;
-                self.let_go();
-                // Kafka returns an empty list of aborted transactions for a partition that it did not read.
-                self.found = Some((Read { aborted: Some(Vec::new()), ..Read::failed(code) }, None));
-                return true;
-            }
+            // Kafka returns an empty list of aborted transactions for a partition that it did not read.
+            Err(code) => return self.fail(Read { aborted: Some(Vec::new()), ..Read::failed(code) }, progress),
         };
         if let Some(preferred) = partition.nearest(near, &self.asked) {
             progress.is_urgent = true;
@@ -81,10 +76,13 @@ impl<F: Files> Position<F> {
             return true; // the inbox signals the result
         };
         if read.code != ErrorCode::None {
-            progress.is_urgent = true;
-            self.let_go();
-            self.found = Some((read, None));
-            return true;
+            return self.fail(read, progress);
+        }
+        // Records that were appended since the look for pointers would cross zones.
+        if span.is_some()
+            && let Some(stays) = self.read_pointers(replicas, &partition, limits, progress, (inbox, of_committed, key))
+        {
+            return stays;
         }
         if self.watch.is_none() {
             self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
@@ -107,6 +105,14 @@ impl<F: Files> Position<F> {
         progress.spans += usize::from(span.is_some());
         self.found = Some((read, span.map(|span| (partition.disk(), span))));
         has_records || must_wait
+    }
+
+    /// Ends [`Position::read`] with an error.
+    fn fail(&mut self, read: Read, progress: &mut Progress) -> bool {
+        progress.is_urgent = true;
+        self.let_go();
+        self.found = Some((read, None));
+        true
     }
 
     /// Records a follower's progress, which may raise the high watermark of `read`. Returns whether that is higher than
