@@ -58,7 +58,7 @@ pub struct Arguments {
     /// Instead, how fast a consumer reads from S3 on a link of 1 Gbit/s.
     #[arg(long, exclusive = true)]
     tiered: bool,
-    /// Instead, the bytes between three zones, their cost and the latency of a topic, with diskless.enable off and on.
+    /// Instead, the bytes between three zones, their cost and the latency of a topic, with diskless.enable off, on, and routed.
     #[arg(long, exclusive = true)]
     diskless: bool,
     /// Instead, how long it takes to replace three nodes of Apache Kafka, and how long partitions have no leader meanwhile.

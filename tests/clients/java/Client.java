@@ -17,6 +17,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -30,6 +31,8 @@ public class Client {
             produce(arguments[1], arguments[2], arguments.length > 3 ? arguments[3] : "none");
         } else if (arguments[0].equals("copy")) {
             copy(arguments[1], arguments[2], arguments[3], arguments[4], arguments[5], Integer.parseInt(arguments[6]));
+        } else if (arguments[0].equals("tail")) {
+            tail(arguments[1], arguments[2]);
         } else {
             consume(arguments[1], arguments[2], arguments[3], Long.parseLong(arguments[4]));
         }
@@ -73,6 +76,7 @@ public class Client {
                 settings.put("sasl.jaas.config", classes + "Module required;");
             }
         }
+        settings.computeIfAbsent("client.id", key -> System.getenv("CLIENT_ID"));
         settings.put("bootstrap.servers", bootstrap);
         return settings;
     }
@@ -175,6 +179,21 @@ public class Client {
         }
         if (seen < count) {
             throw new IllegalStateException("saw " + seen + " of " + count + " records");
+        }
+    }
+
+    static void tail(String bootstrap, String topic) throws Exception {
+        Properties settings = settings(bootstrap);
+        settings.put("auto.offset.reset", "none");
+        settings.put("isolation.level", "read_committed");
+        try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.assign(consumer.partitionsFor(topic).stream().map(one -> new TopicPartition(topic, one.partition())).toList());
+            consumer.seekToBeginning(consumer.assignment());
+            for (;;) {
+                for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(200))) {
+                    System.out.println(render(record));
+                }
+            }
         }
     }
 

@@ -40,6 +40,7 @@ public class Share {
     Share(String bootstrap, String group, String topic, String mode, String limit) {
         Map<String, Object> settings = new HashMap<>(Map.of(
             "bootstrap.servers", bootstrap, "group.id", group, "share.acknowledgement.mode", mode, "fetch.max.wait.ms", 100));
+        settings.computeIfAbsent("client.id", key -> System.getenv("CLIENT_ID"));
         if (!limit.equals("0")) {
             settings.putAll(Map.of("share.acquire.mode", "record_limit", "max.poll.records", limit));
         }

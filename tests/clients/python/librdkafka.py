@@ -4,7 +4,7 @@ import os
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 
 import records
 
@@ -12,7 +12,7 @@ import records
 def security():
     protocol, (mechanism, user, password), authority = records.security()
     settings = {"security.protocol": protocol, "sasl.mechanisms": mechanism, "sasl.username": user,
-                "sasl.password": password, "ssl.ca.location": authority,
+                "sasl.password": password, "ssl.ca.location": authority, "client.id": os.environ.get("CLIENT_ID"),
                 "ssl.certificate.location": records.identity(), "ssl.key.location": records.identity()}
     if mechanism == "OAUTHBEARER":
         settings |= {"sasl.username": None, "sasl.password": None, "oauth_cb": lambda _: (password, time.time() + 3000)}
@@ -106,4 +106,32 @@ def consume(bootstrap, topic, group, count):
     return seen
 
 
-records.main(produce, consume, copy)
+def tail(bootstrap, topic):
+    """The library needs the name of a group, but does not join it."""
+    consumer = Consumer(security() | {"bootstrap.servers": bootstrap, "group.id": "tail", "enable.auto.commit": False,
+                                      "auto.offset.reset": "error"})
+    partitions = consumer.list_topics(topic).topics[topic].partitions
+    consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in partitions])
+    sys.stdout.reconfigure(line_buffering=True, write_through=False)
+    while True:
+        message = consumer.poll()
+        if message.error() is not None:
+            sys.exit(str(message.error()))
+        records.write(message.partition(), message.offset(), message.timestamp()[1], message.key(), message.value(), message.headers())
+
+
+def spread(bootstrap, topic, size):
+    producer = Producer(security() | {"bootstrap.servers": bootstrap, "transactional.id": "spread"})
+    producer.init_transactions(records.PATIENCE_SECONDS)
+    producer.begin_transaction()
+    for partition in producer.list_topics(topic).topics[topic].partitions:
+        producer.produce(topic, bytes(int(size)), partition=partition)
+    producer.commit_transaction(records.PATIENCE_SECONDS)
+
+
+if sys.argv[1] == "spread":
+    spread(*sys.argv[2:])
+elif sys.argv[1] == "tail":
+    tail(*sys.argv[2:])
+else:
+    records.main(produce, consume, copy)

@@ -1,5 +1,6 @@
 """The share consumer of confluent-kafka, behind the commands of the README beside this folder."""
 
+import os
 import sys
 
 from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
@@ -9,6 +10,7 @@ class Member:
     def join(self, group, topic, mode, limit):
         assert limit == "0", "librdkafka has no strict limit"
         settings = {"bootstrap.servers": sys.argv[2], "group.id": group, "share.acknowledgement.mode": mode, "fetch.wait.max.ms": 100}
+        settings["client.id"] = os.environ.get("CLIENT_ID", "rdkafka")
         self.consumer = ShareConsumer(settings, log_level=3)
         self.consumer.subscribe([topic])
 

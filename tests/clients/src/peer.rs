@@ -40,7 +40,15 @@ impl Peer {
     /// # Errors
     /// When nobody listens there, or does not answer in time.
     pub fn connect_within(address: &str, timeout: Duration) -> io::Result<Peer> {
-        let mut exchange = Exchange::new("peer");
+        Peer::connect_as("peer", address, timeout)
+    }
+
+    /// Like [`Peer::connect_within`], with a client id.
+    ///
+    /// # Errors
+    /// When nobody listens there, or does not answer in time.
+    pub fn connect_as(client_id: &str, address: &str, timeout: Duration) -> io::Result<Peer> {
+        let mut exchange = Exchange::new(client_id);
         let mut stream = TcpStream::connect(address)?;
         stream.set_read_timeout(Some(timeout))?;
         stream.set_nodelay(true)?;

@@ -24,6 +24,11 @@ pub struct Record {
 }
 
 impl Record {
+    /// Reads a line of a program's output. Returns `None` unless it is a whole record.
+    pub fn parse(line: &str) -> Option<Record> {
+        serde_json::from_str(line).ok()
+    }
+
     /// Returns the key, value and headers.
     pub fn content(&self) -> (Option<&str>, Option<&str>, &[(String, String)]) {
         (self.key.as_deref(), self.value.as_deref(), &self.headers)

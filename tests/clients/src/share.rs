@@ -68,6 +68,14 @@ impl Program {
     /// # Errors
     /// When the library cannot be installed, or has no share consumer.
     pub fn start(client: Client, bootstrap: &str) -> Result<Program> {
+        Program::start_as(None, client, bootstrap)
+    }
+
+    /// Like [`Program::start`], with a client id in place of the library's default.
+    ///
+    /// # Errors
+    /// As [`Program::start`].
+    pub fn start_as(client_id: Option<&str>, client: Client, bootstrap: &str) -> Result<Program> {
         let mut command = match client {
             Client::Java => java::compiled(Jars::Kafka, &[install::sources().join("java/Share.java")], "Share")?,
             Client::Librdkafka => {
@@ -78,6 +86,7 @@ impl Program {
             Client::Franz => client.command()?,
             _ => bail!("{client:?} has no share consumer"),
         };
+        command.envs(client_id.map(|id| ("CLIENT_ID", id)));
         command.args(["share", bootstrap]).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().with_context(|| format!("start {command:?}"))?;
         let (input, output) = child.stdin.take().zip(child.stdout.take()).context("open the program's pipes")?;

@@ -30,6 +30,7 @@ const STUCK_SESSIONS: u32 = 4;
 pub struct Job {
     copier: Copier,
     bootstrap: String,
+    client_id: Option<String>,
     session: Duration,
     folder: PathBuf,
     /// The members of the job's group. The index is part of each one's transactional id.
@@ -51,6 +52,21 @@ impl Job {
     /// # Errors
     /// When the cluster or the program does not start.
     pub fn start(cluster: &mut Cluster, copier: Copier, processes: usize, session: Duration) -> Result<Job> {
+        let bootstrap = Vec::from_iter(cluster.brokers().into_values()).join(",");
+        Job::start_as((None, bootstrap), cluster, copier, processes, session)
+    }
+
+    /// Like [`Job::start`], with the client id and the bootstrap servers of the processes.
+    ///
+    /// # Errors
+    /// As [`Job::start`].
+    pub fn start_as(
+        (client_id, bootstrap): (Option<String>, String),
+        cluster: &mut Cluster,
+        copier: Copier,
+        processes: usize,
+        session: Duration,
+    ) -> Result<Job> {
         let brokers = cluster.brokers();
         let [input, output] = topics(copier);
         for topic in [&input, &output] {
@@ -63,7 +79,8 @@ impl Job {
         let producer_id = until("a producer id is given", || inputs[0].ask(|peer| Ok(questions::producer_id(peer)?)))?;
         let mut job = Job {
             copier,
-            bootstrap: brokers.values().cloned().collect::<Vec<_>>().join(","),
+            bootstrap,
+            client_id,
             session,
             folder: cluster.folder().to_owned(),
             processes: Vec::new(),
@@ -184,6 +201,7 @@ impl Job {
         let (group, [input, output]) = (self.copier.name(), topics(self.copier));
         let transactional_id = format!("{group}-{index}");
         let mut command = self.copier.command()?;
+        command.envs(self.client_id.iter().map(|id| ("CLIENT_ID", id)));
         command.args(["copy", &self.bootstrap, &input, &output, &group, &transactional_id]);
         command.arg(TRANSACTION_RECORDS.to_string()).env("CLIENT_SESSION_MS", self.session.as_millis().to_string());
         Process::start(&transactional_id, &mut command, &self.folder.join(format!("{transactional_id}.log")))

@@ -30,7 +30,7 @@ pub enum Condition {
 /// A running proxy, which listens until the process ends.
 #[derive(Clone)]
 pub struct Link {
-    /// The port of 127.0.0.1 that leads to the server.
+    /// The port that leads to the server.
     pub port: u16,
     /// The condition, and when the link has carried all earlier responses.
     state: Arc<Mutex<(Condition, Instant)>>,
@@ -38,12 +38,17 @@ pub struct Link {
 }
 
 impl Link {
-    /// Starts a healthy link to a server.
+    /// Starts a healthy link from 127.0.0.1 to a server.
     ///
     /// # Errors
     /// When no port is free.
     pub fn to(server: SocketAddr) -> io::Result<Link> {
-        let listener = TcpListener::bind("127.0.0.1:0")?;
+        Link::from_host("127.0.0.1", server)
+    }
+
+    /// Like [`Link::to`], from another loopback address.
+    pub(crate) fn from_host(host: &str, server: SocketAddr) -> io::Result<Link> {
+        let listener = TcpListener::bind((host, 0))?;
         let link = Link {
             port: listener.local_addr()?.port(),
             state: Arc::new(Mutex::new((Condition::Healthy, Instant::now()))),

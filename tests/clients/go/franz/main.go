@@ -36,6 +36,10 @@ func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
 
 func withConnection(bootstrap string, options []kgo.Opt) []kgo.Opt {
 	options = append(options, kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+	if id := os.Getenv("CLIENT_ID"); id != "" {
+		// A proxy counts the bytes of such a client. Like a load balancer, it closes new connections while its broker is down.
+		options = append(options, kgo.ClientID(id), kgo.AlwaysRetryEOF())
+	}
 	mechanism, user, password := record.Login()
 	mechanisms := map[string]sasl.Mechanism{
 		"GSSAPI":        withKeytab(user, password),

@@ -6,21 +6,30 @@ use std::io::Write;
 use anyhow::{Context, Result};
 
 use super::Cluster;
-use super::node::Addresses;
+use super::node::{Addresses, host};
 use crate::link::Link;
 
 impl Cluster {
-    /// Starts a stopped broker that other brokers reach through the returned link. They must use plaintext, because no
-    /// certificate names the link's address.
+    /// Starts a stopped broker that other brokers reach through the returned link.
     ///
     /// # Errors
     /// When the configuration cannot be written, or the binary is missing.
     pub fn start_node_behind_link(&mut self, id: i32) -> Result<Link> {
+        self.start_node_advertising(id, &[])
+    }
+
+    /// Like [`Cluster::start_node_behind_link`], and advertises `added` listeners too.
+    ///
+    /// # Errors
+    /// As [`Cluster::start_node_behind_link`].
+    pub fn start_node_advertising(&mut self, id: i32, added: &[String]) -> Result<Link> {
         let node = self.node(id)?;
         let Addresses { clients, brokers, .. } = &node.addresses;
-        let link = Link::to(brokers.parse()?).context("start a link")?;
+        // The node's certificate names only this host.
+        let link = Link::from_host(&host(id), brokers.parse()?).context("start a link")?;
         let mut file = File::options().append(true).open(node.configuration()).context("open the configuration")?;
-        writeln!(file, "advertised.listeners=CLIENTS://{clients},BROKERS://127.0.0.1:{}", link.port)?;
+        let own = [format!("CLIENTS://{clients}"), format!("BROKERS://{}:{}", host(id), link.port)];
+        writeln!(file, "advertised.listeners={}", [&own, added].concat().join(","))?;
         self.start_node(id)?;
         Ok(link)
     }

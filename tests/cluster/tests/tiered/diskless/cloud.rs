@@ -3,14 +3,14 @@
 use std::f64::consts::TAU;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, RwLock, RwLockWriteGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use ottla_harness::http;
 use ottla_harness::s3::S3Server;
-use ottla_test_cluster::TIMEOUT;
+use ottla_test_cluster::{TIMEOUT, until};
 use ottla_wire_oracle::random::Random;
 
 /// The median latencies. Each distribution is log-normal, with a p99 of three times its median.
@@ -50,6 +50,7 @@ pub(super) struct Cloud {
     pub(super) port: u16,
     filer: String,
     state: Arc<Mutex<State>>,
+    barrier: Arc<RwLock<()>>,
 }
 
 struct State {
@@ -67,7 +68,8 @@ impl Cloud {
     pub(super) fn before(server: &S3Server) -> Result<Cloud> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let state = Arc::new(Mutex::new(State { fault: None, counts: Counts::default(), random: Random::new(SEED) }));
-        let cloud = Cloud { port: listener.local_addr()?.port(), filer: server.filer.clone(), state };
+        let cloud =
+            Cloud { port: listener.local_addr()?.port(), filer: server.filer.clone(), state, barrier: Arc::default() };
         let (shared, port) = (cloud.clone(), server.port);
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
@@ -81,6 +83,16 @@ impl Cloud {
 
     pub(super) fn set(&self, fault: Option<Fault>) {
         self.state.lock().unwrap().fault = fault;
+    }
+
+    /// Holds new requests back until the result is dropped. They are counted at once.
+    pub(super) fn stall(&self) -> RwLockWriteGuard<'_, ()> {
+        self.barrier.write().unwrap()
+    }
+
+    /// Waits until the count of bytes in parcels has reached `bytes`.
+    pub(super) fn wait_for_parcel_bytes(&self, bytes: u64) -> Result<()> {
+        until("the records are being uploaded", || Ok((bytes <= self.counts().parcel_bytes).then_some(())))
     }
 
     pub(super) fn counts(&self) -> Counts {
@@ -103,6 +115,7 @@ impl Cloud {
         while let Some(request) = Request::read(&mut requests)? {
             let (fault, latency) = self.state.lock().unwrap().on_request(&request);
             *due.lock().unwrap() = Instant::now() + latency;
+            drop(self.barrier.read());
             let mut body = requests.by_ref().take(request.body_bytes);
             match (fault, request.line()) {
                 (Some(Fault::Silent), _) => return io::copy(&mut requests, &mut io::sink()).map(drop),

@@ -1,4 +1,4 @@
-//! A schema check, a quota and an ACL apply to a diskless topic as to any other.
+//! A schema check, a quota and an ACL apply to a diskless topic as to any other, also at a stand-in.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,9 @@ use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::{TIMEOUT, until};
 use ottla_vocabulary::Timestamp;
 use ottla_wire::create_acls_request::AclCreation;
-use ottla_wire::{CreateAclsRequest, ErrorCode, ProduceRequest, ProduceResponse};
+use ottla_wire::{ApiKey, CreateAclsRequest, ErrorCode, ProduceRequest, ProduceResponse};
 
+use super::seat::{Route, Seat};
 use super::zones::{DISKLESS, Zones};
 
 const TOPIC: &str = "guarded";
@@ -25,7 +26,9 @@ pub(super) const PROPERTIES: [&str; 3] = [
 ];
 
 struct Writer {
-    leader: String,
+    seat: Seat,
+    /// Its leader or stand-in. Once the ACL applies, Metadata no longer names it.
+    broker: String,
     /// The batches that the leader has accepted.
     accepted: usize,
 }
@@ -35,7 +38,7 @@ impl Writer {
     fn produce(&mut self, value: Option<&[u8]>) -> Result<(ErrorCode, i32)> {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.push(Timestamp::NONE, Some(&[0; KEY_BYTES]), value, &[]);
-        let (batch, mut peer) = (builder.finish()?, Peer::connect_within(&self.leader, TIMEOUT)?);
+        let (batch, mut peer) = (builder.finish()?, Peer::connect_as(&self.seat.client_id, &self.broker, TIMEOUT)?);
         let request = questions::produce_request(TOPIC, 0, Acks::All, &batch);
         let answer = peer.ask(&ProduceRequest { timeout_ms: 60_000, ..request }, 9)?;
         let response: ProduceResponse<'_> = peer.read(&answer);
@@ -53,14 +56,16 @@ impl Writer {
     }
 }
 
-pub(super) fn check(zones: &mut Zones) -> Result<()> {
+pub(super) fn check(zones: &mut Zones, route: Route) -> Result<()> {
     zones.create(TOPIC, 1, &format!("{DISKLESS} confluent.value.schema.validation=true"))?;
     let partition = zones.cluster.partitions(TOPIC)?.remove(0);
-    let mut writer = Writer { leader: zones.cluster.brokers()[&partition.leader].clone(), accepted: 0 };
-    zones.through_store(KEY_BYTES, |_| writer.wait_for(None, (ErrorCode::None, false)))?;
+    let seat = zones.far_seat(TOPIC, route, TOPIC)?;
+    let broker = seat.connect(TOPIC, 0, 0)?.stream.peer_addr()?.to_string();
+    let mut writer = Writer { seat, broker, accepted: 0 };
+    zones.through_store(KEY_BYTES, None, |_| writer.wait_for(None, (ErrorCode::None, false)))?;
     assert_eq!(writer.produce(Some(b"no schema id"))?.0, ErrorCode::InvalidRecord);
 
-    let entity = BTreeMap::from([("client-id".to_owned(), Some("peer".to_owned()))]);
+    let entity = BTreeMap::from([("client-id".to_owned(), Some(writer.seat.client_id.clone()))]);
     let quota = BTreeMap::from([(entity, BTreeMap::from([("producer_byte_rate".to_owned(), Some(1000.0))]))]);
     assert!(zones.administer(async |admin| admin.alter_quotas(&quota, Effect::Apply).await)?.is_empty());
     writer.wait_for(None, (ErrorCode::None, true))?;
@@ -75,12 +80,13 @@ pub(super) fn check(zones: &mut Zones) -> Result<()> {
         ..AclCreation::default()
     };
     until("the ACL applies", || {
-        Peer::connect(&writer.leader)?.ask(&CreateAclsRequest { creations: vec![creation.clone()].into() }, 3)?;
+        Peer::connect(&zones.cluster.brokers()[&partition.leader])?
+            .ask(&CreateAclsRequest { creations: vec![creation.clone()].into() }, 3)?;
         Ok((writer.produce(None)?.0 == ErrorCode::TopicAuthorizationFailed).then_some(()))
     })?;
     for id in partition.replicas {
         let count = || Ok(batches(&zones.cluster.files_of(id, TOPIC, 0)?).count());
         until("a replica has exactly the accepted batches", || count().map(|n| (n == writer.accepted).then_some(())))?;
     }
-    Ok(())
+    zones.ensure_near(&writer.seat, ApiKey::Produce)
 }

@@ -2,7 +2,7 @@
 //!
 //! Their records are those of `Writers`, so the same ledger checks them. Random keys give a batch its size.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -18,9 +18,10 @@ use ottla_test_cluster::writers::{BATCH_RECORDS, Written, value};
 use ottla_test_cluster::{TIMEOUT, ledger, until};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::exchange::Asked;
-use ottla_wire::{ErrorCode, ProduceRequest, ProduceResponse};
+use ottla_wire::{ApiKey, ErrorCode, ProduceRequest, ProduceResponse};
 use ottla_wire_oracle::random::Random;
 
+use super::seat::{Route, Seat};
 use super::zones::Zones;
 
 /// The most that a broker remembers of an idempotent producer.
@@ -30,7 +31,10 @@ const IN_FLIGHT_MAX: usize = 5;
 pub(super) struct Plan {
     pub(super) topic: &'static str,
     pub(super) partitions: usize,
+    /// The producers of a partition are spread evenly over the zones.
     pub(super) producers: usize,
+    /// Producers take these in turn.
+    pub(super) routes: &'static [Route],
     pub(super) batch_bytes: usize,
     /// The time between two batches of a producer.
     pub(super) interval: Duration,
@@ -46,15 +50,16 @@ pub(super) struct Sample {
 /// Running producers. Dropping this stops them.
 pub(super) struct Load {
     pub(super) plan: Plan,
+    seats: Vec<Seat>,
     progress: Arc<Progress>,
-    threads: Vec<JoinHandle<Result<Written>>>,
+    threads: Vec<JoinHandle<Written>>,
 }
 
 #[derive(Default)]
 struct Progress {
     is_over: AtomicBool,
-    /// The bytes of all requests and responses.
-    wire_bytes: AtomicU64,
+    /// How often the producers were told to refresh their metadata.
+    refreshes: AtomicU64,
     samples: Vec<Mutex<Vec<Sample>>>,
     /// The errors that producers have retried.
     errors: Mutex<Vec<String>>,
@@ -71,13 +76,14 @@ struct Producer {
 }
 
 impl Load {
-    pub(super) fn start(brokers: &BTreeMap<i32, String>, plan: Plan) -> Result<Load> {
+    pub(super) fn start(zones: &Zones, plan: Plan) -> Result<Load> {
         let samples = (0..plan.producers).map(|_| Mutex::default()).collect();
         let progress = Arc::new(Progress { samples, ..Progress::default() });
-        let mut leader = Leader::of(brokers.clone(), plan.topic, 0);
+        let mut leader = Leader::of(zones.cluster.brokers(), plan.topic, 0);
         let mut new_id = || until("a producer id is given", || leader.ask(|peer| Ok(questions::producer_id(peer)?)));
         let ids = (0..plan.producers).map(|_| new_id()).collect::<Result<Vec<i64>>>()?;
-        let now = Instant::now();
+        let seat = |number| zones.seat(plan.topic, plan.routes[number % plan.routes.len()], number / plan.partitions);
+        let (seats, now) = (Vec::from_iter((0..plan.producers).map(seat)), Instant::now());
         let start = |(number, id): (usize, i64)| {
             let partition = number % plan.partitions;
             let producer = Producer {
@@ -89,11 +95,11 @@ impl Load {
                 written: Written { partition, batches: Vec::new() },
                 progress: Arc::clone(&progress),
             };
-            let leader = Leader::of(brokers.clone(), plan.topic, partition);
-            thread::spawn(move || producer.run(leader))
+            let seat = seats[number].clone();
+            thread::spawn(move || producer.run(&seat))
         };
         let threads = ids.into_iter().enumerate().map(start).collect();
-        let load = Load { plan, progress, threads };
+        let load = Load { plan, seats, progress, threads };
         load.advance(1)?;
         // A new leader may refuse the first batch while it opens its log.
         load.progress.errors.lock().unwrap().clear();
@@ -112,8 +118,15 @@ impl Load {
         })
     }
 
-    pub(super) fn wire_bytes(&self) -> u64 {
-        self.progress.wire_bytes.load(Ordering::Relaxed)
+    /// Returns the bytes that the routed producers have produced to other zones.
+    pub(super) fn strayed_bytes(&self, zones: &Zones) -> u64 {
+        let is_routed = |id: &str| self.seats.iter().any(|seat| seat.route != Route::Unrouted && seat.client_id == id);
+        zones.far_bytes(|id, key| key == ApiKey::Produce as i16 && is_routed(id))
+    }
+
+    /// Makes the producers look up their leaders again, as a library does after `metadata.max.age.ms`.
+    pub(super) fn refresh(&self) {
+        self.progress.refreshes.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Returns the acknowledged batches of each producer.
@@ -121,13 +134,15 @@ impl Load {
         self.progress.samples.iter().map(|samples| samples.lock().unwrap().clone()).collect()
     }
 
-    pub(super) fn ensure_no_error(&self) -> Result<()> {
-        let errors = self.progress.errors.lock().unwrap();
+    /// Checks that no send has failed, except with an `expected` code.
+    pub(super) fn ensure_no_error(&self, expected: &[ErrorCode]) -> Result<()> {
+        let mut errors = self.progress.errors.lock().unwrap().clone();
+        errors.retain(|error| expected.iter().all(|code| code.to_string() != *error));
         ensure!(errors.is_empty(), "{} sends have failed, the first with {}", errors.len(), errors[0]);
         Ok(())
     }
 
-    pub(super) fn stop(mut self) -> Result<Vec<Written>> {
+    pub(super) fn stop(mut self) -> Vec<Written> {
         self.progress.is_over.store(true, Ordering::Relaxed);
         std::mem::take(&mut self.threads).into_iter().map(|thread| thread.join().unwrap()).collect()
     }
@@ -135,7 +150,7 @@ impl Load {
     /// Stops the producers, checks the topic, and returns its number of records.
     pub(super) fn verify(self, zones: &mut Zones) -> Result<usize> {
         let Plan { topic, partitions, .. } = self.plan;
-        verify(zones, topic, partitions, &self.stop()?)
+        verify(zones, topic, partitions, &self.stop())
     }
 }
 
@@ -153,15 +168,18 @@ pub(super) fn verify(zones: &mut Zones, topic: &str, partitions: usize, written:
 }
 
 impl Producer {
-    fn run(mut self, mut leader: Leader) -> Result<Written> {
+    fn run(mut self, seat: &Seat) -> Written {
+        let mut turn = self.number;
         while !self.is_over() {
+            turn += 1;
+            let peer = seat.connect(self.plan.topic, self.written.partition, turn);
             // A new connection repeats all batches that were in flight. An error that stays is reported by `advance`.
-            if let Err(error) = leader.ask(|peer| self.produce(peer)) {
+            if let Err(error) = peer.and_then(|mut peer| self.produce(&mut peer)) {
                 self.progress.errors.lock().unwrap().push(format!("{error:#}"));
                 thread::sleep(Duration::from_millis(50));
             }
         }
-        Ok(self.written)
+        self.written
     }
 
     fn is_over(&self) -> bool {
@@ -174,12 +192,14 @@ impl Producer {
 
     fn produce(&mut self, peer: &mut Peer) -> Result<()> {
         let mut in_flight = VecDeque::new();
-        while !(self.is_over() && in_flight.is_empty()) {
+        let refreshes = self.progress.refreshes.load(Ordering::Relaxed);
+        let must_end = |this: &Producer| this.is_over() || refreshes < this.progress.refreshes.load(Ordering::Relaxed);
+        while !(must_end(self) && in_flight.is_empty()) {
             let next = self.written.batches.len() + in_flight.len();
             // A broker lets an unknown producer start at any sequence, so the first batch travels alone.
             let room = if self.written.batches.is_empty() { 1 } else { IN_FLIGHT_MAX };
             let wait = self.due(next).saturating_duration_since(Instant::now());
-            let must_receive = self.is_over() || room <= in_flight.len();
+            let must_receive = must_end(self) || room <= in_flight.len();
             if !must_receive && wait.is_zero() {
                 in_flight.push_back(self.send(peer, next)?);
             } else if in_flight.is_empty() {
@@ -208,7 +228,6 @@ impl Producer {
         let (frame, asked) =
             peer.exchange.frame(&ProduceRequest { timeout_ms: TIMEOUT.as_millis() as i32, ..request }, 9)?;
         peer.stream.write_all(&frame)?;
-        self.progress.wire_bytes.fetch_add(frame.len() as u64, Ordering::Relaxed);
         Ok(asked)
     }
 
@@ -218,7 +237,6 @@ impl Producer {
         peer.stream.read_exact(&mut length)?;
         let mut frame = vec![0; u32::from_be_bytes(length) as usize];
         peer.stream.read_exact(&mut frame)?;
-        self.progress.wire_bytes.fetch_add((length.len() + frame.len()) as u64, Ordering::Relaxed);
         let response: ProduceResponse<'_> = asked.read(&frame)?;
         let result = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
         let result = result.context("find the partition in the response")?;

@@ -1,109 +1,69 @@
-//! `cargo xtask long diskless`: the clients and the faults of the store in full size on six brokers, then every fault of a broker under load.
+//! `cargo xtask long diskless`: the clients and the faults of the store on six brokers, then every fault of a broker under load.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use ottla_config::Properties;
 use ottla_config::broker::tiered::{PREFIX, StoreConfig};
 use ottla_harness::http;
 use ottla_harness::s3::BUCKET;
-use ottla_records::{BatchBuilder, BatchOptions};
-use ottla_test_clients::Client;
-use ottla_test_clients::share::{self, Member, Mode, Program};
-use ottla_test_cluster::copying::{Job, wait_until_copied};
-use ottla_test_cluster::leader::{Leader, connect};
-use ottla_test_cluster::questions::{self, Acks};
+use ottla_test_clients::{Client, share};
+use ottla_test_cluster::copying::{self, Job, wait_until_copied};
 use ottla_test_cluster::{Shape, TIMEOUT, Trouble, Writers, until};
-use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_wire::ErrorCode;
 
 use super::cloud::Fault;
 use super::load::{self, Load, Plan};
+use super::queue::{self, Queue};
+use super::seat::Route;
+use super::streams::{self, Streams};
 use super::zones::{DISKLESS, PATIENT, Zones};
 use super::{clients, faults};
 use crate::on_s3;
 
 const BROKERS: usize = 6;
+/// The default. Six brokers and ten clients on two cores miss the shorter sessions of other tests.
+const SESSIONS: &str = "broker.session.timeout.ms=9000";
 const LEDGER: &str = "ledger";
-const QUEUE: &str = "jobs";
-const QUEUE_BATCH_RECORDS: i64 = 100;
 
-/// 3 MiB/s in all.
+/// About 3 MiB/s in all. Each partition has a producer in each zone.
 const PLAN: Plan = Plan {
     topic: "events",
-    partitions: 2 * BROKERS,
-    producers: 2 * BROKERS,
+    partitions: BROKERS,
+    producers: 3 * BROKERS,
+    routes: &[Route::ById, Route::Unrouted, Route::ByListener, Route::Unrouted, Route::ByAddress],
     batch_bytes: 64 << 10,
-    interval: Duration::from_millis(250),
+    interval: Duration::from_millis(400),
 };
-
-/// The only member of a share group on a diskless topic.
-struct Queue<'a> {
-    member: Member<'a>,
-    leader: Leader,
-    produced: i64,
-    received: BTreeSet<i64>,
-}
-
-impl Queue<'_> {
-    fn feed(&mut self) -> Result<()> {
-        let (producer_id, producer_epoch) = (ProducerId(1 << 40), ProducerEpoch(0));
-        let base_sequence = Sequence(self.produced as i32);
-        let mut builder =
-            BatchBuilder::new(BatchOptions { producer_id, producer_epoch, base_sequence, ..Default::default() });
-        let now = Timestamp(UNIX_EPOCH.elapsed()?.as_millis() as i64);
-        for offset in self.produced..self.produced + QUEUE_BATCH_RECORDS {
-            builder.push(now, None, Some(share::value(offset).as_bytes()), &[]);
-        }
-        let batch = builder.finish()?;
-        self.produced += QUEUE_BATCH_RECORDS;
-        until("the queue takes records", || {
-            self.leader.ask(|peer| {
-                let (code, _) = questions::produce(peer, QUEUE, 0, Acks::All, &batch)?;
-                ensure!(code == ErrorCode::None, "{code}");
-                Ok(Some(()))
-            })
-        })
-    }
-
-    fn drain(&mut self) -> Result<()> {
-        until("the share group has received every record", || {
-            let held = self.member.poll()?;
-            self.received.extend(held.iter().map(|(offset, _)| offset));
-            if !held.is_empty() {
-                self.member.acknowledge(&held, |_| "accept")?;
-            }
-            Ok(self.received.iter().copied().eq(0..self.produced).then_some(()))
-        })
-    }
-}
 
 #[test]
 #[ignore = "takes minutes: cargo xtask long diskless"]
 fn six_brokers_lose_nothing_and_leave_no_parcel() {
-    let properties = [&PATIENT[..], &clients::PROPERTIES, &share::PROPERTIES].concat();
+    let properties = [&PATIENT[..], &clients::PROPERTIES, &share::PROPERTIES, &[SESSIONS]].concat();
     Zones::run(Shape::Combined(BROKERS as i32), &properties, run);
 }
 
 fn run(zones: &mut Zones) -> Result<()> {
-    let written = clients::write_idempotently(zones, 2000)?;
-    println!("diskless: three libraries wrote {written} records to plain, tiered and compacted topics");
+    let written = clients::write_idempotently(zones, [Route::Unrouted; 3], 30)?
+        + clients::write_idempotently(zones, clients::ROUTED, 30)?;
+    println!("diskless: three libraries wrote {written} records to plain, tiered and compacted topics, routed and not");
 
-    for (topic, partitions) in [(PLAN.topic, PLAN.partitions), (LEDGER, BROKERS), (QUEUE, 1)] {
+    for (topic, partitions) in [(PLAN.topic, PLAN.partitions), (LEDGER, BROKERS)] {
         zones.create(topic, partitions, DISKLESS)?;
     }
     let brokers = zones.cluster.brokers();
-    let settings = [("share.auto.offset.reset", "earliest"), ("share.delivery.count.limit", "10")];
-    until("the group is configured", || share::configure(&mut connect(&brokers[&1])?, QUEUE, &settings).map(Some))?;
-    let program = Program::start(Client::Java, &zones.bootstrap())?;
-    let (member, leader) = (program.join(QUEUE, QUEUE, Mode::Explicit)?, Leader::of(brokers.clone(), QUEUE, 0));
-    let mut queue = Queue { member, leader, produced: 0, received: BTreeSet::new() };
-    let mut jobs = clients::start_jobs(zones, Duration::from_secs(6))?;
-    let load = Load::start(&brokers, PLAN)?;
+    let programs = queue::start_programs(zones, &[Client::Java])?;
+    let mut queue = Queue::join(zones, &programs)?;
+    let mut jobs = clients::start_jobs(zones, Route::ById, Duration::from_secs(6))?;
+    let mut streams = Streams::start(zones)?;
+    let load = Load::start(zones, PLAN)?;
     let writers = Writers::start(&brokers, LEDGER, &Vec::from_iter(0..BROKERS));
 
-    let left_behind = inject_faults(zones, (&load, &writers), &mut jobs, &mut queue)?;
+    let left_behind = inject_faults(zones, (&load, &writers), &mut jobs, &mut queue, &mut streams)?;
+    let streamed = streams.verify(zones)?;
+    println!(
+        "diskless: three routed libraries wrote {streamed} records, and each read them once, in order and without a reset"
+    );
     clients::verify_jobs(zones, &mut jobs)?;
     let written = writers.end()?;
     let records = load.verify(zones)? + load::verify(zones, LEDGER, BROKERS, &written)?;
@@ -125,21 +85,32 @@ fn inject_faults(
     (load, writers): (&Load, &Writers),
     jobs: &mut [Job],
     queue: &mut Queue<'_>,
+    streams: &mut Streams,
 ) -> Result<BTreeSet<String>> {
+    let outputs = jobs.iter().map(|job| copying::topics(job.copier())[1].clone());
+    let switched = Vec::from_iter(outputs.chain([streams::TOPIC.to_owned()]));
     let mut under_load = |what: String, zones: &mut Zones, inject: &dyn Fn(&mut Zones) -> Result<()>| {
+        let began = Instant::now();
         clients::feed(jobs, 1000)?;
         queue.feed()?;
         inject(zones).map_err(|error| error.context(what.clone()))?;
         queue.drain()?;
         wait_until_copied(jobs, 0)?;
+        streams.catch_up()?;
         faults::wait_for_saving(zones, load)?;
-        println!("{what} is over");
+        println!("{what} is over after {:.0?}", began.elapsed());
         anyhow::Ok(())
     };
-    under_load("switching".to_owned(), zones, &|zones| faults::switch_twice(zones, load))?;
     let store_faults = [Fault::Silent, Fault::Refusing, Fault::Emptied];
     for fault in store_faults {
-        under_load(format!("{fault:?}"), zones, &|zones| faults::outlast(zones, load, fault))?;
+        under_load(format!("{fault:?}"), zones, &|zones| faults::outlast(zones, load, fault, |_| Ok(())))?;
+    }
+    // This follows the faults of the store, because clients return to their stand-ins only when they next ask for metadata.
+    for (what, is_diskless) in [("switching off", false), ("switching on", true)] {
+        under_load(what.to_owned(), zones, &|zones| {
+            switched.iter().try_for_each(|topic| zones.switch(topic, is_diskless))?;
+            faults::switch_twice(zones, load)
+        })?;
     }
     for (turn, trouble) in Trouble::ALL.into_iter().enumerate() {
         let befall = |zones: &mut Zones| trouble.befall(&mut zones.cluster, writers, LEDGER, turn % BROKERS);

@@ -1,10 +1,11 @@
-//! `cargo xtask bench --diskless`: the same load with the setting off and on, and the rate of one Java producer.
+//! `cargo xtask bench --diskless`: the same load with the setting off, on, and on with routed producers, and the rate of one routed
+//! Java producer.
 
 use std::ops::Range;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use ottla_harness::java::{self, Jars};
 use ottla_test_clients::place::said;
 use ottla_test_cluster::{LONG_SESSIONS, Shape};
@@ -12,6 +13,7 @@ use ottla_test_cluster::{LONG_SESSIONS, Shape};
 use super::cloud::Fault;
 use super::faults::wait_for_saving;
 use super::load::{Load, Plan};
+use super::seat::Route;
 use super::zones::{DISKLESS, Zones};
 
 const BROKERS: usize = 3;
@@ -19,8 +21,8 @@ const BATCH_BYTES: usize = 64 << 10;
 /// With five batches in flight each, they reach 16 MiB/s up to a latency of 0.9 s.
 const PRODUCERS_PER_BROKER: usize = 48;
 const WARM_UP: Duration = Duration::from_secs(4);
-const ORDINARY_TIME: Duration = Duration::from_secs(10);
-const OUTAGE: Duration = Duration::from_secs(10);
+const ORDINARY_TIME: Duration = Duration::from_secs(5);
+const OUTAGE: Duration = Duration::from_secs(6);
 
 const PROPERTIES: [&str; 3] = [LONG_SESSIONS, "log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=0"];
 /// Lets the logs fit into a file system in memory, for machines whose one disk is too slow for three brokers and a store.
@@ -34,17 +36,26 @@ const DOLLARS_PER_WRITE: f64 = 5.0 / 1e6;
 const DOLLARS_PER_READ: f64 = 0.4 / 1e6;
 const DOLLARS_PER_GIB_BETWEEN_ZONES: f64 = 0.02;
 
-/// The share of producers in another zone than their leader, if they are spread evenly.
-const FAR_PRODUCERS: f64 = 2.0 / 3.0;
+/// The unit of the times in `/proc`.
+const TICKS_PER_SECOND: f64 = 100.0;
 
-const ORDINARY: Plan =
-    Plan { topic: "ordinary", partitions: 1, producers: 1, batch_bytes: 1 << 10, interval: Duration::from_millis(10) };
+const ORDINARY: Plan = Plan {
+    topic: "ordinary",
+    partitions: 1,
+    producers: 1,
+    routes: &[Route::Unrouted],
+    batch_bytes: 1 << 10,
+    interval: Duration::from_millis(10),
+};
 
-/// The figures of one setting. Bytes between zones are given for each produced byte.
+/// The figures of one setting.
 struct Figures {
-    replication: f64,
-    producers: f64,
+    /// The bytes between zones for each produced byte.
+    crossed: f64,
+    dollars_per_gib: f64,
     latency: [Duration; 2],
+    /// The longest pause of a producer while the store fails, and the longest time from its repair until the saving.
+    outage: [Duration; 2],
 }
 
 fn variable(name: &str, default: u64) -> Result<u64> {
@@ -63,46 +74,66 @@ fn p50_and_p99(sorted: &[Duration]) -> [Duration; 2] {
     [50, 99].map(|percent| sorted[sorted.len() * percent / 100])
 }
 
+/// Returns the mean over the brokers of a number in one of their files in `/proc`.
+fn mean_of_brokers(zones: &Zones, file: &str, find: fn(&str) -> Option<f64>) -> Result<f64> {
+    let read =
+        |id| find(&std::fs::read_to_string(format!("/proc/{id}/{file}"))?).with_context(|| format!("parse {file}"));
+    Ok(zones.cluster.process_ids().into_iter().map(read).sum::<Result<f64>>()? / BROKERS as f64)
+}
+
+fn cpu_seconds(zones: &Zones) -> Result<f64> {
+    // The fields `utime` and `stime`.
+    let ticks =
+        |stat: &str| stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2).map(|word| word.parse::<f64>().ok()).sum();
+    Ok(mean_of_brokers(zones, "stat", ticks)? / TICKS_PER_SECOND)
+}
+
+fn peak_memory_mib(zones: &Zones) -> Result<f64> {
+    let kib = |status: &str| status.split_once("VmHWM:")?.1.split_whitespace().next()?.parse().ok();
+    Ok(mean_of_brokers(zones, "status", kib)? / 1024.0)
+}
+
 fn measure(name: &str, zones: &Zones, load: &Load) -> Result<Figures> {
     thread::sleep(WARM_UP);
     let counters = || {
         let counts = zones.cloud.counts();
-        [zones.crossed_bytes(), load.wire_bytes(), counts.writes, counts.reads].map(|count| count as f64)
+        [zones.crossed_bytes(), zones.far_bytes(|_, _| true), counts.writes, counts.reads].map(|count| count as f64)
     };
-    let (began, before) = (Instant::now(), counters());
+    let (began, before, cpu_before) = (Instant::now(), counters(), cpu_seconds(zones)?);
     thread::sleep(Duration::from_secs(variable("OTTLA_DISKLESS_SECONDS", 20)?));
-    let (period, after) = (began..Instant::now(), counters());
+    let (period, after, cpu) = (began..Instant::now(), counters(), cpu_seconds(zones)? - cpu_before);
     let own = latencies(load, &period);
     let (produced, seconds) = ((own.len() * BATCH_BYTES) as f64, (period.end - began).as_secs_f64());
-    let [replication, sent, writes, reads] = std::array::from_fn(|index| (after[index] - before[index]) / produced);
-    let (producers, latency) = (FAR_PRODUCERS * sent, p50_and_p99(&own));
+    let [brokers, producers, writes, reads] = std::array::from_fn(|index| (after[index] - before[index]) / produced);
+    let (crossed, latency) = (brokers + producers, p50_and_p99(&own));
     let requests = GIB * (writes * DOLLARS_PER_WRITE + reads * DOLLARS_PER_READ);
+    let dollars_per_gib = requests + crossed * DOLLARS_PER_GIB_BETWEEN_ZONES;
     println!("{name}: {:.1} MiB/s for each broker", produced / MIB / seconds / BROKERS as f64);
-    println!("  bytes between zones for each byte: replication {replication:.4}, producers {producers:.4}");
+    println!("  bytes between zones for each byte: {crossed:.4} (brokers {brokers:.4}, producers {producers:.4})");
     println!("  requests for each GiB: {:.0} PUTs and listings, {:.0} GETs", writes * GIB, reads * GIB);
-    let [of_replication, of_producers] = [replication, producers].map(|bytes| bytes * DOLLARS_PER_GIB_BETWEEN_ZONES);
-    println!(
-        "  dollars for each GiB: replication {of_replication:.5}, requests {requests:.5}, producers {of_producers:.5}"
-    );
+    println!("  dollars for each GiB: {dollars_per_gib:.5}, of which {requests:.5} for requests");
+    println!("  each broker: {:.3} cores, {:.0} MiB of memory at most", cpu / seconds, peak_memory_mib(zones)?);
     println!("  p50 and p99: {latency:.1?}");
     println!("  p50 and p99 of the ordinary topic: {:.2?}", latency_of_ordinary_topic(zones)?);
-    Ok(Figures { replication, producers, latency })
+    Ok(Figures { crossed, dollars_per_gib, latency, outage: Default::default() })
 }
 
 /// Runs after the bytes are counted, because its records cross zones.
 fn latency_of_ordinary_topic(zones: &Zones) -> Result<[Duration; 2]> {
-    let (ordinary, began) = (Load::start(&zones.cluster.brokers(), ORDINARY)?, Instant::now());
+    let (ordinary, began) = (Load::start(zones, ORDINARY)?, Instant::now());
     thread::sleep(ORDINARY_TIME);
     let latency = p50_and_p99(&latencies(&ordinary, &(began..Instant::now())));
-    ordinary.stop()?;
+    ordinary.stop();
     Ok(latency)
 }
 
-/// Silences the store, and returns the longest time between two acknowledgements of a producer.
-fn longest_pause(zones: &Zones, load: &Load) -> Result<Duration> {
+/// Lets the store fail. Returns the longest time between two acknowledgements of a producer, and the time from the repair
+/// until the end of the first stretch with the saving.
+fn outage(zones: &Zones, load: &Load, fault: Fault) -> Result<[Duration; 2]> {
     let began = Instant::now();
-    zones.cloud.set(Some(Fault::Silent));
+    zones.cloud.set(Some(fault));
     thread::sleep(OUTAGE);
+    zones.ensure_in_sync()?;
     zones.cloud.set(None);
     let ended = Instant::now();
     wait_for_saving(zones, load)?;
@@ -110,43 +141,64 @@ fn longest_pause(zones: &Zones, load: &Load) -> Result<Duration> {
     let pairs = samples.iter().flat_map(|samples| samples.windows(2)).filter(|pair| began < pair[1].acknowledged);
     let pause = pairs.map(|pair| pair[1].acknowledged - pair[0].acknowledged).max().unwrap_or_default();
     let slowest = latencies(load, &(began..Instant::now())).pop().unwrap_or_default();
-    println!("silent store: longest pause {pause:.2?}, slowest produce {slowest:.2?}, saving after {returned:.1?}");
-    Ok(pause)
+    println!(
+        "  {fault:?} store: longest pause {pause:.2?}, slowest produce {slowest:.2?}, saving after {returned:.1?}"
+    );
+    Ok([pause, returned])
 }
 
 #[test]
 #[ignore = "a measurement: `cargo xtask bench --diskless`"]
 fn bytes_cost_and_latency() {
-    Zones::run(Shape::Combined(BROKERS as i32), &PROPERTIES, compare_off_and_on);
+    let settings: [(_, _, &[Route]); 3] =
+        [("off", false, &[Route::Unrouted]), ("on", true, &[Route::Unrouted]), ("on and routed", true, &[Route::ById])];
+    // Each has its own cluster, so that the peak of memory is its own.
+    let [off, on, routed] = settings.map(|(name, is_diskless, routes)| {
+        Zones::run(Shape::Combined(BROKERS as i32), &PROPERTIES, |zones| run_setting(name, zones, is_diskless, routes))
+    });
+    let [of_on, of_routed] = [&on, &routed].map(|figures| 100.0 * figures.crossed / off.crossed);
+    println!("bytes between zones fall to {of_on:.1} %, and to {of_routed:.2} % with routing");
+    let within = |find: fn(&Figures) -> Duration, ms| find(&on).max(find(&routed)) <= Duration::from_millis(ms);
+    let goals = [
+        ("26 % of the bytes", of_on <= 26.0),
+        ("1 % of the bytes with routing", of_routed <= 1.0),
+        ("$0.004 for each GiB with routing", routed.dollars_per_gib <= 0.004),
+        ("a p50 of 350 ms", within(|figures| figures.latency[0], 350)),
+        ("a p99 of 650 ms", within(|figures| figures.latency[1], 650)),
+        ("a pause of 3 s", within(|figures| figures.outage[0], 3000)),
+        ("the saving within a minute", within(|figures| figures.outage[1], 60_000)),
+    ];
+    let missed = Vec::from_iter(goals.into_iter().filter(|(_, is_met)| !is_met).map(|(goal, _)| goal));
+    assert!(missed.is_empty(), "missed: {}", missed.join(", "));
 }
 
-fn compare_off_and_on(zones: &mut Zones) -> Result<()> {
+/// SeaweedFS needs several seconds for its first write, during which records would travel as bytes.
+fn warm_store(zones: &Zones) -> Result<()> {
+    crate::check_contract(&crate::on_s3(zones.server.port, ""))
+}
+
+fn run_setting(name: &str, zones: &mut Zones, is_diskless: bool, routes: &'static [Route]) -> Result<Figures> {
+    if is_diskless {
+        warm_store(zones)?;
+    }
     let rate = variable("OTTLA_DISKLESS_MIB", 16)? as f64 * MIB;
     let interval = Duration::from_secs_f64((PRODUCERS_PER_BROKER * BATCH_BYTES) as f64 / rate);
     let (partitions, producers) = (4 * BROKERS, PRODUCERS_PER_BROKER * BROKERS);
-    let plan = Plan { topic: "events", partitions, producers, batch_bytes: BATCH_BYTES, interval };
-    zones.create(plan.topic, plan.partitions, SHORT_LOGS)?;
+    let plan = Plan { topic: "events", partitions, producers, routes, batch_bytes: BATCH_BYTES, interval };
+    zones.create(plan.topic, plan.partitions, &format!("{SHORT_LOGS} diskless.enable={is_diskless}"))?;
     zones.create(ORDINARY.topic, ORDINARY.partitions, "")?;
-    let load = Load::start(&zones.cluster.brokers(), plan)?;
-
-    let off = measure("off", zones, &load)?;
-    zones.switch(plan.topic, true)?;
-    let on = measure("on", zones, &load)?;
-    let share = 100.0 * (on.replication + on.producers) / (off.replication + off.producers);
-    let of_replication = 100.0 * on.replication / off.replication;
-    println!("bytes between zones fall to {share:.1} %, those of replication to {of_replication:.2} %");
-    let pause = longest_pause(zones, &load)?;
-    load.ensure_no_error()?;
-
-    let goals = [
-        ("26 % of the bytes", share <= 26.0),
-        ("a p50 of 350 ms", on.latency[0] <= Duration::from_millis(350)),
-        ("a p99 of 650 ms", on.latency[1] <= Duration::from_millis(650)),
-        ("a pause of 3 s", pause <= Duration::from_secs(3)),
-    ];
-    let missed = Vec::from_iter(goals.into_iter().filter(|(_, is_met)| !is_met).map(|(goal, _)| goal));
-    ensure!(missed.is_empty(), "missed: {}", missed.join(", "));
-    Ok(())
+    let load = Load::start(zones, plan)?;
+    let mut figures = measure(name, zones, &load)?;
+    if is_diskless {
+        for fault in [Fault::Silent, Fault::Refusing, Fault::Emptied] {
+            let times = outage(zones, &load, fault)?;
+            figures.outage = [0, 1].map(|index| figures.outage[index].max(times[index]));
+        }
+        println!("  each broker: {:.0} MiB of memory at most with these faults", peak_memory_mib(zones)?);
+    }
+    load.ensure_no_error(&[])?;
+    load.stop();
+    Ok(figures)
 }
 
 #[test]
@@ -156,8 +208,8 @@ fn the_rate_of_a_java_producer() {
 }
 
 fn compare_producer_settings(zones: &mut Zones) -> Result<()> {
-    // SeaweedFS needs several seconds for its first write, during which records would travel as bytes.
-    crate::check_contract(&crate::on_s3(zones.server.port, ""))?;
+    warm_store(zones)?;
+    let seat = zones.seat("rate", Route::ById, 0);
     let large = ["linger.ms=100", "batch.size=1048576"];
     // Each number of records takes about ten seconds.
     let cases: [(usize, &[&str], usize); 4] =
@@ -168,7 +220,8 @@ fn compare_producer_settings(zones: &mut Zones) -> Result<()> {
         let mut tool = java::java(Jars::Tools)?;
         tool.args(["org.apache.kafka.tools.ProducerPerformance", "--topic", &topic, "--throughput", "-1"]);
         tool.args(["--record-size", "1024", "--num-records", &records.to_string()]);
-        tool.args(["--bootstrap-server", &zones.bootstrap(), "--command-property", "acks=all"]).args(settings);
+        tool.args(["--bootstrap-server", &seat.bootstrap(), "--command-property", "acks=all"]).args(settings);
+        tool.arg(format!("client.id={}", seat.client_id));
         let (before, output) = (zones.crossed_bytes(), said(&mut tool)?);
         let copies = (zones.crossed_bytes() - before) as f64 / (records * 1024) as f64;
         let summary = output.lines().rfind(|line| line.contains("records sent")).context("find the summary")?;
