@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_parcels::Pointer;
@@ -83,6 +83,8 @@ impl Expansion {
 pub struct Produced {
     /// True if the batch is already in the log. False if it was rejected, or if `outcome` will append it later.
     pub is_appended: bool,
+    /// Set if `outcome` appends the batch. It becomes true while `outcome` is polled, before the wait for the commit.
+    pub is_appended_later: Option<Arc<AtomicBool>>,
     /// True if its acknowledgement waits for the object store.
     pub waits_for_store: bool,
     /// The result, once the batch can be acknowledged.
@@ -92,7 +94,12 @@ pub struct Produced {
 impl Produced {
     /// Wraps an outcome that is known at once.
     pub fn now(outcome: Result<Written, NotWritten>) -> Produced {
-        Produced { is_appended: outcome.is_ok(), waits_for_store: false, outcome: MaybeReady::Now(outcome) }
+        Produced {
+            is_appended: outcome.is_ok(),
+            is_appended_later: None,
+            waits_for_store: false,
+            outcome: MaybeReady::Now(outcome),
+        }
     }
 
     /// Waits for the outcomes of several batches.
@@ -157,13 +164,16 @@ impl<F: Files> Replicas<F> {
             },
         };
         let (is_appended, waits_for_store) = (appended.is_ok(), partition.delays_followers());
-        let (this, options) = (Arc::clone(self), options.clone());
+        let is_appended_later = (!is_appended).then(Arc::<AtomicBool>::default);
+        let (this, options, flag) = (Arc::clone(self), options.clone(), is_appended_later.clone());
         let outcome = MaybeReady::Later(Box::pin(async move {
             let appended = async {
                 match appended {
                     Ok(appended) => appended,
                     // Boxed, so that batches that only wait for their commit stay small.
-                    Err(waiting) => Box::pin(this.append_later(&partition, waiting, &options, needs_schemas)).await,
+                    Err(waiting) => Box::pin(this.append_later(&partition, waiting, &options, needs_schemas))
+                        .await
+                        .inspect(|_| flag.iter().for_each(|flag| flag.store(true, Ordering::Relaxed))),
                 }
             };
             let written = this.acknowledge(&partition, appended, &options, now).await;
@@ -173,7 +183,7 @@ impl<F: Files> Replicas<F> {
             }
             written
         }));
-        Produced { is_appended, waits_for_store, outcome }
+        Produced { is_appended, is_appended_later, waits_for_store, outcome }
     }
 
     /// Waits until a batch is as safe as its producer has asked, or its time is up.

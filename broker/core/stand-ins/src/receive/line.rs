@@ -23,19 +23,24 @@ impl<F: Files> StandIns<F> {
     pub(super) async fn run_line(self: Arc<Self>, intake: Arc<Watched<Intake>>, connection: u32) {
         while let Some((stream, number, produce)) = intake.update(|intake| intake.pop(connection)) {
             let (produced, appending) = self.timed(self.append(&produce)).await;
-            let is_appended = produced.iter().all(|batch| batch.is_appended);
+            let missing = produced.iter().filter(|batch| !batch.is_appended);
+            let flags = Vec::from_iter(missing.map(|batch| batch.is_appended_later.clone().unwrap_or_default()));
             let openings = Vec::from_iter(produce.batches.into_iter().map(|batch| batch.opening()));
             let (this, intake) = (Arc::clone(&self), Arc::clone(&intake));
-            let finish = async move {
+            let mut finish = Box::pin(async move {
                 let (outcomes, finishing) = this.timed(Produced::outcomes(produced)).await;
                 openings.into_iter().zip(&outcomes).for_each(|(opening, outcome)| this.note_opening(opening, outcome));
                 let receipt = Receipt { number, outcomes, busy: appending + finishing };
                 drop(intake.update_and_wake(|intake| intake.on_finished(stream, receipt)));
-            };
-            if is_appended {
+            });
+            // A batch that waits for a busy disk holds up the line until its append. Its commit may take a window.
+            let awaits_commit = poll_fn(|task| match finish.as_mut().poll(task) {
+                Poll::Ready(()) => Poll::Ready(false),
+                Poll::Pending if flags.iter().all(|flag| flag.load(Ordering::Relaxed)) => Poll::Ready(true),
+                Poll::Pending => Poll::Pending,
+            });
+            if awaits_commit.await {
                 self.spawn(finish);
-            } else {
-                finish.await;
             }
             yield_now().await;
         }
