@@ -13,7 +13,12 @@ use crate::model::{Found, Kept, Violation};
 
 /// Encodes a request frame without its length prefix.
 pub(crate) fn frame<'a, M: Message<'a>>(request: &M, version: i16, correlation: i32) -> Vec<u8> {
-    let writer = request_frame(request, version, correlation, Some("simulation"));
+    frame_of("simulation", request, version, correlation)
+}
+
+/// Like [`frame`], with a client id.
+pub(crate) fn frame_of<'a, M: Message<'a>>(client_id: &str, request: &M, version: i16, correlation: i32) -> Vec<u8> {
+    let writer = request_frame(request, version, correlation, Some(client_id));
     let mut bytes = writer.expect("the simulator's requests have no field that their version lacks").into_bytes();
     bytes.drain(..4);
     bytes

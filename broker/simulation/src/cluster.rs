@@ -8,6 +8,7 @@
 
 mod agreement;
 pub mod balancing;
+mod client;
 mod committed;
 pub mod consumers;
 mod copy;
@@ -38,6 +39,7 @@ use ottla_wire::{
 use parking_lot::Mutex;
 
 use self::agreement::Agreement;
+pub use self::client::{Client, Connection, Route};
 pub use self::copy::Stored;
 pub use self::member::DIRECTORIES;
 use self::member::Member;

@@ -187,8 +187,8 @@ struct Totals {
     transactions: u64,
     /// Jobs, finished moves, cancelled moves, faults during moves, and rolled brokers.
     balancing: [u64; 5],
-    /// Downloads, failed requests to the store, switches of a topic, and swept parcels.
-    diskless: [u64; 4],
+    /// Downloads, failed requests to the store, switches of a topic, swept parcels, and batches through stand-ins.
+    diskless: [u64; 5],
 }
 
 impl Totals {
@@ -208,7 +208,8 @@ impl Totals {
         self.leaders += tally.leaders;
         self.transactions += tally.transactions;
         self.ends[0] += tally.ends;
-        let counts = [tally.diskless.downloads, tally.diskless.failures, tally.diskless.switched, tally.diskless.swept];
+        let one = tally.diskless;
+        let counts = [one.downloads, one.failures, one.switched, one.swept, one.routed.relayed];
         self.diskless.iter_mut().zip(counts).for_each(|(total, more)| *total += more);
         self.millis += tally.millis;
         self.sum = self.sum.rotate_left(1) ^ tally.trace;
@@ -245,10 +246,10 @@ impl std::fmt::Display for Totals {
             let Totals { seeds, topics, leaders, failed, acknowledged, transactions, .. } = self;
             let hours = self.millis as f64 / 3_600_000.0;
             let parcels = match self.diskless {
-                [0, 0, 0, 0] => String::new(),
-                [downloads, failures, switched, swept] => format!(
+                [0, 0, 0, 0, 0] => String::new(),
+                [downloads, failures, switched, swept, relayed] => format!(
                     "{downloads} downloads of parcels, {failures} failed transfers, {switched} switches of a topic, {swept} \
-                     parcels swept, "
+                     parcels swept, {relayed} batches through stand-ins, "
                 ),
             };
             return write!(

@@ -1,9 +1,11 @@
 //! What a run with diskless topics adds to [`trouble`](super::trouble): zones, a faulty store, an administrator who
-//! switches `diskless.enable` on and off, and enough concurrent writes that parcels hold several partitions.
+//! switches `diskless.enable` on and off, clients that are routed to stand-ins, and enough concurrent writes that parcels
+//! hold several partitions.
 //!
 //! The invariants of other runs apply unchanged. Once the faults stop, followers in other zones must download parcels
 //! again, every writer must delete its parcels, and the sweep must remove the rest.
 
+mod routed;
 mod stream;
 
 use std::collections::BTreeMap;
@@ -15,6 +17,8 @@ use ottla_vocabulary::Duration;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
+use self::routed::Routed;
+pub use self::routed::RoutedTally;
 use self::stream::Stream;
 use super::records::{self, Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
@@ -29,7 +33,7 @@ pub const STORE: &str = "remote.log.storage.system.enable=true\nrsm.config.stora
     rsm.config.storage.root=/unused\nrsm.config.chunk.size=300\nremote.log.manager.task.interval.ms=2000\n";
 
 /// The topics that may be diskless.
-const TOPICS: [&str; 4] = [records::TOPIC, table::TOPIC, transactions::OUTPUT, stream::TOPIC];
+const TOPICS: [&str; 5] = [records::TOPIC, table::TOPIC, transactions::OUTPUT, stream::TOPIC, routed::TOPIC];
 
 const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
@@ -55,6 +59,8 @@ pub struct DisklessTally {
     pub streamed: u64,
     /// Parcels that were left to the sweep.
     pub swept: u64,
+    /// The activity of routed clients.
+    pub routed: RoutedTally,
 }
 
 /// A kind of fault of the store.
@@ -77,6 +83,7 @@ pub(super) struct Diskless {
     /// The enabled faults.
     faults: Vec<Fault>,
     stream: Option<Stream>,
+    routed: Option<Routed>,
     /// The downloads and failures that each broker had counted at the last step.
     counted: BTreeMap<usize, [u64; 2]>,
     pub(super) tally: DisklessTally,
@@ -99,14 +106,15 @@ impl Diskless {
         let faults: Vec<Fault> = faults.collect();
         tracing::info!(zones, settings, ?faults, "diskless");
         let tally = DisklessTally::default();
-        Diskless { store, random, brokers, faults, stream: None, counted: BTreeMap::new(), tally }
+        Diskless { store, random, brokers, faults, stream: None, routed: None, counted: BTreeMap::new(), tally }
     }
 
     /// Makes the topics of the workloads diskless.
     pub(super) fn begin(&mut self, cluster: &mut Cluster, scenario: &Scenario) -> Kept {
-        // A disk is replaced without regard to the replicas of this topic.
+        // A disk is replaced without regard to the replicas of these topics.
         if !scenario.troubles.contains(&Trouble::ReplacedDisk) {
             self.stream = Some(Stream::begin(cluster, self.brokers.clone())?);
+            self.routed = Some(Routed::begin(cluster, self.brokers.clone(), self.random.fork())?);
         }
         for topic in TOPICS {
             if cluster.newest_image().is_some_and(|image| image.topics.by_text(topic).is_some()) {
@@ -125,19 +133,22 @@ impl Diskless {
         let asked = self.any_broker();
         self.stream.iter_mut().try_for_each(|stream| stream.advance(cluster, asked, true))?;
         match self.random.below(100) {
-            0..6 => {
+            0..7 => {
                 let topic = TOPICS[self.random.index(TOPICS.len())];
                 let value = if self.random.percent(65) { "true" } else { "false" };
                 tracing::info!(topic, value, "switch");
                 self.tally.switched +=
                     u64::from(set(cluster, asked, (TOPIC_RESOURCE, topic), &[(DISKLESS_KEY, value)])?);
             }
-            6..8 => _ = set(cluster, asked, (BROKER_RESOURCE, ""), &draw_settings(&mut self.random))?,
-            8..16 if !self.faults.is_empty() => self.inject(asked),
-            16..26 => self.store.bucket().heal(),
+            7..9 => _ = set(cluster, asked, (BROKER_RESOURCE, ""), &draw_settings(&mut self.random))?,
+            9..17 if !self.faults.is_empty() => self.inject(asked),
+            17..27 => self.store.bucket().heal(),
             _ => {}
         }
-        cluster.pass(self.random.below(80))?; // many other steps take no time
+        for _ in 0..3 {
+            cluster.pass(self.random.below(40))?; // many other steps take no time
+            self.routed.iter_mut().try_for_each(|routed| routed.step(cluster))?;
+        }
         self.count(cluster);
         Ok(())
     }
@@ -151,6 +162,9 @@ impl Diskless {
     pub(super) fn audit(&mut self, cluster: &mut Cluster, ledger: &mut Ledger) -> Kept {
         if let Some(stream) = &mut self.stream {
             self.tally.streamed = stream.audit(cluster, self.brokers.start)?;
+        }
+        if let Some(routed) = &mut self.routed {
+            self.tally.routed = routed.audit(cluster)?;
         }
         self.check_saving_returns(cluster, ledger)?;
         let store = &self.store;

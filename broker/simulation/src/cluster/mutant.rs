@@ -56,11 +56,17 @@ pub enum Mutant {
     PointersAcknowledged,
     /// A follower appends a range of a parcel without comparing its checksum.
     RangesNotVerified,
+    /// A leader skips a produce that a stand-in has delivered, and runs the next one.
+    DeliveriesSkipped,
+    /// A stand-in acknowledges records with acks=all before they are committed.
+    DeliveriesAcknowledged,
+    /// A stand-in decides from its own log that a consumer's offset is out of range.
+    OwnRangesTold,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 18] = [
+    pub const ALL: [Mutant; 21] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -79,6 +85,9 @@ impl Mutant {
         Mutant::UploadsAcknowledged,
         Mutant::PointersAcknowledged,
         Mutant::RangesNotVerified,
+        Mutant::DeliveriesSkipped,
+        Mutant::DeliveriesAcknowledged,
+        Mutant::OwnRangesTold,
     ];
 
     /// Returns the name used on the command line.
@@ -102,6 +111,9 @@ impl Mutant {
             Mutant::UploadsAcknowledged => "uploads-acknowledged",
             Mutant::PointersAcknowledged => "pointers-acknowledged",
             Mutant::RangesNotVerified => "ranges-not-verified",
+            Mutant::DeliveriesSkipped => "deliveries-skipped",
+            Mutant::DeliveriesAcknowledged => "deliveries-acknowledged",
+            Mutant::OwnRangesTold => "own-ranges-told",
         }
     }
 
@@ -137,6 +149,14 @@ impl Mutant {
                         (partition.last_offset_epoch, partition.last_offset) = (partition.replica_epoch, i64::MAX);
                     });
                 });
+            }),
+            (Mutant::DeliveriesSkipped, ApiKey::Fetch) => rewritten(frame, |request: &mut FetchRequest<'_>| {
+                let produces = &mut request.delivery.produces;
+                let last = produces.iter().last(); // repeated, so that the numbers still fit
+                *produces = produces.iter().skip(1).chain(last).collect();
+            }),
+            (Mutant::DeliveriesAcknowledged, ApiKey::Fetch) => rewritten(frame, |request: &mut FetchRequest<'_>| {
+                for_each(&mut request.delivery.produces, |produce| produce.acks = 0);
             }),
             _ => return,
         };

@@ -50,6 +50,8 @@ pub(super) struct SimulatedNetwork {
     pub(super) trace: Sum,
     /// The bytes of all messages, by sender and receiver.
     pub(super) bytes: BTreeMap<(i32, i32), u64>,
+    /// The port of the newest connection of a client.
+    pub(super) client_port: u16,
 }
 
 /// The probabilities of network faults, in percent.
@@ -113,6 +115,7 @@ impl SimulatedNetwork {
             now: Instant::default(),
             trace: Sum::default(),
             bytes: BTreeMap::new(),
+            client_port: 0,
         }
     }
 

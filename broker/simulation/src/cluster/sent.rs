@@ -16,8 +16,8 @@ use crate::model::Kept;
 /// A request that a node is handling.
 pub struct Sent {
     pub(super) place: usize,
-    process: Weak<Apis<SimulatedDisk>>,
-    answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
+    pub(super) process: Weak<Apis<SimulatedDisk>>,
+    pub(super) answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
 }
 
 impl Cluster {

@@ -17,8 +17,8 @@ use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::{CreateTopicsRequest, ErrorCode, FindCoordinatorRequest};
 
 use self::call::{Call, Caller, NAME, Producer, Response, leader};
-use super::Cluster;
 use super::mutant::Mutant;
+use super::{Client, Cluster};
 use crate::broken;
 use crate::model::Kept;
 use crate::random::Random;
@@ -42,6 +42,8 @@ pub(super) struct Copiers {
     brokers: Range<usize>,
     /// Whether they use the protocol of KIP-890, the only one that is safe against delayed requests.
     bumps_epoch: bool,
+    /// Whether they and the consumer name a zone, which may change with every request.
+    pub(super) are_routed: bool,
     /// The newest copier is the last.
     running: Vec<Copier>,
     delayed: VecDeque<(Producer, Call)>,
@@ -87,6 +89,7 @@ impl Copiers {
             bumps_epoch: delays_requests || random.percent(40),
             random,
             brokers,
+            are_routed: false,
             running: Vec::new(),
             delayed: VecDeque::new(),
             newest: (-1, -1),
@@ -149,8 +152,12 @@ impl Copiers {
         self.brokers.start + self.random.index(self.brokers.len())
     }
 
+    fn routed(&mut self) -> Option<Client> {
+        self.are_routed.then(|| Client::in_zone(&format!("zone-{}", self.random.below(3))))
+    }
+
     fn caller<'c>(&mut self, cluster: &'c mut Cluster, producer: Producer) -> Caller<'c> {
-        Caller { cluster, asked: self.any_broker(), producer, bumps_epoch: self.bumps_epoch }
+        Caller { cluster, routed: self.routed(), asked: self.any_broker(), producer, bumps_epoch: self.bumps_epoch }
     }
 
     fn start_copier(&mut self) {
@@ -258,8 +265,11 @@ impl Copiers {
 
     /// Continues reading a partition. Returns whether the consumer has reached its end.
     fn consume(&mut self, cluster: &mut Cluster, broker: usize, partition: i64, bytes_max: i32) -> Kept<bool> {
+        let routed = self.routed();
         let (offset, expected) = &mut self.positions[partition as usize];
-        let Some(fetched) = output::fetch(cluster, broker, partition, *offset, bytes_max)? else { return Ok(false) };
+        let Some(fetched) = output::fetch(cluster, routed.as_ref(), broker, partition, *offset, bytes_max)? else {
+            return Ok(false);
+        };
         for (input, number) in fetched.copies {
             if self.transactions[number as usize].fate == Fate::NotCommitted {
                 broken!("a consumer sees input {input} of transaction {number}, which nobody has committed");

@@ -112,6 +112,7 @@ pub fn run_diskless(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violatio
     let (brokers, random) = (run.brokers(), run.random.fork());
     run.diskless = Some(Diskless::attach(&mut run.cluster, brokers, random));
     run.scenario.steps = run.scenario.steps.min(DISKLESS_STEPS);
+    run.copiers.iter_mut().for_each(|copiers| copiers.are_routed = run.random.percent(75));
     perform(run, seed, mutant)
 }
 

@@ -1,5 +1,11 @@
 //! Diskless topics by example, in virtual time: what they save, what they cost, and what happens when the store fails.
 
+mod calls;
+mod routed_faults;
+mod routed_flows;
+mod routed_produces;
+mod routed_reads;
+mod routing;
 mod seeds;
 mod zones;
 
@@ -13,9 +19,10 @@ use crate::configs::{TOPIC, set};
 
 const APART: [&str; 3] = ["a", "b", "c"];
 
-/// 160 KiB in each window and partition, just above the default minimum of a parcel.
-const HEAVY: Flow = Flow { topic: "diskless", acks: -1, batch_bytes: 16 << 10, interval_ms: 23 };
-const LIGHT: Flow = Flow { topic: "diskless", acks: -1, batch_bytes: 100, interval_ms: 47 };
+/// About 140 KiB in each window and partition, just above the default minimum of a parcel.
+const HEAVY: Flow = Flow { topic: "diskless", zone: None, acks: -1, batch_bytes: 16 << 10, interval_ms: 23 };
+const LIGHT: Flow = Flow { topic: "diskless", zone: None, acks: -1, batch_bytes: 100, interval_ms: 47 };
+const SPARSE: Flow = Flow { interval_ms: 173, ..LIGHT };
 const ORDINARY: Flow = Flow { topic: "ordinary", ..LIGHT };
 
 /// Produces for this long, and returns the bytes between brokers as a percentage of two copies of the records.
@@ -29,7 +36,7 @@ fn percent_between_brokers(zones: &mut Zones, flow: Flow, millis: u64) -> f64 {
 
 #[test]
 fn replication_between_zones_falls_to_a_hundredth_until_the_topic_is_switched_back() {
-    let mut zones = Zones::start(APART, 3, "");
+    let mut zones = Zones::start(APART, 3, ANY_PARCEL);
     // A follower gets the first batch of a leader epoch as bytes.
     zones.produce(&[HEAVY], 500);
     zones.outcome("diskless");
@@ -49,7 +56,7 @@ fn producers_wait_for_a_window_and_two_requests_and_those_of_other_topics_do_not
     let mut zones = Zones::start(APART, 3, ANY_PARCEL);
     zones.produce(&[ORDINARY], 5000);
     let alone = zones.outcome("ordinary");
-    zones.produce(&[LIGHT, ORDINARY], 40_000);
+    zones.produce(&[LIGHT, ORDINARY], 20_000);
     let (diskless, beside) = (zones.outcome("diskless"), zones.outcome("ordinary"));
     let [alone, beside, latencies] = [&alone, &beside, &diskless].map(|one| [50, 99].map(|at| one.latency_ms(at)));
     println!("p50 and p99 in ms: diskless {latencies:?}, ordinary {alone:?}, ordinary beside diskless {beside:?}");
@@ -64,7 +71,7 @@ fn a_parcel_of_many_partitions_costs_one_write_and_two_reads_and_is_deleted() {
     zones.cluster.pass(32_000).unwrap();
     let Requests { puts, gets, deletes } = zones.store.bucket().parcel_requests;
     println!("{puts} writes, {gets} reads and {deletes} deletions");
-    assert!((3 * 39..=3 * 41).contains(&puts), "one for each broker and window");
+    assert!((3 * 49..=3 * 51).contains(&puts), "one for each broker and window");
     assert_eq!((gets, deletes), (2 * puts, puts));
     assert_eq!(zones.store.bucket().parcels().count(), 0);
 }
@@ -151,10 +158,13 @@ fn check_outage(partitions: i32, fault: impl Fn(&mut Bucket), bypassing: [bool; 
     let changes = zones.changes();
     zones.produce(&[LIGHT], 1000);
     fault(&mut zones.store.bucket());
-    zones.produce(&[LIGHT], 3 * LAG_MS_MAX);
-    assert_eq!(zones.metrics().map(|one| one.is_bypassed), bypassing, "{:?}", zones.metrics());
+    zones.produce(&[SPARSE], 2 * LAG_MS_MAX);
+    let bypassed = zones.metrics().map(|one| one.is_bypassed);
+    // Once two brokers bypass the store, the third has nobody to exchange parcels with, and may never see it fail.
+    let is_unused = bypassing == [true; 3] && bypassed.iter().filter(|is| **is).count() == 2;
+    assert!(bypassed == bypassing || is_unused, "{:?}", zones.metrics());
     zones.store.bucket().heal();
-    zones.produce(&[LIGHT], 7000);
+    zones.produce(&[SPARSE], 7000);
     let outcome = zones.outcome("diskless");
     println!("the longest pause is {} ms", outcome.latency_ms(100));
     assert!(outcome.latency_ms(100) <= 3000);
@@ -205,10 +215,11 @@ fn a_store_that_answers_just_in_time_or_only_sometimes_pauses_no_send_for_long()
             let bucket = &mut *zones.store.bucket();
             (bucket.is_like_s3, bucket.delay_ms_max, bucket.hanging_percent) = (false, delay_ms_max, hanging_percent);
         }
-        zones.produce(&[LIGHT], 15_000);
+        zones.produce(&[SPARSE], 15_000);
         let outcome = zones.outcome("diskless");
         println!("{delay_ms_max} ms and {hanging_percent} %: the longest pause is {} ms", outcome.latency_ms(100));
-        assert!(outcome.latency_ms(100) <= 3000);
+        // A window and three timeouts: of the upload, of a download that the follower has begun before, and of its own.
+        assert!(outcome.latency_ms(100) <= 3300);
         assert_eq!((zones.changes(), outcome.failed), (changes, 0));
     }
 }

@@ -24,6 +24,7 @@ fn seed(mutant: Mutant) -> Option<u64> {
         }
         // These need diskless topics, whose own tests plant them.
         Mutant::UploadsAcknowledged | Mutant::PointersAcknowledged | Mutant::RangesNotVerified => None,
+        Mutant::DeliveriesSkipped | Mutant::DeliveriesAcknowledged | Mutant::OwnRangesTold => None,
         Mutant::MetadataUnsynced => Some(21),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),

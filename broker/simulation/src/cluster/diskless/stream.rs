@@ -51,20 +51,7 @@ pub(super) struct Stream {
 impl Stream {
     /// Creates the topic.
     pub(super) fn begin(cluster: &mut Cluster, brokers: Range<usize>) -> Kept<Stream> {
-        let configs =
-            CONFIGS.map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
-        let topic = CreatableTopic {
-            name: TOPIC.into(),
-            num_partitions: 1,
-            replication_factor: brokers.len().min(3) as i16,
-            configs: configs.into_iter().collect(),
-            ..CreatableTopic::default()
-        };
-        let request = CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 5000, validate_only: false };
-        cluster.ask(brokers.start, &request, 7, 10_000)?;
-        if !cluster.until(5000, |cluster| Ledger::leader_of(cluster, brokers.start, TOPIC, 0).is_some())? {
-            broken!("a new cluster creates no tiered topic");
-        }
+        create(cluster, &brokers, (TOPIC, 1), &CONFIGS)?;
         Ok(Stream::default())
     }
 
@@ -102,7 +89,7 @@ impl Stream {
         for replica in topic.iter().flat_map(|topic| topic.partitions.values()).flat_map(|one| &one.replicas) {
             let (mut log, mut next) = (Vec::new(), 0);
             while next < i64::from(self.next) {
-                let records = fetch(cluster, replica.0 as usize - 1, next)?;
+                let records = fetch(cluster, replica.0 as usize - 1, (TOPIC, 0), next, 1000)?;
                 if records.is_empty() {
                     wait(cluster, &format!("cannot be read at offset {next} from broker {replica}"))?;
                 }
@@ -146,6 +133,30 @@ impl Stream {
     }
 }
 
+/// Creates a topic in a new cluster.
+pub(super) fn create(
+    cluster: &mut Cluster,
+    brokers: &Range<usize>,
+    (name, num_partitions): (&str, i32),
+    configs: &[(&str, &str)],
+) -> Kept {
+    let configs =
+        configs.iter().map(|&(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
+    let topic = CreatableTopic {
+        name: name.into(),
+        num_partitions,
+        replication_factor: brokers.len().min(3) as i16,
+        configs: configs.collect(),
+        ..CreatableTopic::default()
+    };
+    let request = CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 5000, validate_only: false };
+    cluster.ask(brokers.start, &request, 7, 10_000)?;
+    if !cluster.until(5000, |cluster| Ledger::leader_of(cluster, brokers.start, name, 0).is_some())? {
+        broken!("a new cluster creates no topic {name}");
+    }
+    Ok(())
+}
+
 /// Returns whether any replica knows that the offset of a batch is committed.
 fn is_committed(cluster: &Cluster, sequence: i32) -> bool {
     let Some(topic) = cluster.newest_image().and_then(|image| image.topics.by_text(TOPIC)) else { return false };
@@ -169,10 +180,16 @@ fn send(cluster: &Cluster, leader: usize, sequence: i32) -> Option<Sent> {
 }
 
 /// Returns the batches that a broker serves from an offset on, or none if it fails.
-fn fetch(cluster: &mut Cluster, broker: usize, fetch_offset: i64) -> Kept<Vec<u8>> {
-    let asked = FetchPartition { fetch_offset, partition_max_bytes: 1 << 20, ..FetchPartition::default() };
-    let topics = vec![FetchTopic { topic: TOPIC.into(), partitions: vec![asked].into(), ..Default::default() }].into();
-    let request = FetchRequest { max_wait_ms: 1000, min_bytes: 1, topics, ..FetchRequest::default() };
+pub(super) fn fetch(
+    cluster: &mut Cluster,
+    broker: usize,
+    (topic, partition): (&str, i32),
+    fetch_offset: i64,
+    max_wait_ms: i32,
+) -> Kept<Vec<u8>> {
+    let asked = FetchPartition { partition, fetch_offset, partition_max_bytes: 1 << 20, ..FetchPartition::default() };
+    let topics = vec![FetchTopic { topic: topic.into(), partitions: vec![asked].into(), ..Default::default() }].into();
+    let request = FetchRequest { max_wait_ms, min_bytes: 1, topics, ..FetchRequest::default() };
     let Some(bytes) = cluster.ask(broker, &request, VERSION, 2000)? else { return Ok(Vec::new()) };
     let response: FetchResponse<'_> = cluster.read(&bytes, VERSION)?;
     let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());

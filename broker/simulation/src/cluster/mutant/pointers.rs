@@ -45,8 +45,9 @@ impl Mutant {
 }
 
 /// Builds the fetch that a follower would send after it had appended the batches of a pointer.
-fn acknowledgement(follower: &Member, pointer: &ParcelPointer, version: i16) -> Option<Vec<u8>> {
-    let bytes = stored(follower, pointer)?;
+fn acknowledgement(follower: &Member, pointer: &ParcelPointer<'_>, version: i16) -> Option<Vec<u8>> {
+    let mut bytes = stored(follower, pointer)?;
+    bytes.get_mut(..pointer.header.len())?.copy_from_slice(&pointer.header);
     let last = *batches(&bytes).map_while(Result::ok).last()?.header();
     let partition = FetchPartition {
         partition: pointer.partition,
@@ -63,7 +64,7 @@ fn acknowledgement(follower: &Member, pointer: &ParcelPointer, version: i16) -> 
 }
 
 /// Returns the bytes that the store has in the range of a pointer.
-fn stored(follower: &Member, pointer: &ParcelPointer) -> Option<Vec<u8>> {
+fn stored(follower: &Member, pointer: &ParcelPointer<'_>) -> Option<Vec<u8>> {
     let (bucket, name) = (follower.store.as_ref()?.bucket(), format!("/{}", pointer.parcel_id));
     let (_, parcel) = bucket.objects.iter().find(|(key, _)| key.ends_with(&name))?;
     Some(parcel.get(pointer.position as usize..)?.get(..pointer.length as usize)?.to_vec())

@@ -9,15 +9,16 @@ use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
 use ottla_wire::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
-    EndTxnRequest, EndTxnResponse, ErrorCode, InitProducerIdRequest, InitProducerIdResponse, OffsetFetchRequest,
-    OffsetFetchResponse, ProduceRequest, ProduceResponse, Records, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    EndTxnRequest, EndTxnResponse, ErrorCode, InitProducerIdRequest, InitProducerIdResponse, Message,
+    OffsetFetchRequest, OffsetFetchResponse, ProduceRequest, ProduceResponse, Records, TxnOffsetCommitRequest,
+    TxnOffsetCommitResponse,
 };
 
 use super::{OUTPUT, PARTITIONS, TRANSACTIONS};
 use crate::broken;
-use crate::cluster::Cluster;
 use crate::cluster::groups::{Commits, OFFSETS};
 use crate::cluster::records::TOPIC;
+use crate::cluster::{Client, Cluster};
 use crate::model::Kept;
 
 /// The transactional id, and the group whose offset says how far the input is copied.
@@ -71,9 +72,25 @@ pub(super) fn leader(cluster: &Cluster, asked: usize, topic: &str, partition: Op
     usize::try_from(topic.partition(index)?.leader?.0 - 1).ok()
 }
 
+/// Sends a request, as a client with a zone if there is one.
+pub(super) fn ask<'a>(
+    cluster: &mut Cluster,
+    routed: Option<&Client>,
+    to: usize,
+    request: &impl Message<'a>,
+    version: i16,
+) -> Kept<Option<Vec<u8>>> {
+    match routed {
+        Some(client) => cluster.ask_as(client, to, request, version, PATIENCE_MS),
+        None => cluster.ask(to, request, version, PATIENCE_MS),
+    }
+}
+
 /// Sends calls on behalf of a producer.
 pub(super) struct Caller<'c> {
     pub(super) cluster: &'c mut Cluster,
+    /// Set if it names a zone.
+    pub(super) routed: Option<Client>,
     /// The node whose metadata is used to route requests.
     pub(super) asked: usize,
     pub(super) producer: Producer,
@@ -84,7 +101,8 @@ pub(super) struct Caller<'c> {
 /// Sends a request and converts the response to an [`Answer`].
 macro_rules! exchange {
     ($caller:ident, $to:expr, $request:expr, $version:expr, |$response:ident: $type:ty| $read:expr) => {{
-        let Some(bytes) = $caller.cluster.ask($to, &$request, $version, PATIENCE_MS)? else { return UNANSWERED };
+        let answer = ask($caller.cluster, $caller.routed.as_ref(), $to, &$request, $version)?;
+        let Some(bytes) = answer else { return UNANSWERED };
         let $response: $type = $caller.cluster.read(&bytes, $version)?;
         let read = $read;
         let Some((code, response)) = read else { broken!("a response names no partition: {:?}", $response) };
@@ -99,7 +117,13 @@ impl Caller<'_> {
             Call::FetchOffset | Call::CommitOffset(_) => (OFFSETS, None),
             Call::Produce { input, .. } => (OUTPUT, Some((input % PARTITIONS) as i32)),
         };
-        let Some(to) = leader(self.cluster, self.asked, topic, partition) else { return UNANSWERED };
+        let to = match self.routed.as_ref().zip(partition) {
+            Some((client, index)) => {
+                self.cluster.routes(client, self.asked, topic)?.get(&index).map(|route| route.place)
+            }
+            None => leader(self.cluster, self.asked, topic, partition),
+        };
+        let Some(to) = to else { return UNANSWERED };
         match call {
             Call::Init => self.init(to),
             Call::FetchOffset => self.fetch_offset(to),

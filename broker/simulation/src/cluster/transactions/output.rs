@@ -7,8 +7,9 @@ use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::{FetchRequest, FetchResponse, Records};
 
 use super::OUTPUT;
+use super::call::ask;
 use crate::broken;
-use crate::cluster::Cluster;
+use crate::cluster::{Client, Cluster};
 use crate::model::{Kept, Violation};
 
 /// The committed records of a partition from an offset on.
@@ -26,6 +27,7 @@ pub(super) struct Fetched {
 /// serve the partition.
 pub(super) fn fetch(
     cluster: &mut Cluster,
+    routed: Option<&Client>,
     broker: usize,
     partition: i64,
     from: i64,
@@ -39,7 +41,7 @@ pub(super) fn fetch(
     };
     let topics = vec![FetchTopic { topic: OUTPUT.into(), partitions: vec![data].into(), ..Default::default() }].into();
     let request = FetchRequest { isolation_level: 1, topics, ..Default::default() };
-    let Some(bytes) = cluster.ask(broker, &request, 12, 1000)? else { return Ok(None) };
+    let Some(bytes) = ask(cluster, routed, broker, &request, 12)? else { return Ok(None) };
     let response: FetchResponse<'_> = cluster.read(&bytes, 12)?;
     let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
     let Some(reported) = reported.filter(|reported| reported.error_code == 0) else { return Ok(None) };

@@ -23,6 +23,9 @@ fn diskless_topics_keep_every_guarantee_despite_faults_of_nodes_and_store() {
             ("switches", all(|one| one.diskless.switched), 10),
             ("swept parcels", all(|one| one.diskless.swept), 10),
             ("tiered records", all(|one| one.diskless.streamed), 300),
+            ("batches through stand-ins", all(|one| one.diskless.routed.relayed), 300),
+            ("batches from stand-ins", all(|one| one.diskless.routed.served), 300),
+            ("repeated first batches", all(|one| one.diskless.routed.reopened), 20),
             ("transactions", all(|one| one.transactions), 3),
             ("compacted records", all(|one| one.compacted), 3),
             ("moves", all(|one| one.reassigned), 3),
@@ -40,11 +43,16 @@ fn diskless_topics_keep_every_guarantee_despite_faults_of_nodes_and_store() {
 
 #[test]
 fn every_planted_bug_is_found_and_nothing_without_it() {
-    for mutant in [Mutant::UploadsAcknowledged, Mutant::PointersAcknowledged, Mutant::RangesNotVerified] {
-        let found = (0..SEEDS_MAX)
+    let of_followers = [Mutant::UploadsAcknowledged, Mutant::PointersAcknowledged, Mutant::RangesNotVerified];
+    let of_stand_ins = [Mutant::DeliveriesSkipped, Mutant::DeliveriesAcknowledged, Mutant::OwnRangesTold];
+    for mutant in [of_followers, of_stand_ins].concat() {
+        // This bug needs a stand-in that lags, which few seeds have.
+        let first = if mutant == Mutant::OwnRangesTold { 6 } else { 0 };
+        let found = (first..first + SEEDS_MAX)
             .find_map(|seed| Some((seed, catch_unwind(|| run_diskless(seed, Some(mutant))).ok()?.err()?)));
         let (seed, violation) = found.unwrap_or_else(|| panic!("no seed finds {}", mutant.name()));
         println!("{} is found by seed {seed}: {}", mutant.name(), violation.0);
-        assert!(run_diskless(seed, None).is_ok(), "seed {seed} fails without {}, too", mutant.name());
+        // The other test runs the first seeds.
+        assert!(seed < SEEDS || run_diskless(seed, None).is_ok(), "seed {seed} fails without {}, too", mutant.name());
     }
 }

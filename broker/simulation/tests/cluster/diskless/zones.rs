@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_replicas::DisklessMetrics;
 use ottla_simulation::cluster::diskless::STORE;
-use ottla_simulation::cluster::{Cluster, Layout, NetworkFaults, Sent, THREE};
+use ottla_simulation::cluster::{Client, Cluster, Connection, Layout, NetworkFaults, Sent, THREE};
 use ottla_simulation::store::SimulatedStore;
 use ottla_vocabulary::{Instant, PartitionIndex, Timestamp};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
@@ -26,7 +26,9 @@ pub(super) struct Zones {
     pub(super) store: SimulatedStore,
     /// The number of the last batch.
     number: u64,
-    pending: Vec<Pending>,
+    pending: Vec<(Pending, Sent)>,
+    /// The connections of routed producers, by zone and place.
+    connections: BTreeMap<(&'static str, usize), Connection<Pending>>,
     outcomes: BTreeMap<&'static str, Outcome>,
 }
 
@@ -34,6 +36,8 @@ pub(super) struct Zones {
 #[derive(Clone, Copy)]
 pub(super) struct Flow {
     pub(super) topic: &'static str,
+    /// The zone that it names, if it is routed.
+    pub(super) zone: Option<&'static str>,
     pub(super) acks: i16,
     pub(super) batch_bytes: usize,
     pub(super) interval_ms: u64,
@@ -49,10 +53,10 @@ pub(super) struct Outcome {
     latencies_ms: Vec<u64>,
 }
 
+#[derive(Clone, Copy)]
 struct Pending {
     topic: &'static str,
     number: u64,
-    sent: Sent,
     since: Instant,
 }
 
@@ -68,16 +72,30 @@ impl Outcome {
 impl Zones {
     /// Starts the brokers in these zones, with the topics `diskless` and `ordinary`. Broker `n` leads partition `n - 1`.
     pub(super) fn start(zones: [&str; 3], partitions: i32, properties: &str) -> Zones {
+        Zones::start_with(zones, partitions, |_| properties.to_owned())
+    }
+
+    /// Like [`Zones::start`], with other properties for each place.
+    pub(super) fn start_with(zones: [&str; 3], partitions: i32, properties: impl Fn(usize) -> String) -> Zones {
         let mut cluster = Cluster::new(Layout { controllers: 1, is_combined: false, ..THREE }, 1);
         let store = SimulatedStore::new(1);
         store.bucket().is_like_s3 = true;
         cluster.attach(&store);
         cluster.set_network_faults(NetworkFaults { is_steady: true, ..NetworkFaults::default() });
         for (place, zone) in ["none"].into_iter().chain(zones).enumerate() {
-            let lines = format!("{STORE}broker.rack={zone}\nreplica.lag.time.max.ms={LAG_MS_MAX}\n{properties}");
+            let lines =
+                format!("{STORE}broker.rack={zone}\nreplica.lag.time.max.ms={LAG_MS_MAX}\n{}", properties(place));
+            cluster.unconfigure(place, "replica.selector.class");
             cluster.configure(place, &lines);
         }
-        let mut zones = Zones { cluster, store, number: 0, pending: Vec::new(), outcomes: BTreeMap::new() };
+        let mut zones = Zones {
+            cluster,
+            store,
+            number: 0,
+            pending: Vec::new(),
+            connections: BTreeMap::new(),
+            outcomes: BTreeMap::new(),
+        };
         zones.settle();
         zones.create("diskless", partitions, "true");
         zones.create("ordinary", partitions, "false");
@@ -130,9 +148,12 @@ impl Zones {
     /// if it gets no response.
     pub(super) fn outcome(&mut self, topic: &str) -> Outcome {
         for _ in 0..500 {
-            self.produce(&[], if self.pending.is_empty() { 0 } else { 10 });
+            let is_idle = self.pending.is_empty() && self.connections.values().all(|one| one.oldest().is_none());
+            self.produce(&[], if is_idle { 0 } else { 10 });
         }
-        self.pending.drain(..).for_each(|lost| self.outcomes.entry(lost.topic).or_default().failed += 1);
+        self.connections.values_mut().for_each(Connection::close);
+        self.receive();
+        self.pending.drain(..).for_each(|(lost, _)| self.outcomes.entry(lost.topic).or_default().failed += 1);
         self.outcomes.remove(topic).unwrap_or_default()
     }
 
@@ -156,6 +177,11 @@ impl Zones {
         Some(image.topics.by_text(topic)?.partition(PartitionIndex(index))?.leader?.0 as usize - 1)
     }
 
+    /// Returns the places that a broker's Metadata names as the leaders of a topic.
+    pub(super) fn named(&self, client: &Client, asked: usize, topic: &str) -> Vec<usize> {
+        self.cluster.routes(client, asked, topic).unwrap().values().map(|route| route.place).collect()
+    }
+
     /// Checks that all brokers have the same records in the topic `diskless`, and the acknowledged ones among them.
     #[track_caller]
     pub(super) fn check_logs(&mut self, outcome: &Outcome) {
@@ -170,8 +196,11 @@ impl Zones {
         }
     }
 
-    fn send(&mut self, Flow { topic, acks, batch_bytes, .. }: Flow) {
-        let leaders: Vec<usize> = (0..).map_while(|index| self.leader(topic, index)).collect();
+    fn send(&mut self, Flow { topic, zone, acks, batch_bytes, .. }: Flow) {
+        let leaders: Vec<usize> = match zone {
+            Some(zone) => self.named(&Client::in_zone(zone), 1, topic),
+            None => (0..).map_while(|index| self.leader(topic, index)).collect(),
+        };
         for (index, leader) in (0..).zip(leaders) {
             self.number += 1;
             let mut value = vec![0; batch_bytes];
@@ -182,30 +211,49 @@ impl Zones {
             let partition_data = vec![PartitionProduceData { index, records: Some(Records::Bytes(&batch)) }].into();
             let topic_data = vec![TopicProduceData { name: topic.into(), partition_data, ..Default::default() }].into();
             let request = ProduceRequest { acks, timeout_ms: 30_000, topic_data, ..Default::default() };
-            let since = self.cluster.now().instant;
+            let pending = Pending { topic, number: self.number, since: self.cluster.now().instant };
+            if let Some(zone) = zone {
+                let connect = || self.cluster.connect(&Client::in_zone(zone), leader);
+                self.connections.entry((zone, leader)).or_insert_with(connect).send(
+                    &self.cluster,
+                    pending,
+                    &request,
+                    12,
+                );
+                continue;
+            }
             match self.cluster.send(leader, &request, 12) {
                 Some(_) if acks == 0 => {}
-                Some(sent) => self.pending.push(Pending { topic, number: self.number, sent, since }),
+                Some(sent) => self.pending.push((pending, sent)),
                 None => self.outcomes.entry(topic).or_default().failed += 1,
             }
         }
     }
 
     fn receive(&mut self) {
-        self.pending.retain(|Pending { topic, number, sent, since }| {
-            let Some(answer) = sent.answered().unwrap() else { return true };
-            let (outcome, bytes) = (self.outcomes.entry(topic).or_default(), answer.unwrap());
+        let mut ended = Vec::new();
+        self.pending
+            .retain(|(pending, sent)| sent.answered().unwrap().map(|answer| ended.push((*pending, answer))).is_none());
+        self.connections.retain(|_, connection| {
+            ended.extend(std::iter::from_fn(|| connection.receive(&self.cluster).unwrap()));
+            !connection.is_closed()
+        });
+        for (Pending { topic, number, since }, answer) in ended {
+            let outcome = self.outcomes.entry(topic).or_default();
+            let Some(bytes) = answer else {
+                outcome.failed += 1;
+                continue;
+            };
             let response: ProduceResponse<'_> = self.cluster.read(&bytes, 12).unwrap();
             let written = response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap();
-            outcome.latencies_ms.push(self.cluster.now().instant.since(*since).as_millis() as u64);
+            outcome.latencies_ms.push(self.cluster.now().instant.since(since).as_millis() as u64);
             outcome.throttle_ms_max = outcome.throttle_ms_max.max(response.throttle_time_ms);
             if written.error_code == 0 {
-                let other = outcome.acknowledged.insert((written.index, written.base_offset), *number);
+                let other = outcome.acknowledged.insert((written.index, written.base_offset), number);
                 assert_eq!(other, None, "two batches are acknowledged at {written:?}");
             } else {
                 outcome.failed += 1;
             }
-            false
-        });
+        }
     }
 }
