@@ -12,11 +12,12 @@ use ottla_delivery::sessions::{Member, Place};
 use ottla_delivery::{AcknowledgeError, Acknowledgements};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::features::SHARE_VERSION;
+use ottla_stand_ins::choice;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_wire::{Array, Budget, ErrorCode};
 
 use crate::call::topics::{self, Reached};
-use crate::call::{Apis, Context, Failure, Operation, Resource};
+use crate::call::{Apis, Context, Failure, Operation, Resource, routing};
 
 /// Kafka's limit for the length of a member id.
 const MEMBER_CHARS_MAX: usize = 36;
@@ -140,10 +141,15 @@ impl<'a> Leaders<'a> {
         if !codes.contains(&ErrorCode::NotLeaderOrFollower.code()) {
             return (0, 0);
         }
-        let found = context.view.image.topics.partition(topic, index).and_then(|partition| {
+        // A routed client knows a stand-in for the current epoch, and follows only a hint with a higher one. It then ignores
+        // the Metadata of brokers that still name the stand-in. No request of a share group carries the epoch back.
+        let image = context.view.image;
+        let has_stand_in = routing::is_routed(context)
+            && image.topics.get(topic).is_some_and(|topic| choice::is_diskless(image, topic));
+        let found = image.topics.partition(topic, index).and_then(|partition| {
             let endpoint = topics::endpoint(context, partition.leader?)?;
             self.0.insert(endpoint.node, endpoint);
-            Some((endpoint.node.0, partition.leader_epoch.0))
+            Some((endpoint.node.0, partition.leader_epoch.0.saturating_add(has_stand_in.into())))
         });
         found.unwrap_or((NodeId::NONE.0, LeaderEpoch::NONE.0))
     }
