@@ -54,7 +54,7 @@ fn produce(
     // A new leader refuses batches until its log is open, and nobody would retry them.
     let start = until("the leader takes a batch", || {
         let (code, offset) = questions::produce(&mut peer, topic, 0, Acks::All, &batch(0)?)?;
-        Ok((code == ErrorCode::None).then_some(offset as usize + 1))
+        Ok((code == ErrorCode::None).then_some((offset + 1) as usize))
     })?;
     let (cloud, before, mut frames) = (zones.cloud.clone(), zones.cloud.counts(), Vec::new());
     for number in 0..requests {

@@ -94,6 +94,8 @@ impl Zones {
         let cloud = Cloud::before(&server)?;
         let mut common = on_s3(cloud.port, "");
         common.retain(|line| !line.starts_with("remote.log.manager.task.interval.ms"));
+        // The default. With the interval of other tests, a busy controller fences brokers, however long their sessions are.
+        common.push("broker.heartbeat.interval.ms=2000".to_owned());
         common.extend(more.iter().map(|&line| line.to_owned()));
         let (brokers, protocol) = match shape {
             Shape::Combined(count) => (1..=count, "PLAINTEXT"),
