@@ -68,7 +68,7 @@ fn the_settings_of_diskless_topics_are_set_changed_and_removed_without_a_restart
     const KEY: &str = "ottla.diskless.window.ms";
     for first in [json!({}), json!({KEY: 50})] {
         let (mut namespace, mut kafka) = built(&with(&smallest(), "/kafka/config", first));
-        for (config, expected) in [(json!({KEY: 100}), "100"), (json!({KEY: 500}), "500"), (json!({}), "250")] {
+        for (config, expected) in [(json!({KEY: 100}), "100"), (json!({KEY: 500}), "500"), (json!({}), "200")] {
             configure(&mut kafka, config);
             assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
             assert_eq!(value(&namespace, KEY).as_deref(), Some(expected));
