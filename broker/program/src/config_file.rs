@@ -41,10 +41,10 @@ pub(crate) fn follow(options: &Serve, first: &BrokerConfig, tasks: &mut JoinSet<
         let mut fault = None;
         loop {
             tokio::select! {
-                            () = changed(file.as_mut()) => {}
-            () = changed(zones_file.as_mut()) => {}
-                            () = tokio::time::sleep(RETRY_INTERVAL), if fault.is_some() => {}
-                        }
+                () = changed(file.as_mut()) => {}
+                () = changed(zones_file.as_mut()) => {}
+                () = tokio::time::sleep(RETRY_INTERVAL), if fault.is_some() => {}
+            }
             let owned = options.clone();
             let loaded = tokio::task::spawn_blocking(move || settings::load(&owned)).await;
             match loaded.unwrap_or_else(|error| Err(error.into())) {

@@ -16,29 +16,41 @@ use crate::error::{Attempt, Error};
 const PAGE_SIZE: u32 = 100;
 /// How long a list is reused, for each of its Nodes. The API server thus sends at most 50 Nodes per second on average.
 const REUSE_PER_NODE: Duration = Duration::from_millis(20);
+/// The time limit of a list, and how long its failure is reused. Passes wait for it, and have more urgent work.
+const TIMEOUT: Duration = Duration::from_secs(20);
+const REUSE_OF_FAILURE: Duration = Duration::from_secs(120);
 
-/// The latest list for each label, with its expiry.
-static LISTS: Mutex<BTreeMap<String, (Instant, Vec<MachineNetwork>)>> = Mutex::const_new(BTreeMap::new());
+type Listed = Result<Vec<MachineNetwork>, String>;
 
-/// Returns the Nodes that have the label.
-pub(crate) async fn list(client: &Client, label: &str) -> Result<Vec<MachineNetwork>, Error> {
+/// The latest result for each label, with its expiry.
+static LISTS: Mutex<BTreeMap<String, (Instant, Listed)>> = Mutex::const_new(BTreeMap::new());
+
+/// Returns the Nodes that have the label, or the reason for a warning.
+pub(crate) async fn list(client: &Client, label: &str) -> Listed {
     let mut lists = LISTS.lock().await;
     lists.retain(|_, (expiry, _)| Instant::now() < *expiry);
-    if let Some((_, machines)) = lists.get(label) {
-        return Ok(machines.clone());
+    if let Some((_, listed)) = lists.get(label) {
+        return listed.clone();
     }
+    let listed = match tokio::time::timeout(TIMEOUT, read_pages(client, label)).await {
+        Ok(listed) => listed.map_err(|error| error.to_string()),
+        Err(_) => Err(format!("no response within {TIMEOUT:?}")),
+    };
+    let reuse = listed.as_ref().map_or(REUSE_OF_FAILURE, |machines| REUSE_PER_NODE * machines.len() as u32);
+    lists.insert(label.to_owned(), (Instant::now() + reuse, listed.clone()));
+    listed
+}
+
+async fn read_pages(client: &Client, label: &str) -> Result<Vec<MachineNetwork>, Error> {
     let (mut machines, mut request) = (Vec::new(), ListParams::default().labels(label).limit(PAGE_SIZE));
     loop {
         let page = Api::<Node>::all(client.clone()).list(&request).await.attempt(|| "list nodes".to_owned())?;
         machines.extend(page.items.into_iter().map(|node| network(node, label)));
         request.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
         if request.continue_token.is_none() {
-            break;
+            return Ok(machines);
         }
     }
-    let expiry = Instant::now() + REUSE_PER_NODE * u32::try_from(machines.len()).unwrap_or(u32::MAX);
-    lists.insert(label.to_owned(), (expiry, machines.clone()));
-    Ok(machines)
 }
 
 fn network(node: Node, label: &str) -> MachineNetwork {

@@ -140,10 +140,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
                 addresses => Answer::MachineAddresses(addresses.map_err(|error| error.to_string())),
             }
         }
-        Question::MachineNetworks(label) => match machine_networks::list(client, label).await {
-            Err(error) if !error.is_answer() => return Err(error),
-            machines => Answer::MachineNetworks(machines.map_err(|error| error.to_string())),
-        },
+        Question::MachineNetworks(label) => Answer::MachineNetworks(machine_networks::list(client, label).await),
         Question::MissingMachine(volume) => match missing_machine(client, volume).await {
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),

@@ -121,7 +121,7 @@ fn inspect(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) {
     }
 }
 
-/// Renders the zones of the machines' addresses, except those that the user's subnets already have right.
+/// Renders the zones of the machines' addresses, except those within the user's subnets, which take precedence.
 fn render_map(pass: &Pass<'_>, label: &str, given: &AddressZones) -> Result<String, String> {
     let Some(Answer::MachineNetworks(machines)) = pass.inquiry.answer(Question::MachineNetworks(label.to_owned()))
     else {
@@ -142,7 +142,7 @@ fn render_map(pass: &Pass<'_>, label: &str, given: &AddressZones) -> Result<Stri
     }
     let mut map = AddressZones::default();
     for (subnet, zone) in zones {
-        if let Some(zone) = zone.filter(|zone| given.zone_of_subnet(subnet) != Some(zone)) {
+        if let Some(zone) = zone.filter(|_| given.zone_of_subnet(subnet).is_none()) {
             map.insert(subnet, zone);
         }
     }

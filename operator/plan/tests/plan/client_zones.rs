@@ -99,8 +99,8 @@ fn the_map_follows_machines_and_subnets_without_a_restart() {
     assert_eq!(plan.status["conditions"], rig.kafka.status["conditions"]);
     assert_eq!(rig.run(), NONE);
     assert_eq!(rig.files()[MAP_FILE], "10.0.0.2=b,10.0.0.3=c");
-    assert_eq!(rig.edit("/kafka/config", json!({ADDRESS_LISTENERS: "plain", ADDRESS_ZONES: "10.0.0.0/20=b"})), NONE);
-    assert_eq!(rig.setting(ADDRESS_ZONES).unwrap(), "10.0.0.0/20=b");
+    assert_eq!(rig.edit("/kafka/config", json!({ADDRESS_LISTENERS: "plain", ADDRESS_ZONES: "10.0.0.2=none"})), NONE);
+    assert_eq!(rig.setting(ADDRESS_ZONES).unwrap(), "10.0.0.2=none");
     assert_eq!(rig.files()[MAP_FILE], "10.0.0.3=c");
 }
 
