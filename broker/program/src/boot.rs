@@ -352,6 +352,7 @@ impl Running {
     /// If the logs could not be written.
     pub async fn stop(mut self) -> Result<()> {
         let start = Instant::now();
+        self.shell.node.prepare_stop().await;
         self.accepting.shutdown().await;
         let stopped = self.shell.node.stop(LEAVE_MAX).await;
         self.beside.shutdown().await;

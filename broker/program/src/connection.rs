@@ -125,7 +125,8 @@ async fn requests(
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let started = Started::now(frames.bytes(&frame));
         let Handled { answer, may_overlap, weight } = traced(shell, peer, frames.bytes(&frame), started)?;
-        out.outlives_peer = matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
+        let may_wait = is_early || matches!(answer, MaybeReady::Later(_));
+        out.outlives_peer = may_wait && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
         out.owed.push(answer, started, weight);
         while out.owed.is_full() || !(may_overlap || out.owed.is_empty()) {

@@ -222,7 +222,9 @@ impl<F: Files> Node<F> {
     pub async fn stop(self: &Arc<Self>, leave_max: Duration) -> Result<(), FileError> {
         let config = self.config();
         if config.roles.broker && config.session.controlled_shutdown {
-            self.settle_stand_ins().await;
+            if let Some(stand_ins) = &self.stand_ins {
+                stand_ins.finish_deliveries().await;
+            }
             self.broker.change(|life| life.stage = life.stage.max(Stage::PendingControlledShutdown));
             let leave = self.broker.life.until(Offset::ZERO, |life, _| life.may_stop.then_some(()));
             // A controller that cannot write its log can neither approve the shutdown nor learn of its successor.
@@ -231,7 +233,6 @@ impl<F: Files> Node<F> {
             if before(deadline, leave).await.is_none() {
                 tracing::warn!("the controlled shutdown did not complete; stopping anyway");
             }
-            self.settle_stand_ins().await;
         }
         let epoch = self.broker.view.broker_epoch().unwrap_or(BrokerEpoch(-1));
         self.broker.change(|life| life.stage = Stage::ShuttingDown);
@@ -247,7 +248,9 @@ impl<F: Files> Node<F> {
         self.replicas.close(epoch, metadata.is_ok()).await.and(metadata)
     }
 
-    async fn settle_stand_ins(&self) {
+    /// Lets the produces that wait for the object store finish. Call it before the listeners close, because their followers
+    /// must still fetch, and their clients hear the result.
+    pub async fn prepare_stop(&self) {
         if let Some(stand_ins) = &self.stand_ins {
             stand_ins.settle().await;
         }

@@ -158,6 +158,7 @@ impl<F: Files> Queues<F> {
                 timeout: TIMEOUT,
                 admission: Admission::Unchecked,
                 expansion: Expansion::new(false),
+                is_routed: false,
                 relayed: None,
             };
             let produced = self.replicas.produce(topic.id, index, batch, &options, self.disks.runtime().now());

@@ -10,7 +10,7 @@ mod upload;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_config::diskless::DisklessConfig;
@@ -65,6 +65,7 @@ pub struct Courier<F: Files> {
     /// Since when each leader has owed an answer to the lane of diskless topics.
     unanswered: Mutex<BTreeMap<NodeId, Instant>>,
     breaker: Mutex<Breaker>,
+    is_retired: AtomicBool,
     counts: Mutex<DisklessMetrics>,
 }
 
@@ -101,6 +102,7 @@ impl<F: Files> Courier<F> {
             stock: Watched::new(ranks::TABLE, Stock::default(), Offset::ZERO),
             unanswered: Mutex::default(),
             breaker: Mutex::default(),
+            is_retired: AtomicBool::new(false),
             counts: Mutex::default(),
         }
     }
@@ -108,7 +110,12 @@ impl<F: Files> Courier<F> {
     /// Returns whether records should travel through the store now.
     pub fn admits(&self) -> bool {
         let now = self.now().instant;
-        self.breaker.lock().admit(now)
+        !self.is_retired.load(Ordering::Relaxed) && self.breaker.lock().admit(now)
+    }
+
+    /// Lets all further records travel as bytes, because the broker is about to stop.
+    pub fn retire(&self) {
+        self.is_retired.store(true, Ordering::Relaxed);
     }
 
     /// Returns the leaders of diskless partitions that have stopped answering this broker.

@@ -32,6 +32,8 @@ pub struct ProduceOptions {
     pub admission: Admission,
     /// Shared by all batches of the request.
     pub expansion: Expansion,
+    /// The client may have sent earlier batches to a stand-in, even before this broker knows that the topic is diskless.
+    pub is_routed: bool,
     /// Set if a stand-in has relayed the request.
     pub relayed: Option<Arc<BTreeMap<TopicPartition, Relayed>>>,
 }
@@ -85,8 +87,6 @@ pub struct Produced {
     pub is_appended: bool,
     /// Set if `outcome` appends the batch. It becomes true while `outcome` is polled, before the wait for the commit.
     pub is_appended_later: Option<Arc<AtomicBool>>,
-    /// True if its acknowledgement waits for the object store.
-    pub waits_for_store: bool,
     /// The result, once the batch can be acknowledged.
     pub outcome: MaybeReady<Result<Written, NotWritten>>,
 }
@@ -94,12 +94,7 @@ pub struct Produced {
 impl Produced {
     /// Wraps an outcome that is known at once.
     pub fn now(outcome: Result<Written, NotWritten>) -> Produced {
-        Produced {
-            is_appended: outcome.is_ok(),
-            is_appended_later: None,
-            waits_for_store: false,
-            outcome: MaybeReady::Now(outcome),
-        }
+        Produced { is_appended: outcome.is_ok(), is_appended_later: None, outcome: MaybeReady::Now(outcome) }
     }
 
     /// Waits for the outcomes of several batches.
@@ -183,7 +178,7 @@ impl<F: Files> Replicas<F> {
             }
             written
         }));
-        Produced { is_appended, is_appended_later, waits_for_store, outcome }
+        Produced { is_appended, is_appended_later, outcome }
     }
 
     /// Waits until a batch is as safe as its producer has asked, or its time is up.

@@ -101,6 +101,10 @@ impl Outbox {
             .any(|one| ends.get(&one.serial).is_some_and(|end| one.entries.range(..end).next().is_some()))
     }
 
+    pub(crate) fn has_undelivered(&self) -> bool {
+        self.streams.values().any(|stream| stream.delivered < stream.next_number)
+    }
+
     /// Returns whether a connection has a held batch for a partition.
     pub(crate) fn holds(&self, connection: u32, topic: TopicId, index: PartitionIndex) -> bool {
         self.counts.contains_key(&(connection, topic, index))

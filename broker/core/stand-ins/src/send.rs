@@ -6,7 +6,6 @@ mod stream;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use futures_channel::oneshot;
@@ -81,9 +80,19 @@ impl<F: Files> StandIns<F> {
     /// Waits, within a bound, until the produces that are held now have their outcomes. Later ones travel at once, as
     /// bytes. A broker calls this when it stops, because its clients would otherwise lose or repeat a window of records.
     pub async fn settle(&self) {
-        self.is_stopping.store(true, Ordering::Relaxed);
-        let (ends, deadline) = (self.outbox.read(Outbox::ends), self.now() + self.replicas.diskless_delay_max());
-        while self.outbox.read(|outbox| outbox.holds_before(&ends)) && self.now() < deadline {
+        self.courier.retire();
+        let ends = self.outbox.read(Outbox::ends);
+        self.wait_while(|outbox| outbox.holds_before(&ends)).await;
+    }
+
+    /// Waits, within a bound, until the leaders have taken all produces. They refuse those of a broker that has left.
+    pub async fn finish_deliveries(&self) {
+        self.wait_while(Outbox::has_undelivered).await;
+    }
+
+    async fn wait_while(&self, condition: impl Fn(&Outbox) -> bool) {
+        let deadline = self.now() + self.replicas.diskless_delay_max();
+        while self.outbox.read(&condition) && self.now() < deadline {
             self.disks.sleep(SETTLE_INTERVAL).await;
         }
     }
@@ -135,7 +144,7 @@ impl<F: Files> StandIns<F> {
         fields: &RequestFields,
         batches: Vec<(Batch, oneshot::Sender<Outcome>)>,
     ) {
-        let is_ready = !fields.is_routed || self.is_stopping.load(Ordering::Relaxed) || !self.courier.admits();
+        let is_ready = !fields.is_routed || !self.courier.admits();
         let (mut left, bytes_max) = (batches.into_iter().peekable(), self.delivery_bytes_max());
         while let Some(first) = left.next() {
             let mut bytes = fields.size_of(first.0.bytes.len());

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use ottla_commit_log::Files;
 use ottla_coordinators::Transactions;
@@ -27,7 +26,6 @@ pub struct StandIns<F: Files> {
     pub(crate) peers: Peers,
     pub(crate) disks: Disks,
     pub(crate) outbox: Watched<Outbox>,
-    pub(crate) is_stopping: AtomicBool,
     pub(crate) intakes: Lock<BTreeMap<NodeId, Arc<Watched<Intake>>>>,
     /// The clients that need the real leaders.
     pub share_clients: ShareClients,
@@ -50,7 +48,6 @@ impl<F: Files> StandIns<F> {
             peers,
             disks,
             outbox: Watched::new(ranks::TABLE, Outbox::default(), Offset::ZERO),
-            is_stopping: AtomicBool::new(false),
             intakes: Lock::new(ranks::TABLE, BTreeMap::new()),
             share_clients: ShareClients::new(),
         }))

@@ -55,6 +55,8 @@ pub(super) struct Member {
     entering: Option<Outcome<Result<(), BootError>>>,
     /// Ready when the process has ended by itself, because its disks failed or it was told to stop.
     failing: Option<Outcome<()>>,
+    /// The first step of a stop, during which the node still serves.
+    settling: Option<Outcome<()>>,
     is_serving: bool,
     pub(super) is_frozen: bool,
     mutant: Option<Mutant>,
@@ -145,6 +147,7 @@ pub(super) fn all(
                 opening: None,
                 entering: None,
                 failing: None,
+                settling: None,
                 is_serving: false,
                 is_frozen: false,
                 mutant: None,
@@ -231,6 +234,7 @@ fn load(text: &str) -> BrokerConfig {
 impl Drop for Member {
     /// Breaks the reference cycle between the runtime's tasks and the node.
     fn drop(&mut self) {
+        self.settling = None;
         self.runtime.kill();
     }
 }
@@ -266,6 +270,13 @@ impl Member {
     }
 
     pub(super) fn stop(&mut self) {
+        match self.apis.as_ref().map(|apis| Arc::clone(apis.node())).filter(|node| node.stand_ins.is_some()) {
+            Some(node) => self.settling = Some(self.runtime.start(async move { node.prepare_stop().await })),
+            None => self.leave(),
+        }
+    }
+
+    fn leave(&mut self) {
         let Some(node) = self.apis.as_ref().map(|apis| Arc::clone(apis.node())) else { return };
         self.is_serving = false;
         self.failing = Some(self.runtime.start(async move {
@@ -413,6 +424,9 @@ impl Member {
             }
             Some(Err(_)) => self.restart(),
             None => {}
+        }
+        if self.settling.as_ref().and_then(Outcome::take).is_some() {
+            self.leave();
         }
         if self.failing.as_ref().and_then(Outcome::take).is_some() {
             self.end(Death::Kill, 1);

@@ -219,7 +219,7 @@ fn a_store_that_answers_just_in_time_or_only_sometimes_pauses_no_send_for_long()
         let outcome = zones.outcome("diskless");
         println!("{delay_ms_max} ms and {hanging_percent} %: the longest pause is {} ms", outcome.latency_ms(100));
         // A window and three timeouts: of the upload, of a download that the follower has begun before, and of its own.
-        assert!(outcome.latency_ms(100) <= 3300);
+        assert!(outcome.latency_ms(100) <= 3000);
         assert_eq!((zones.changes(), outcome.failed), (changes, 0));
     }
 }

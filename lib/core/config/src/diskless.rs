@@ -23,7 +23,7 @@ const PARCEL_MIN: Key = dynamic(PARCEL_MIN_BYTES, "131072").between(0, 8 << 20).
     "The fewest bytes of diskless topics in one window that a broker uploads. It sends less than that to other brokers \
      directly. It can be changed dynamically.",
 );
-const TIMEOUT: Key = dynamic(TIMEOUT_MS, "1000").between(1, 10_000).doc(
+const TIMEOUT: Key = dynamic(TIMEOUT_MS, "900").between(1, 10_000).doc(
     "The time limit of each upload and download for diskless topics. After it, the broker sends the records directly. It \
      can be changed dynamically.",
 );
@@ -88,9 +88,9 @@ mod tests {
             parcel_bytes_min,
             timeout: Duration::from_millis(timeout),
         };
-        assert_eq!(read(""), config(200, 131_072, 1000));
-        assert_eq!(read("ottla.diskless.window.ms=7"), config(7, 131_072, 1000));
-        assert_eq!(read("ottla.diskless.parcel.min.bytes=7"), config(200, 7, 1000));
+        assert_eq!(read(""), config(200, 131_072, 900));
+        assert_eq!(read("ottla.diskless.window.ms=7"), config(7, 131_072, 900));
+        assert_eq!(read("ottla.diskless.parcel.min.bytes=7"), config(200, 7, 900));
         assert_eq!(read("ottla.diskless.timeout.ms=7"), config(200, 131_072, 7));
     }
 

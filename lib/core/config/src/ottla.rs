@@ -127,7 +127,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "The listeners whose clients are all in one [zone](../../run/client-zones.md).",
     ),
     (diskless::PARCEL_MIN_BYTES, "0 to 8388608", "131072", diskless::KEYS[0].documentation),
-    (diskless::TIMEOUT_MS, "1 to 10000", "1000", diskless::KEYS[1].documentation),
+    (diskless::TIMEOUT_MS, "1 to 10000", "900", diskless::KEYS[1].documentation),
     (diskless::WINDOW_MS, "1 to 2000", "200", diskless::KEYS[2].documentation),
     (
         emptied::KEY,

@@ -4,8 +4,8 @@
 //! request's frame until they are written to their files. With acks=0 there is no response, and a failure closes the
 //! connection.
 
+mod diskless;
 mod pending;
-mod routed;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
-use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes, own_weight};
+use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
@@ -84,6 +84,7 @@ pub(crate) fn handle<'a, F: Files>(
         timeout: millis(request.timeout_ms),
         admission: Admission::Unchecked,
         expansion: Expansion::new(is_compressed),
+        is_routed: apis.stand_ins(context).is_some(),
         relayed: None,
     };
     let transactional_id = transactional_id.filter(|_| is_transactional);
@@ -94,14 +95,14 @@ pub(crate) fn handle<'a, F: Files>(
             (all_results(outcomes), overlap)
         }
     };
-    let routed = apis.stand_ins(context).map(|_| Arc::clone(apis));
-    let (written, overlap) = match apis.node.stand_ins.as_ref().filter(|_| routed.is_some() || is_transactional) {
+    let routed = options.is_routed.then(|| Arc::clone(apis));
+    let (written, overlap) = match &apis.node.stand_ins {
         None => write(topics),
-        Some(stand_ins) => routed::hold(stand_ins, context, topics, (transactional_id, &options), write),
+        Some(stand_ins) => diskless::hold(stand_ins, context, topics, (transactional_id, &options), write),
     };
     let answer = move |context: &Context<'_>, mut written: Vec<TopicWork<'_, Outcome>>| {
         if let Some(apis) = &routed {
-            routed::hint_stand_ins(apis, context, &mut written);
+            diskless::hint_stand_ins(apis, context, &mut written);
         }
         answer(context, written)
     };
@@ -130,12 +131,11 @@ fn append<'a, F: Files>(
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: &ProduceOptions,
 ) -> (Vec<TopicWork<'a, MaybeReady<Outcome>>>, Option<usize>) {
-    let (mut appended, mut waits_for_store) = (0, false);
+    let mut appended = 0;
     let mut produce = |id, index, batch: Job<&[u8]>| match batch {
         Ok(batch) => {
             let produced = apis.node.replicas.produce(id, index, batch, options, context.now);
             appended += usize::from(produced.is_appended);
-            waits_for_store |= produced.waits_for_store;
             produced.outcome
         }
         Err(code) => MaybeReady::Now(Err(code.into())),
@@ -145,9 +145,7 @@ fn append<'a, F: Files>(
     let batches: usize = outcomes.iter().map(|topic| topic.partitions.len().max(1)).sum();
     let is_unthrottled = context.head.throttle_ms == 0;
     let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
-    // librdkafka sends a request for each partition, and eight of them in the time of an upload would be far too few.
-    let weight = if waits_for_store { own_weight(context, batches) } else { WEIGHT_USUAL };
-    (outcomes, (overlaps && is_unthrottled).then_some(weight))
+    (outcomes, (overlaps && is_unthrottled).then_some(WEIGHT_USUAL))
 }
 
 /// Appends the batches of a request in which at least one batch is transactional.

@@ -112,6 +112,7 @@ pub(super) struct Appender<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FromClient<'a> {
     refused_openings: &'a RefusedOpenings,
+    is_routed: bool,
     relayed: Option<&'a Relayed>,
     /// Its records were not recompressed.
     is_unchanged: bool,
@@ -166,14 +167,15 @@ impl<F: Files> Partition<F> {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 let ProduceOptions { acks, admission, .. } = *options;
                 let origin = follows.map_or(Origin::Client, |follows| Origin::Import { follows });
-                let client = Some(FromClient {
+                let client = FromClient {
                     refused_openings: &replicas.refused_openings,
+                    is_routed: options.is_routed,
                     relayed: options.relayed.as_ref().and_then(|relayed| relayed.get(&self.name)),
                     is_unchanged: valid.is_unchanged(),
-                });
-                let appender = Appender { origin, acks, led_since: None, admission, client };
+                };
+                let appender = Appender { origin, acks, led_since: None, admission, client: Some(client) };
                 let appended = self.append(&replicas.disks, batch, appender, now);
-                appended.map_err(|refused| self.doubt_gap(refused, &batch.header, &replicas.refused_openings, now))
+                appended.map_err(|refused| self.doubt_gap(refused, &batch.header, client, now))
             }
             (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
             (Ok(_), Some(rejected)) if rejected.may_be_stale && !has_read_schemas => return Ok(None),
@@ -301,7 +303,7 @@ impl<F: Files> Partition<F> {
         &self,
         log: &Log<F>,
         header: &BatchHeader,
-        FromClient { refused_openings: refused, relayed, .. }: FromClient<'_>,
+        FromClient { refused_openings: refused, is_routed, relayed, .. }: FromClient<'_>,
         (role, acks): (Role, Acks),
         now: Now,
     ) -> Result<(), NotWritten> {
@@ -317,7 +319,7 @@ impl<F: Files> Partition<F> {
             return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start(), now.instant));
         }
         // A client changes its broker after an election, but its stand-in at any time.
-        let may_have_moved_at = if relayed.is_some() || self.may_have_stand_ins() {
+        let may_have_moved_at = if is_routed || self.may_have_stand_ins() {
             Some(now.instant)
         } else {
             (LeaderEpoch(0) < role.led_since).then_some(role.elected_at)
@@ -329,10 +331,10 @@ impl<F: Files> Partition<F> {
 
     /// Turns the first refusal of a sequence into a retry, if a stand-in may still hold the batch before it. Java's client
     /// aborts its transaction if it hears of the gap after that batch has succeeded.
-    fn doubt_gap(&self, error: NotWritten, header: &BatchHeader, refused: &RefusedOpenings, now: Now) -> NotWritten {
+    fn doubt_gap(&self, error: NotWritten, header: &BatchHeader, client: FromClient<'_>, now: Now) -> NotWritten {
         let may_be_early = error.code == ErrorCode::OutOfOrderSequenceNumber
-            && self.may_have_stand_ins()
-            && refused.demands_retry(header, &self.name, now.instant, now.instant);
+            && (client.is_routed || self.may_have_stand_ins())
+            && client.refused_openings.demands_retry(header, &self.name, now.instant, now.instant);
         if may_be_early { NotWritten::too_early(header) } else { error }
     }
 

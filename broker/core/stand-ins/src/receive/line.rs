@@ -62,6 +62,7 @@ impl<F: Files> StandIns<F> {
             timeout: fields.deadline.since(now.instant),
             admission: Admission::Unchecked,
             expansion: Expansion::new(true),
+            is_routed: fields.is_routed,
             relayed: fields.is_routed.then(|| Arc::new(relayed)),
         };
         let produced = match &fields.transactional_id {

@@ -3,7 +3,7 @@
 use ottla_wire::{ErrorCode, ProduceRequest};
 
 use super::APART;
-use super::calls::{LEADER, OK, STAND_IN, batch, near, offsets, produce};
+use super::calls::{LEADER, OK, STAND_IN, batch, batch_with, idempotent, near, offsets, produce};
 use super::zones::{ANY_PARCEL, Zones};
 
 #[test]
@@ -53,4 +53,14 @@ fn a_hanging_upload_holds_back_a_producer_with_acks_0_and_loses_nothing() {
     }
     assert!(zones.drain(&mut connection).is_empty() && !connection.is_closed());
     assert_eq!(zones.values(0), values.concat());
+}
+
+#[test]
+fn a_leader_that_has_not_heard_of_the_switch_keeps_the_first_batch_of_a_routed_producer_first() {
+    let mut zones = Zones::start(APART, 1, ANY_PARCEL);
+    let second = batch_with(idempotent(7, 1), "1");
+    let request = produce(-1, &[("ordinary", 0, &second)]);
+    for expected in [(ErrorCode::NotEnoughReplicas, -1), (OK, 0)] {
+        assert_eq!(offsets(&zones.call(&near(), LEADER, &request, 12)), [expected]);
+    }
 }

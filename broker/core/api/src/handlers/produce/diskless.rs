@@ -1,7 +1,7 @@
-//! Splits the produce of a routed client: the stand-ins hold its diskless batches, and the others take the ordinary path.
+//! Splits a produce: the stand-ins hold its diskless batches, and the others take the ordinary path.
 //!
-//! The transactional batches of other clients are held too, but only in a queue. On the ordinary path they do not overlap,
-//! and librdkafka would wait for one upload for each partition.
+//! A leader holds the batches of a client that is not routed too, but only in a queue. On the ordinary path, at most eight
+//! requests overlap, and none in a transaction or with a busy disk. librdkafka sends one for each partition.
 
 use std::sync::Arc;
 
@@ -12,8 +12,12 @@ use ottla_stand_ins::{Held, RequestFields, StandIns};
 use ottla_waiting::{BoxFuture, MaybeReady};
 use ottla_wire::ErrorCode;
 
-use super::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes, own_weight};
-use crate::call::{Apis, Context, Job, PartitionWork, TopicWork, routing};
+use super::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
+use crate::call::{Apis, Context, Job, PartitionWork, TopicWork};
+
+/// The weight of a waiting request without its batches, and the bytes of its client id that weigh as much as a batch.
+const REQUEST_WEIGHT: usize = 3;
+const BYTES_OF_WEIGHT: usize = 256;
 
 /// The held bytes that weigh as much as a batch. A connection then holds about 32 MiB at most.
 const HELD_BYTES_OF_WEIGHT: usize = 4096;
@@ -38,7 +42,7 @@ pub(super) fn hold<'a, F: Files>(
         version: options.version,
         acks: options.acks,
         deadline: RequestFields::deadline(context.now.instant, options.timeout),
-        is_routed: routing::is_routed(context),
+        is_routed: options.is_routed,
     };
     let batches = Vec::from_iter(topics.iter().flat_map(|topic| {
         topic.partitions.iter().filter_map(|partition| Some((topic.id, partition.index, partition.work.ok()?)))
@@ -48,7 +52,8 @@ pub(super) fn hold<'a, F: Files>(
         return write(topics);
     }
     let bytes: usize = batches.iter().map(|(.., bytes)| bytes.len()).sum();
-    let weight = own_weight(context, batches.len()) + bytes / HELD_BYTES_OF_WEIGHT;
+    let of_request = REQUEST_WEIGHT + context.client_id.map_or(0, str::len) / BYTES_OF_WEIGHT;
+    let weight = of_request + batches.len() + bytes / HELD_BYTES_OF_WEIGHT;
     let may_overlap = may_overlap && context.head.throttle_ms == 0 && batches.len() <= OVERLAPPING_BATCHES_MAX;
     let held = remove_held(&mut topics, outcomes);
     let (written, overlap) = if topics.is_empty() { (Ok(Vec::new()), Some(0)) } else { write(topics) };
