@@ -21,7 +21,7 @@ const BATCH_BYTES: usize = 64 << 10;
 /// With five batches in flight each, they reach 16 MiB/s up to a latency of 0.9 s.
 const PRODUCERS_PER_BROKER: usize = 48;
 const WARM_UP: Duration = Duration::from_secs(4);
-const ORDINARY_TIME: Duration = Duration::from_secs(5);
+const ORDINARY_TIME: Duration = Duration::from_secs(10);
 const OUTAGE: Duration = Duration::from_secs(6);
 
 const PROPERTIES: [&str; 3] = [LONG_SESSIONS, "log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=0"];
@@ -93,7 +93,7 @@ fn peak_memory_mib(zones: &Zones) -> Result<f64> {
     Ok(mean_of_brokers(zones, "status", kib)? / 1024.0)
 }
 
-fn measure(name: &str, zones: &Zones, load: &Load) -> Result<Figures> {
+fn measure(name: &str, zones: &Zones, idle: &Zones, load: &Load) -> Result<Figures> {
     thread::sleep(WARM_UP);
     let counters = || {
         let counts = zones.cloud.counts();
@@ -114,17 +114,22 @@ fn measure(name: &str, zones: &Zones, load: &Load) -> Result<Figures> {
     println!("  dollars for each GiB: {dollars_per_gib:.5}, of which {requests:.5} for requests");
     println!("  each broker: {:.3} cores, {:.0} MiB of memory at most", cpu / seconds, peak_memory_mib(zones)?);
     println!("  p50 and p99: {latency:.1?}");
-    println!("  p50 and p99 of the ordinary topic: {:.2?}", latency_of_ordinary_topic(zones)?);
+    let [here, beside] = latency_of_ordinary_topics([zones, idle])?;
+    println!("  p50 and p99 of the ordinary topic: {here:.2?}; in the idle cluster: {beside:.2?}");
     Ok(Figures { crossed, dollars_per_gib, latency, outage: Default::default() })
 }
 
-/// Runs after the bytes are counted, because its records cross zones.
-fn latency_of_ordinary_topic(zones: &Zones) -> Result<[Duration; 2]> {
-    let (ordinary, began) = (Load::start(zones, ORDINARY)?, Instant::now());
+/// Runs after the bytes are counted, because its records cross zones. The idle cluster shows how much of the latency comes
+/// from sharing the machine.
+fn latency_of_ordinary_topics([loaded, idle]: [&Zones; 2]) -> Result<[[Duration; 2]; 2]> {
+    let (loads, began) = ([Load::start(loaded, ORDINARY)?, Load::start(idle, ORDINARY)?], Instant::now());
     thread::sleep(ORDINARY_TIME);
-    let latency = p50_and_p99(&latencies(&ordinary, &(began..Instant::now())));
-    ordinary.stop();
-    Ok(latency)
+    let period = began..Instant::now();
+    Ok(loads.map(|load| {
+        let latency = p50_and_p99(&latencies(&load, &period));
+        load.stop();
+        latency
+    }))
 }
 
 /// Lets the store fail. Returns the longest time between two acknowledgements of a producer, and the time from the repair
@@ -153,8 +158,13 @@ fn bytes_cost_and_latency() {
     let settings: [(_, _, &[Route]); 3] =
         [("off", false, &[Route::Unrouted]), ("on", true, &[Route::Unrouted]), ("on and routed", true, &[Route::ById])];
     // Each has its own cluster, so that the peak of memory is its own.
-    let [off, on, routed] = settings.map(|(name, is_diskless, routes)| {
-        Zones::run(Shape::Combined(BROKERS as i32), &PROPERTIES, |zones| run_setting(name, zones, is_diskless, routes))
+    let [off, on, routed] = Zones::run(Shape::Combined(BROKERS as i32), &PROPERTIES, |idle| {
+        idle.create(ORDINARY.topic, ORDINARY.partitions, "")?;
+        Ok(settings.map(|(name, is_diskless, routes)| {
+            Zones::run(Shape::Combined(BROKERS as i32), &PROPERTIES, |zones| {
+                run_setting(name, zones, idle, is_diskless, routes)
+            })
+        }))
     });
     let [of_on, of_routed] = [&on, &routed].map(|figures| 100.0 * figures.crossed / off.crossed);
     println!("bytes between zones fall to {of_on:.1} %, and to {of_routed:.2} % with routing");
@@ -177,7 +187,13 @@ fn warm_store(zones: &Zones) -> Result<()> {
     crate::check_contract(&crate::on_s3(zones.server.port, ""))
 }
 
-fn run_setting(name: &str, zones: &mut Zones, is_diskless: bool, routes: &'static [Route]) -> Result<Figures> {
+fn run_setting(
+    name: &str,
+    zones: &mut Zones,
+    idle: &Zones,
+    is_diskless: bool,
+    routes: &'static [Route],
+) -> Result<Figures> {
     if is_diskless {
         warm_store(zones)?;
     }
@@ -188,7 +204,7 @@ fn run_setting(name: &str, zones: &mut Zones, is_diskless: bool, routes: &'stati
     zones.create(plan.topic, plan.partitions, &format!("{SHORT_LOGS} diskless.enable={is_diskless}"))?;
     zones.create(ORDINARY.topic, ORDINARY.partitions, "")?;
     let load = Load::start(zones, plan)?;
-    let mut figures = measure(name, zones, &load)?;
+    let mut figures = measure(name, zones, idle, &load)?;
     if is_diskless {
         for fault in [Fault::Silent, Fault::Refusing, Fault::Emptied] {
             let times = outage(zones, &load, fault)?;
@@ -209,7 +225,8 @@ fn the_rate_of_a_java_producer() {
 
 fn compare_producer_settings(zones: &mut Zones) -> Result<()> {
     warm_store(zones)?;
-    let seat = zones.seat("rate", Route::ById, 0);
+    // The tool refuses a property with a second `=`.
+    let seat = zones.seat("rate", Route::ByListener, 0);
     let large = ["linger.ms=100", "batch.size=1048576"];
     // Each number of records takes about ten seconds.
     let cases: [(usize, &[&str], usize); 4] =
