@@ -238,7 +238,6 @@ fn compare_producer_settings(zones: &mut Zones) -> Result<()> {
         tool.args(["org.apache.kafka.tools.ProducerPerformance", "--topic", &topic, "--throughput", "-1"]);
         tool.args(["--record-size", "1024", "--num-records", &records.to_string()]);
         tool.args(["--bootstrap-server", &seat.bootstrap(), "--command-property", "acks=all"]).args(settings);
-        tool.arg(format!("client.id={}", seat.client_id));
         let (before, output) = (zones.crossed_bytes(), said(&mut tool)?);
         let copies = (zones.crossed_bytes() - before) as f64 / (records * 1024) as f64;
         let summary = output.lines().rfind(|line| line.contains("records sent")).context("find the summary")?;
