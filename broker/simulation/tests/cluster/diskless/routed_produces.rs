@@ -41,6 +41,16 @@ fn a_refusal_with_acks_0_closes_the_connection() {
 }
 
 #[test]
+fn a_refusal_for_another_topic_with_acks_0_closes_the_connection_and_keeps_the_held_batches() {
+    let mut zones = Zones::start(APART, 1, ANY_PARCEL);
+    let (mut connection, [a, b, c]) = (zones.cluster.connect(&near(), STAND_IN), ["a", "b", "c"].map(batch));
+    connection.send(&zones.cluster, (), &produce(0, &[("diskless", 0, &a)]), 12);
+    connection.send(&zones.cluster, (), &produce(0, &[("ordinary", 0, &c), ("diskless", 0, &b)]), 12);
+    assert!(zones.drain(&mut connection).is_empty() && connection.is_closed());
+    assert_eq!(zones.values(0), "ab");
+}
+
+#[test]
 fn switching_off_lets_no_batch_overtake_a_held_one() {
     let mut zones = Zones::start(APART, 2, "ottla.diskless.window.ms=1000");
     let mut connection = zones.cluster.connect(&near(), STAND_IN);
