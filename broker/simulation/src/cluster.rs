@@ -22,6 +22,7 @@ pub mod records;
 pub mod scenario;
 mod sent;
 mod table;
+mod to_controllers;
 mod transactions;
 pub mod trouble;
 mod votes;
@@ -29,7 +30,6 @@ mod workers;
 
 use std::sync::Arc;
 
-use ottla_api::ListenerRole;
 use ottla_metadata::Image;
 use ottla_node::Node;
 use ottla_vocabulary::{Duration, Instant, Now, Timestamp};
@@ -169,16 +169,15 @@ impl Cluster {
         // After a kill, the kernel closes the connections. After a power loss, nothing does.
         if death == Death::Kill {
             self.disconnect_from_controllers(place);
+        } else {
+            self.network.lock().to_controllers.take(|open| open.from == self.members[place].id);
         }
     }
 
     /// Closes a node's connections to the controllers at both ends, as a proxy may.
     pub fn disconnect_from_controllers(&mut self, place: usize) {
-        let id = self.members[place].id;
-        self.network.lock().to_controllers.remove(&id);
-        let peer = network::peer(id, ListenerRole::Controller);
-        let others = self.members.iter().filter(|member| !member.is_frozen);
-        others.filter_map(|member| member.apis.as_ref()).for_each(|apis| apis.on_closed(&peer));
+        let own = self.network.lock().to_controllers.take(|open| open.from == self.members[place].id);
+        own.into_iter().for_each(|open| open.close(&self.members));
     }
 
     /// Kills a process and replaces its disk with one that is formatted without initial voters.

@@ -87,17 +87,16 @@ impl<F: Files> Controller<F> {
         (decided, self.commit_point())
     }
 
-    /// Records the connection that a broker's heartbeats now arrive on.
-    pub fn on_heartbeat_connection(&mut self, connection: SocketAddr, broker: NodeId) {
-        if self.is_active() && self.connections.get(&connection) != Some(&broker) {
-            self.connections.retain(|_, other| *other != broker);
-            self.connections.insert(connection, broker);
+    /// Records the connection on which a broker's heartbeat has arrived.
+    pub fn on_heartbeat_connection(&mut self, config: &BrokerConfig, connection: SocketAddr, broker: NodeId, now: Now) {
+        if self.is_active() {
+            self.connections.on_heartbeat(connection, broker, config.session.session_timeout, now.instant);
         }
     }
 
-    /// Shortens the session of the broker whose heartbeat connection was closed, if there is one.
+    /// Shortens the session of the broker whose last heartbeat connection was closed, if there is one.
     pub fn on_connection_closed(&mut self, connection: SocketAddr, now: Now) {
-        if let Some(broker) = self.connections.remove(&connection)
+        if let Some(broker) = self.connections.on_closed(connection)
             && let Some(leading) = &mut self.leading
         {
             leading.sessions.expire_early(broker, GRACE, now.instant);

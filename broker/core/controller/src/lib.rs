@@ -22,6 +22,7 @@ mod create_topics;
 mod evidence;
 mod fetch;
 mod fetch_snapshot;
+mod heartbeat_connections;
 mod history;
 mod join;
 mod lead;
@@ -40,7 +41,6 @@ mod thread;
 mod voters;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -59,6 +59,7 @@ use ottla_wire::ErrorCode;
 
 pub use self::brokers::Replied;
 pub use self::client::OWN_TIMEOUT;
+use self::heartbeat_connections::HeartbeatConnections;
 use self::history::OutdatedLeader;
 pub use self::membership::VoterChange;
 use self::metadata_log::MetadataLog;
@@ -115,8 +116,7 @@ pub struct Controller<F: Files> {
     followed_at: Option<Instant>,
     outdated_leader: Option<OutdatedLeader>,
     has_explained_abstention: bool,
-    /// The connection of each broker's latest heartbeat.
-    connections: BTreeMap<SocketAddr, NodeId>,
+    connections: HeartbeatConnections,
     /// A flush is in progress.
     flushing: bool,
     /// Records were appended since the last flush began.
@@ -210,7 +210,7 @@ impl<F: Files> Controller<F> {
             followed_at: None,
             outdated_leader: None,
             has_explained_abstention: false,
-            connections: BTreeMap::new(),
+            connections: HeartbeatConnections::default(),
             flushing: false,
             unflushed: false,
             flush_paused_until: None,

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 
 use super::member::{Member, node_of};
 use super::mutant::{Mutant, Truncations, api_of, pointers};
+use super::to_controllers::ToControllers;
 use super::votes::{Ballot, Votes};
 use crate::asking;
 use crate::disk::SimulatedDisk;
@@ -37,8 +38,7 @@ pub(super) struct SimulatedNetwork {
     pub(super) listening: BTreeSet<(i32, ListenerRole)>,
     /// The reply channels of lost messages. They are kept open so that the sender keeps waiting.
     lost: Vec<oneshot::Sender<Vec<u8>>>,
-    /// For each node, the channels whose end closes its connections to controllers.
-    pub(super) to_controllers: BTreeMap<i32, Vec<oneshot::Sender<()>>>,
+    pub(super) to_controllers: ToControllers,
     pub(super) faults: Faults,
     /// An extra delay for the requests of one API.
     pub(super) held_api: Option<(ApiKey, Duration)>,
@@ -70,8 +70,12 @@ pub struct Faults {
 /// The maximum delay of a held or repeated request.
 const HELD_MS_MAX: u64 = 60_000;
 
+/// The sender's port in all connections to brokers.
+const PORT: u16 = 40_000;
+
 struct Packet {
     from: i32,
+    port: u16,
     to: i32,
     role: ListenerRole,
     due: Instant,
@@ -106,7 +110,7 @@ impl SimulatedNetwork {
             cuts: BTreeSet::new(),
             listening: BTreeSet::new(),
             lost: Vec::new(),
-            to_controllers: BTreeMap::new(),
+            to_controllers: ToControllers::default(),
             faults: Faults::default(),
             held_api: None,
             votes: Votes::default(),
@@ -186,8 +190,7 @@ impl SimulatedNetwork {
     fn repeat(&mut self, packet: &Packet) {
         if packet.reply.is_some() && self.random.percent(self.faults.repeated) {
             let due = self.now + Duration::from_millis(self.random.below(HELD_MS_MAX));
-            let (from, to, role, frame) = (packet.from, packet.to, packet.role, packet.frame.clone());
-            self.packets.push(Packet { from, to, role, due, frame, reply: None });
+            self.packets.push(Packet { due, frame: packet.frame.clone(), reply: None, ..*packet });
         }
     }
 
@@ -213,8 +216,17 @@ impl SimulatedNetwork {
         let follower = members.iter().find(|member| member.id == asked.from);
         if let Some(frame) = follower.and_then(|follower| mutant.on_pointers(follower, header, frame)) {
             let (from, to, due) = (asked.from, asked.to, self.now + self.delay());
-            self.packets.push(Packet { from, to, role: ListenerRole::Broker, due, frame, reply: None });
+            self.packets.push(Packet { from, port: PORT, to, role: ListenerRole::Broker, due, frame, reply: None });
         }
+    }
+
+    /// The end of a connection arrives after its last request.
+    fn deliver_closes(&mut self, members: &[Member]) {
+        let is_sending = |port| self.packets.iter().any(|packet| packet.port == port && packet.reply.is_some());
+        let ended = self
+            .to_controllers
+            .take(|open| open.is_abandoned() && !self.cuts.contains(&(open.from, open.to)) && !is_sending(open.port));
+        ended.into_iter().for_each(|open| open.close(members));
     }
 
     fn loses(&mut self, from: i32, to: i32) -> bool {
@@ -229,6 +241,7 @@ impl SimulatedNetwork {
 pub(super) fn deliver_due(network: &Mutex<SimulatedNetwork>, members: &[Member]) -> Kept {
     let mut network = network.lock();
     let now = network.now;
+    network.deliver_closes(members);
     let due: Vec<Packet> = network.packets.extract_if(.., |packet| packet.due <= now).collect();
     for packet in due {
         deliver(&mut network, members, packet)?;
@@ -283,7 +296,7 @@ fn deliver(network: &mut SimulatedNetwork, members: &[Member], mut packet: Packe
         network.votes.asks(ballot)?;
     }
     let accepting = network.mutant.and_then(|_| pointers::accepting(&packet.frame));
-    let (peer, frame) = (peer(from, packet.role), packet.frame);
+    let (peer, frame) = (peer(from, packet.port, packet.role), packet.frame);
     let now = Runtime::now(&member.runtime);
     let answer = member.runtime.start(async move { apis.handle(now, &peer, &frame[4..]).get().await });
     network.asked.push(Asked { from, to, answer, ballot, accepting, reply: packet.reply });
@@ -291,10 +304,10 @@ fn deliver(network: &mut SimulatedNetwork, members: &[Member], mut packet: Packe
 }
 
 /// Returns the identity under which other nodes see a connection from this node.
-pub(super) fn peer(from: i32, role: ListenerRole) -> Peer {
+pub(super) fn peer(from: i32, port: u16, role: ListenerRole) -> Peer {
     let name = if role == ListenerRole::Broker { "PLAINTEXT" } else { "CONTROLLER" };
     let listener = Arc::new(Listener { name: name.to_owned(), role });
-    Peer::new(Principal::anonymous(), ([127, 0, 0, from as u8], 40_000).into(), listener)
+    Peer::new(Principal::anonymous(), ([127, 0, 0, from as u8], port).into(), listener)
 }
 
 /// One node's access to the network.
@@ -311,6 +324,7 @@ impl std::fmt::Debug for Endpoint {
 
 struct Connection {
     from: i32,
+    port: u16,
     to: i32,
     role: ListenerRole,
     network: Arc<Mutex<SimulatedNetwork>>,
@@ -323,30 +337,25 @@ impl Network for Endpoint {
         let Some((node, role)) = node_of(to) else {
             return Box::pin(async { Err(Lost("there is no such node".to_owned())) });
         };
-        let closed = (role == ListenerRole::Controller).then(|| {
-            let (mut network, (closer, closed)) = (self.network.lock(), oneshot::channel());
-            let closers = network.to_controllers.entry(self.from).or_default();
-            closers.retain(|closer| !closer.is_canceled());
-            closers.push(closer);
-            closed
-        });
-        let connection = Connection { from: self.from, to: node, role, network: Arc::clone(&self.network), closed };
+        let (from, network) = (self.from, Arc::clone(&self.network));
         Box::pin(async move {
             let (is_cut, listens) = {
-                let network = connection.network.lock();
+                let network = network.lock();
                 (
-                    network.cuts.contains(&(connection.from, node)) || network.cuts.contains(&(node, connection.from)),
+                    network.cuts.contains(&(from, node)) || network.cuts.contains(&(node, from)),
                     network.listening.contains(&(node, role)),
                 )
             };
             if is_cut {
                 std::future::pending::<()>().await; // a blocked connection attempt hangs
             }
-            if listens {
-                Ok(Box::new(connection) as Box<dyn Link>)
-            } else {
-                Err(Lost("nobody listens there".to_owned()))
+            if !listens {
+                return Err(Lost("nobody listens there".to_owned()));
             }
+            let (port, closed) =
+                (role == ListenerRole::Controller).then(|| network.lock().to_controllers.connect(from, node)).unzip();
+            let connection = Connection { from, port: port.unwrap_or(PORT), to: node, role, network, closed };
+            Ok(Box::new(connection) as Box<dyn Link>)
         })
     }
 }
@@ -362,8 +371,8 @@ impl Link for Connection {
                 let held_api = network.held_api.filter(|(api, _)| *api == api_of(&frame));
                 let held = Duration::from_millis(held) + held_api.map_or(Duration::ZERO, |(_, held)| held);
                 let due = network.now + network.delay() + held;
-                let (from, to, role) = (self.from, self.to, self.role);
-                network.packets.push(Packet { from, to, role, due, frame, reply: Some(reply) });
+                let Connection { from, port, to, role, .. } = *self;
+                network.packets.push(Packet { from, port, to, role, due, frame, reply: Some(reply) });
             }
             match answer.await {
                 Ok(bytes) => Ok((bytes, self as Box<dyn Link>)),

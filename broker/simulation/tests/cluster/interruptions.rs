@@ -1,11 +1,11 @@
 //! Brokers that lose a connection, learn of a partition at different times, or cannot read their metadata.
 
 use ottla_records::{BatchBuilder, BatchOptions};
-use ottla_simulation::cluster::{Cluster, Layout, NetworkFaults, Voting};
+use ottla_simulation::cluster::{Cluster, Death, Layout, NetworkFaults, Voting};
 use ottla_vocabulary::{NodeId, Timestamp};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_wire::{CreateTopicsRequest, ProduceRequest, ProduceResponse, Records};
+use ottla_wire::{ApiKey, CreateTopicsRequest, ProduceRequest, ProduceResponse, Records};
 
 /// The places of two brokers. Their ids are higher by one.
 pub(crate) const LEADER: usize = 1;
@@ -45,15 +45,42 @@ pub(crate) fn produce(cluster: &mut Cluster, place: usize, topic: &str) -> u128 
     cluster.now().instant.since(began).as_millis()
 }
 
+fn is_fenced(cluster: &Cluster) -> bool {
+    cluster.image(0).unwrap().cluster.broker(NodeId(2)).unwrap().fenced
+}
+
 #[test]
 fn a_live_broker_whose_connection_to_the_controller_is_closed_is_not_fenced() {
     let cluster = &mut started(0);
-    let is_fenced = |cluster: &Cluster| cluster.image(0).unwrap().cluster.broker(NodeId(2)).unwrap().fenced;
     cluster.pass(1000).unwrap();
     for _ in 0..10 {
         cluster.disconnect_from_controllers(LEADER);
         assert!(!cluster.until(2700, is_fenced).unwrap());
     }
+}
+
+/// Delays the heartbeats of a period, of which one is sent every two seconds. A session lasts for nine.
+fn delay_heartbeats(cluster: &mut Cluster, delay: u64, period: u64) {
+    cluster.hold(ApiKey::BrokerHeartbeat, delay);
+    assert!(!cluster.until(period, is_fenced).unwrap(), "fenced during a delay of {delay} ms");
+}
+
+#[test]
+fn a_broker_whose_heartbeats_take_longer_than_their_interval_is_not_fenced() {
+    let cluster = &mut started(0);
+    delay_heartbeats(cluster, 0, 3000);
+    delay_heartbeats(cluster, 3000, 40_000);
+    delay_heartbeats(cluster, 0, 10_000);
+}
+
+#[test]
+fn a_heartbeat_that_was_overtaken_neither_fences_its_broker_nor_hides_a_kill() {
+    let cluster = &mut started(0);
+    delay_heartbeats(cluster, 0, 3000);
+    delay_heartbeats(cluster, 4500, 2000);
+    delay_heartbeats(cluster, 0, 6000);
+    cluster.end(LEADER, Death::Kill);
+    assert!(cluster.until(1000, is_fenced).unwrap());
 }
 
 #[test]

@@ -46,7 +46,8 @@ pub(crate) fn heartbeat<F: Files>(
     reply(controller, context, NodeId(request.broker_id), heartbeat_result, |controller| {
         let heartbeat_result = controller.heartbeat(context.view.config, request, context.now);
         if heartbeat_result.0.is_ok() {
-            controller.on_heartbeat_connection(context.peer.address, NodeId(request.broker_id));
+            let broker = NodeId(request.broker_id);
+            controller.on_heartbeat_connection(context.view.config, context.peer.address, broker, context.now);
         }
         heartbeat_result
     })

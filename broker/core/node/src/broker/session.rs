@@ -65,8 +65,13 @@ impl<F: Files> Broker<F> {
     /// Sends heartbeats until the registration is no longer valid.
     async fn send_heartbeats(&self, epoch: BrokerEpoch) {
         let mut logged = None;
+        // Dropping a call closes its connection, which the controller takes for the death of this broker unless it knows
+        // another one. So an overdue call is kept, for a session or until a later one succeeds.
+        let mut overdue = Vec::new();
         loop {
-            let (sent, interval) = (self.now(), self.view.config().session.heartbeat_interval);
+            let (sent, session) = (self.now(), self.view.config().session);
+            let interval = session.heartbeat_interval;
+            overdue.retain(|(expiry, _)| sent < *expiry);
             let failed = self.life.read(|life| life.offline.len());
             let cordoned = self.cordoned_directories();
             let (request, asked) = (self.heartbeat(epoch), self.controller.active());
@@ -75,22 +80,16 @@ impl<F: Files> Broker<F> {
             // The response may be delayed by a slow disk. The next heartbeat is still sent on time, or the session
             // would expire.
             let next = self.disks.runtime().sleep_until(sent + interval);
-            let reply = async {
-                let reply = self
-                    .controller
-                    .call_active_over(&self.heartbeat_peers, request, Controller::heartbeat, read_heartbeat)
-                    .await?;
-                // The broker must know its leaderships before it reports itself as running.
-                if self.stage() == Stage::Starting && !reply.is_fenced {
-                    before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
-                }
-                Ok(reply)
-            };
+            let mut call = Box::pin(self.send_heartbeat(request));
             let mut has_broken = false;
-            match before(next, reply).await {
-                None => continue,
+            match before(next, &mut call).await {
+                None => {
+                    overdue.push((sent + session.session_timeout, call));
+                    continue;
+                }
                 Some(Ok(reply)) => {
                     logged = None;
+                    overdue.clear();
                     self.on_heartbeat_reply(&reply, &offline);
                     if self.registered_without_directories() {
                         return;
@@ -122,6 +121,16 @@ impl<F: Files> Broker<F> {
             let calls = before(self.controller.moves_from(asked), has_update);
             before(self.heartbeat_is_due(sent, pause), calls).await;
         }
+    }
+
+    async fn send_heartbeat(&self, request: BrokerHeartbeatRequest<'static>) -> Result<HeartbeatReply, ErrorCode> {
+        let peers = &self.heartbeat_peers;
+        let reply = self.controller.call_active_over(peers, request, Controller::heartbeat, read_heartbeat).await?;
+        // The broker must know its leaderships before it reports itself as running.
+        if self.stage() == Stage::Starting && !reply.is_fenced {
+            before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
+        }
+        Ok(reply)
     }
 
     /// Completes a pause after the last heartbeat, or sooner if its connection is closed. The controller takes that for
