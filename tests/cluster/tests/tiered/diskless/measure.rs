@@ -225,8 +225,10 @@ fn the_rate_of_a_java_producer() {
 
 fn compare_producer_settings(zones: &mut Zones) -> Result<()> {
     warm_store(zones)?;
-    // The tool refuses a property with a second `=`.
-    let seat = zones.seat("rate", Route::ByListener, 0);
+    let seat = zones.seat("rate", Route::ById, 0);
+    // In its arguments, the tool refuses a property with a second `=`.
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, format!("client.id={}\n", seat.client_id))?;
     let large = ["linger.ms=100", "batch.size=1048576"];
     // Each number of records takes about ten seconds.
     let cases: [(usize, &[&str], usize); 4] =
@@ -237,6 +239,7 @@ fn compare_producer_settings(zones: &mut Zones) -> Result<()> {
         let mut tool = java::java(Jars::Tools)?;
         tool.args(["org.apache.kafka.tools.ProducerPerformance", "--topic", &topic, "--throughput", "-1"]);
         tool.args(["--record-size", "1024", "--num-records", &records.to_string()]);
+        tool.arg("--command-config").arg(file.path());
         tool.args(["--bootstrap-server", &seat.bootstrap(), "--command-property", "acks=all"]).args(settings);
         let (before, output) = (zones.crossed_bytes(), said(&mut tool)?);
         let copies = (zones.crossed_bytes() - before) as f64 / (records * 1024) as f64;
