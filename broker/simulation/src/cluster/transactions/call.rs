@@ -1,5 +1,6 @@
 //! The requests of a transactional producer, as values that can be sent again later.
 
+use ottla_metadata::Image;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{PartitionIndex, ProducerEpoch, ProducerId, Sequence, Timestamp};
@@ -197,7 +198,8 @@ impl Caller<'_> {
         });
         builder.push(Timestamp(1_700_000_000_000), Some(&transaction.to_be_bytes()), Some(&input.to_be_bytes()), &[]);
         let batch = builder.finish().expect("a batch of some bytes");
-        let data = PartitionProduceData { index: (input % PARTITIONS) as i32, records: Some(Records::Bytes(&batch)) };
+        let index = (input % PARTITIONS) as i32;
+        let data = PartitionProduceData { index, records: Some(Records::Bytes(&batch)) };
         let topic = TopicProduceData { name: OUTPUT.into(), partition_data: vec![data].into(), ..Default::default() };
         let request = ProduceRequest {
             transactional_id: Some(NAME.into()),
@@ -206,10 +208,24 @@ impl Caller<'_> {
             topic_data: vec![topic].into(),
         };
         let version = if self.bumps_epoch { 12 } else { 11 };
-        exchange!(self, to, request, version, |response: ProduceResponse<'_>| {
+        let is_behind = self.has_missed_election(to, PartitionIndex(index));
+        let answer = exchange!(self, to, request, version, |response: ProduceResponse<'_>| {
             let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
             reported.map(|reported| (reported.error_code, Response::Done))
-        })
+        });
+        match answer {
+            // A deposed leader lacks what its successor has acknowledged. Unlike a copier, a real client does not return to
+            // it, because it ignores metadata of an older leader epoch (KIP-320).
+            Ok(Err(ErrorCode::OutOfOrderSequenceNumber)) if is_behind => UNANSWERED,
+            answer => answer,
+        }
+    }
+
+    /// Returns whether a broker believes in a deposed leader of a partition of the copies.
+    fn has_missed_election(&self, place: usize, index: PartitionIndex) -> bool {
+        let leader_in = |image: &Image| image.topics.by_text(OUTPUT)?.partition(index)?.leader;
+        let images = self.cluster.image(place).zip(self.cluster.newest_image());
+        images.is_some_and(|(own, newest)| leader_in(&own) != leader_in(newest))
     }
 
     fn commit_offset(&mut self, to: usize, committed_offset: i64) -> Kept<Answer> {
