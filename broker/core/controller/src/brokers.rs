@@ -94,7 +94,7 @@ impl<F: Files> Controller<F> {
         }
     }
 
-    /// Shortens the session of the broker whose last heartbeat connection was closed, if there is one.
+    /// Shortens the session of the broker that has no open heartbeat connection left, if there is one.
     pub fn on_connection_closed(&mut self, connection: SocketAddr, now: Now) {
         if let Some(broker) = self.connections.on_closed(connection)
             && let Some(leading) = &mut self.leading

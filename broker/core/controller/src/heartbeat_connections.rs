@@ -13,7 +13,7 @@ use ottla_vocabulary::{Duration, Instant, NodeId};
 pub(crate) struct HeartbeatConnections(BTreeMap<SocketAddr, (NodeId, Instant)>);
 
 impl HeartbeatConnections {
-    /// Also forgets the connections that were silent for a session, because their end may never be reported.
+    /// Records a connection. Forgets those that were silent for a session, because their end may never be reported.
     pub(crate) fn on_heartbeat(&mut self, connection: SocketAddr, broker: NodeId, session: Duration, now: Instant) {
         self.0.retain(|_, (_, heard)| now.since(*heard) < session);
         self.0.insert(connection, (broker, now));

@@ -220,12 +220,15 @@ impl SimulatedNetwork {
         }
     }
 
-    /// The end of a connection arrives after its last request.
+    /// The end of a connection arrives after its last request, and waits for a frozen process.
     fn deliver_closes(&mut self, members: &[Member]) {
         let is_sending = |port| self.packets.iter().any(|packet| packet.port == port && packet.reply.is_some());
+        let reaches = |from, to| {
+            !self.cuts.contains(&(from, to)) && !members.iter().any(|member| member.id == to && member.is_frozen)
+        };
         let ended = self
             .to_controllers
-            .take(|open| open.is_abandoned() && !self.cuts.contains(&(open.from, open.to)) && !is_sending(open.port));
+            .take(|open| open.is_abandoned() && reaches(open.from, open.to) && !is_sending(open.port));
         ended.into_iter().for_each(|open| open.close(members));
     }
 

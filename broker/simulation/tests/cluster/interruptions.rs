@@ -84,6 +84,26 @@ fn a_heartbeat_that_was_overtaken_neither_fences_its_broker_nor_hides_a_kill() {
 }
 
 #[test]
+fn one_late_heartbeat_does_not_fence_a_broker_that_is_slow_to_connect() {
+    let cluster = &mut started(0);
+    delay_heartbeats(cluster, 0, 3000);
+    delay_heartbeats(cluster, 3000, 2000);
+    cluster.hold(ApiKey::ApiVersions, 20_000);
+    assert!(!cluster.until(40_000, is_fenced).unwrap());
+}
+
+#[test]
+fn a_broker_starts_although_every_heartbeat_is_late() {
+    for delay in [3000, 7000] {
+        let cluster = &mut started(0);
+        cluster.end(LEADER, Death::Kill);
+        cluster.hold(ApiKey::BrokerHeartbeat, delay);
+        cluster.start(LEADER);
+        assert!(cluster.until(40_000, |cluster| cluster.serves(LEADER)).unwrap(), "with a delay of {delay} ms");
+    }
+}
+
+#[test]
 fn a_broker_that_cannot_read_its_metadata_log_terminates() {
     let cluster = &mut started(0);
     cluster.disk(LEADER).set_reads_fail(true);

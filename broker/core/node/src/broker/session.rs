@@ -1,5 +1,7 @@
 //! The broker's session with the active controller: registration, heartbeats and the controlled shutdown.
 
+mod unanswered;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -15,6 +17,7 @@ use ottla_wire::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode,
 };
 
+use self::unanswered::Unanswered;
 use super::{Broker, Life, REGISTRATION_BACKOFF, Stage};
 
 /// The heartbeat interval of a broker that is still fenced at startup. New metadata triggers a heartbeat sooner.
@@ -64,44 +67,34 @@ impl<F: Files> Broker<F> {
 
     /// Sends heartbeats until the registration is no longer valid.
     async fn send_heartbeats(&self, epoch: BrokerEpoch) {
-        let mut logged = None;
-        // Dropping a call closes its connection, which the controller takes for the death of this broker unless it knows
-        // another one. So an overdue call is kept, for a session or until a later one succeeds.
-        let mut overdue = Vec::new();
-        loop {
-            let (sent, session) = (self.now(), self.view.config().session);
-            let interval = session.heartbeat_interval;
-            overdue.retain(|(expiry, _)| sent < *expiry);
+        let (mut logged, mut unanswered) = (None, Unanswered::new());
+        'heartbeats: loop {
+            let (sent, interval) = (self.now(), self.view.config().session.heartbeat_interval);
             let failed = self.life.read(|life| life.offline.len());
             let cordoned = self.cordoned_directories();
             let (request, asked) = (self.heartbeat(epoch), self.controller.active());
             let shown = Offset(request.current_metadata_offset + 1);
-            let offline: Vec<Uuid> = request.offline_log_dirs.iter().collect();
-            // The response may be delayed by a slow disk. The next heartbeat is still sent on time, or the session
-            // would expire.
-            let next = self.disks.runtime().sleep_until(sent + interval);
-            let mut call = Box::pin(self.send_heartbeat(request));
+            unanswered.push(self.send_heartbeat(request));
             let mut has_broken = false;
-            match before(next, &mut call).await {
-                None => {
-                    overdue.push((sent + session.session_timeout, call));
-                    continue;
-                }
-                Some(Ok(reply)) => {
-                    logged = None;
-                    overdue.clear();
-                    self.on_heartbeat_reply(&reply, &offline);
-                    if self.registered_without_directories() {
-                        return;
+            loop {
+                // The response may be delayed by a slow disk. The next heartbeat is still sent on time, or the session
+                // would expire.
+                let next = self.disks.runtime().sleep_until(sent + interval);
+                let Some((result, is_newest)) = before(next, unanswered.next()).await else { continue 'heartbeats };
+                match result {
+                    Ok(()) if self.registered_without_directories() => return,
+                    Ok(()) => logged = None,
+                    Err(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => return,
+                    Err(_) if self.stage() == Stage::ShuttingDown => return,
+                    Err(code) if logged.replace(code) != Some(code) => {
+                        tracing::warn!("a heartbeat failed: {}", code.name());
+                        has_broken = code == ErrorCode::NetworkException;
                     }
+                    Err(_) => {}
                 }
-                Some(Err(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered)) => return,
-                Some(Err(_)) if self.stage() == Stage::ShuttingDown => return,
-                Some(Err(code)) if logged.replace(code) != Some(code) => {
-                    tracing::warn!("a heartbeat failed: {}", code.name());
-                    has_broken = code == ErrorCode::NetworkException;
+                if is_newest {
+                    break;
                 }
-                Some(Err(_)) => {}
             }
             let stage = self.stage();
             let pause = match stage {
@@ -123,14 +116,15 @@ impl<F: Files> Broker<F> {
         }
     }
 
-    async fn send_heartbeat(&self, request: BrokerHeartbeatRequest<'static>) -> Result<HeartbeatReply, ErrorCode> {
-        let peers = &self.heartbeat_peers;
+    async fn send_heartbeat(&self, request: BrokerHeartbeatRequest<'static>) -> Result<(), ErrorCode> {
+        let (peers, offline) = (&self.heartbeat_peers, Vec::from_iter(&request.offline_log_dirs));
         let reply = self.controller.call_active_over(peers, request, Controller::heartbeat, read_heartbeat).await?;
         // The broker must know its leaderships before it reports itself as running.
         if self.stage() == Stage::Starting && !reply.is_fenced {
             before(self.disks.sleep(OWN_TIMEOUT), self.wait_until_unfenced()).await;
         }
-        Ok(reply)
+        self.on_heartbeat_reply(&reply, &offline);
+        Ok(())
     }
 
     /// Completes a pause after the last heartbeat, or sooner if its connection is closed. The controller takes that for
