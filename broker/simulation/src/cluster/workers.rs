@@ -157,6 +157,8 @@ impl Workers {
 
     /// Works off the rest on a healed cluster.
     pub(super) fn audit(&mut self, cluster: &mut Cluster, asked: usize) -> Kept {
+        // A letter waits while its broker's clock is more than `message.timestamp.after.max.ms` ahead of the topic's leader.
+        (0..cluster.len()).for_each(|place| cluster.set_clock(place, 0));
         let until = cluster.now().instant + Duration::from_secs(300);
         for partition in 0..PARTITIONS {
             loop {
