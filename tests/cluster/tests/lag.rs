@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
-use ottla_client::{Admin, GroupConsumer, GroupProtocol, GroupSettings, NewRecord, Producer};
+use ottla_client::{Admin, GroupConsumer, GroupProtocol, GroupSettings, NewRecord, Producer, TransactionalProducer};
 use ottla_harness::process::Process;
 use ottla_harness::{http, ports};
 use ottla_test_cluster::{Cluster, Shape, TIMEOUT, until};
@@ -36,7 +36,7 @@ impl Fixture {
         let properties = format!(
             "ottla.lag.enable=true ottla.lag.interval.ms=200 ottla.lag.show.all.offsets={shows_all_offsets} \
              ottla.lag.topic.exclude.regex=idde ottla.lag.group.regex=^g- ottla.lag.group.exclude.regex=secret \
-             share.coordinator.state.topic.num.partitions=3 \
+             share.coordinator.state.topic.num.partitions=3 transaction.state.log.num.partitions=3 \
              offsets.topic.num.partitions=3 group.initial.rebalance.delay.ms=0 broker.session.timeout.ms=9000"
         );
         let shape = Shape::Separate { controllers: 1, brokers: 3 };
@@ -222,6 +222,38 @@ fn each_series_comes_from_one_node_and_survives_its_loss() {
     );
     fixture.expect(OF_GROUPS);
     fixture.expect_ages();
+}
+
+#[test]
+fn markers_and_aborted_records_keep_no_group_waiting() {
+    let fixture = Fixture::start(true);
+    let brokers: Vec<String> = fixture.cluster.brokers().into_values().collect();
+    // The partitions have three leaders, of which one is the group's coordinator.
+    let records = [0, 1, 2].map(|number| NewRecord { partition: Some(number), ..NewRecord::default() });
+    let write = async || -> Result<()> {
+        let mut producer = TransactionalProducer::connect(&brokers, Default::default(), "writer").await?;
+        producer.send("orders", &records).await?;
+        producer.commit().await?;
+        producer.send("orders", &records[1..]).await?;
+        producer.abort().await?;
+        let mut admin = Admin::connect(&brokers, Default::default()).await?;
+        for (group, offset) in [("g-done", 11), ("g-late", 10)] {
+            let offsets = [0, 1, 2].map(|number| (("orders".to_owned(), number), Offset(offset)));
+            admin.set_group_offsets(group, &offsets.into()).await?;
+        }
+        Ok(())
+    };
+    fixture.runtime.block_on(Box::pin(write())).unwrap();
+    fixture.expect(
+        "ottla_group_status g-late stopped 1
+         ottla_group_status g-done ok 1
+         kafka_consumergroup_lag_sum g-done orders 7
+         kafka_consumergroup_lag_seconds g-done 0 orders 0
+         kafka_consumergroup_lag_seconds g-done 1 orders 0
+         kafka_consumergroup_lag_seconds g-done 2 orders 0",
+    );
+    fixture.runtime.block_on(Box::pin(write())).unwrap();
+    fixture.expect("ottla_group_status g-done stopped 1");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use ottla_groups::progress::{GroupProgress, TopicProgress};
 use ottla_timeline::POINTS_MAX;
 use ottla_vocabulary::{GroupId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, Uuid};
 
-use crate::tracker::SEARCHES_MAX;
+use crate::tracker::{PROBES_MAX, SEARCHES_MAX};
 use crate::{PartitionLag, Report, Status, Tracker};
 
 /// The wall clock at the start, in seconds.
@@ -19,23 +19,55 @@ struct Bench {
     time: i64,
     /// The timestamp of each record.
     records: Vec<i64>,
+    /// The offsets that are transaction markers.
+    markers: BTreeSet<i64>,
     log_start: usize,
     partition_count: usize,
     groups: BTreeMap<String, GroupProgress>,
     is_reachable: bool,
     searches: usize,
+    probes: usize,
+    /// Probes fail on the partitions before this one.
+    unreadable: i32,
 }
 
 impl Bench {
     fn new(settings: &[(&str, &str)]) -> Bench {
         let properties = settings.iter().copied().chain([(lag::ENABLE, "true")]).collect();
         let tracker = Tracker::new(LagConfig::read(&properties, &mut Vec::new()).unwrap());
-        let (records, groups) = Default::default();
-        Bench { tracker, time: 0, records, log_start: 0, partition_count: 1, groups, is_reachable: true, searches: 0 }
+        let (records, markers, groups) = Default::default();
+        Bench {
+            tracker,
+            time: 0,
+            records,
+            markers,
+            log_start: 0,
+            partition_count: 1,
+            groups,
+            is_reachable: true,
+            searches: 0,
+            probes: 0,
+            unreadable: 0,
+        }
     }
 
     fn produce(&mut self, count: usize) {
         self.records.extend(std::iter::repeat_n(self.time, count));
+    }
+
+    fn end_transaction(&mut self) {
+        self.markers.insert(self.records.len() as i64);
+        self.produce(1);
+    }
+
+    fn probe(&mut self, now: Now) {
+        for probe in self.tracker.probes(now) {
+            self.probes += 1;
+            let end = self.records.len() as i64;
+            let visible = (probe.from.0..end).find(|offset| !self.markers.contains(offset));
+            let found = (Offset(visible.unwrap_or(end)), visible.is_some());
+            self.tracker.on_probed(probe, (self.unreadable <= probe.index.0).then_some(found), now);
+        }
     }
 
     fn commit_on(&mut self, id: &str, index: i32, offset: usize) -> &mut GroupProgress {
@@ -64,6 +96,7 @@ impl Bench {
         loop {
             let lookups = self.tracker.lookups(now);
             if lookups.is_empty() {
+                self.probe(now);
                 self.time += 10;
                 return self.tracker.finish(now);
             }
@@ -257,6 +290,57 @@ fn the_status_follows_the_offset_and_the_lag() {
     assert_eq!(bench.status_after(30, |_| ()), Status::Stopped);
     bench.groups.get_mut("g").unwrap().members = 1;
     assert_eq!(bench.status_after(1, |_| ()), Status::Stalled);
+}
+
+#[test]
+fn a_group_waits_for_the_record_after_a_marker_and_each_costs_one_probe() {
+    let mut bench = Bench::new(&[]);
+    bench.produce(5);
+    bench.end_transaction();
+    bench.commit(5).members = 1;
+    assert_eq!(bench.status_after(100, |_| ()), Status::Ok);
+    assert_eq!((bench.lag(), bench.probes), ((Some(1), Some(0)), 1));
+    bench.produce(1);
+    assert_eq!(bench.status_after(20, |_| ()), Status::Ok);
+    assert_eq!(bench.status_after(20, |_| ()), Status::Stalled);
+    assert_near(bench.lag().1, 400);
+    assert_eq!(bench.probes, 2);
+}
+
+#[test]
+fn a_record_that_replaces_a_truncated_marker_is_not_skipped() {
+    let mut bench = Bench::new(&[]);
+    bench.end_transaction();
+    bench.commit(0);
+    assert_eq!(bench.status_after(40, |_| ()), Status::Ok);
+    (bench.records, bench.markers) = Default::default();
+    bench.round();
+    bench.produce(1);
+    assert_eq!(bench.status_after(40, |_| ()), Status::Stopped);
+}
+
+#[test]
+fn probes_are_limited_and_those_that_fail_leave_room_for_others() {
+    let mut bench = Bench::new(&[]);
+    (bench.partition_count, bench.unreadable) = (10 * PROBES_MAX + 1, 10 * PROBES_MAX as i32);
+    bench.end_transaction();
+    (0..=bench.unreadable).for_each(|index| _ = bench.commit_on("g", index, 0));
+    bench.time += 600;
+    bench.round();
+    assert_eq!(bench.probes, PROBES_MAX);
+    bench.status_after(20, |_| ());
+    assert_eq!(bench.round().groups[0].topics[0].partitions.last().unwrap().age.unwrap().as_secs(), 0);
+}
+
+#[test]
+fn more_markers_than_at_the_last_commit_are_no_growing_lag() {
+    let mut bench = Bench::new(&[]);
+    for markers in 1..4 {
+        bench.produce(1);
+        bench.commit(bench.records.len());
+        (0..markers).for_each(|_| bench.end_transaction());
+        assert!((0..40).all(|_| bench.status_after(1, |_| ()) == Status::Ok));
+    }
 }
 
 #[test]

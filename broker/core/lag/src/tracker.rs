@@ -1,5 +1,5 @@
 //! The rounds of measuring: [`Tracker::begin`], then lookups until [`Tracker::lookups`] has no more, then
-//! [`Tracker::finish`].
+//! [`Tracker::probes`], then [`Tracker::finish`].
 //!
 //! The committed offsets are read before the ends, so a group that keeps up never shows a negative lag.
 
@@ -12,6 +12,7 @@ use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, PartitionIndex, 
 
 use crate::report::{GroupLag, PartitionLag, Report, TopicLag};
 use crate::room::{Applicant, divide};
+use crate::skips::Skips;
 use crate::trend::{Reading, Trend};
 
 /// The rounds over which a status is judged: five minutes by default.
@@ -26,6 +27,16 @@ const PASSES_MAX: usize = 8;
 
 /// The searches in one pass. Each may read a batch from a leader's disk.
 pub(crate) const SEARCHES_MAX: usize = 1000;
+
+/// An offset is probed once it has waited for so many rounds, so a group that keeps up causes no fetch. A probe that got
+/// nowhere is repeated after as many.
+const PROBE_ROUNDS: u32 = 6;
+
+/// A larger lag is not probed.
+const PROBED_LAG_MAX: i64 = 10_000;
+
+/// The probes in one round. Each reads at least one batch from a leader's disk.
+pub(crate) const PROBES_MAX: usize = 200;
 
 /// A group counts once more against the limit for each so many bytes of its id, which every one of its series repeats.
 const ID_BYTES: usize = 128;
@@ -45,6 +56,18 @@ pub struct Lookup {
 
 /// A leader's answer, as in ListOffsets: an offset, which is negative if a search finds nothing, and its timestamp.
 pub type Answer = (Offset, Timestamp);
+
+/// A question to a partition's leader: where is the next committed record?
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Probe {
+    /// The topic.
+    pub topic: TopicId,
+    /// The partition.
+    pub index: PartitionIndex,
+    /// The first offset to look at.
+    pub from: Offset,
+    committed: Offset,
+}
 
 /// Measures the lag of the groups that one broker coordinates.
 #[derive(Debug)]
@@ -67,6 +90,7 @@ struct Partition {
     end: Option<(Offset, Instant)>,
     /// The distinct committed offsets, sorted.
     commits: Vec<Offset>,
+    skips: Skips,
     /// Whether `end` is from the current round.
     is_current: bool,
     /// The search that has not been answered. It prevents further searches in this round.
@@ -160,7 +184,34 @@ impl Tracker {
         } else if found.is_some() && lookup.time.is_none() {
             (partition.end, partition.is_current) = (Some((offset, now.instant)), true);
             partition.timeline.on_end(offset, now.wall);
+            partition.skips.retain(&partition.commits, offset);
         }
+    }
+
+    /// Returns the probes of this round: new commits first, then the most overdue.
+    pub fn probes(&self, now: Now) -> Vec<Probe> {
+        let (pause, mut probes) = (self.config.interval * PROBE_ROUNDS, Vec::new());
+        for (&(topic, index), partition) in &self.partitions {
+            let Some((end, _)) = partition.end.filter(|_| partition.is_current) else { continue };
+            for &committed in &partition.commits {
+                let from = partition.skips.next(committed);
+                let is_suspect = (1..=PROBED_LAG_MAX).contains(&end.0.saturating_sub(from.0))
+                    && partition.timeline.age(from, now.wall).is_some_and(|age| pause <= age);
+                let due = partition.skips.due(committed).filter(|due| is_suspect && *due <= now.instant);
+                probes.extend(due.map(|due| ((due, end.0 - from.0), Probe { topic, index, from, committed })));
+            }
+        }
+        // Of new commits, those with the least lag are the likeliest to have only a marker left.
+        probes.sort_by_key(|(rank, _)| *rank);
+        probes.into_iter().take(PROBES_MAX).map(|(_, probe)| probe).collect()
+    }
+
+    /// Records the offset up to which a probe has skipped, and whether it has seen a record there; `None` if it has failed.
+    pub fn on_probed(&mut self, probe: Probe, found: Option<(Offset, bool)>, now: Now) {
+        let Some(partition) = self.partitions.get_mut(&(probe.topic, probe.index)) else { return };
+        let (next, is_visible) = found.unwrap_or((probe.from, false));
+        let due = if probe.from < next { now.instant } else { now.instant + self.config.interval * PROBE_ROUNDS };
+        partition.skips.record(probe.committed, next, (!is_visible).then_some(due));
     }
 
     /// Ends the round.
@@ -203,6 +254,7 @@ impl Tracker {
                 let records = records
                     .map(|records| finished.map_or(records, |finished| records.saturating_sub(*finished).max(0)));
                 if let Some(records) = records {
+                    let records = if self.has_skipped_all(id, committed) { 0 } else { records };
                     let reading =
                         Reading { committed, commit_age, records, age: age.flatten(), has_members: 0 < members };
                     let trend = Trend::after(earlier.get(&id).copied(), &reading, now.instant);
@@ -226,7 +278,13 @@ impl Tracker {
         let partition = self.partitions.get(&id)?;
         let (end, read) = partition.end?;
         let is_usable = committed <= end && now.instant.since(read) <= self.config.interval * STALE_ROUNDS;
-        (partition.is_current || is_usable).then(|| (end.0 - committed.0, partition.timeline.age(committed, now.wall)))
+        let age = partition.timeline.age(partition.skips.next(committed), now.wall);
+        (partition.is_current || is_usable).then(|| (end.0 - committed.0, age))
+    }
+
+    /// Returns whether no record is left after a commit, apart from markers and aborted ones.
+    fn has_skipped_all(&self, id: PartitionId, committed: Offset) -> bool {
+        self.partitions.get(&id).is_some_and(|one| one.end.is_some_and(|(end, _)| end <= one.skips.next(committed)))
     }
 
     /// Returns the number of points in each timeline.

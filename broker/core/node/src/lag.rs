@@ -8,9 +8,10 @@ use ottla_commit_log::Files;
 use ottla_config::lag::LagConfig;
 use ottla_controller::METADATA_DISK;
 use ottla_coordinators::OFFSETS_TOPIC;
-use ottla_lag::{Answer, GroupLag, GroupProgress, Lookup, Report, Tracker};
+use ottla_lag::{Answer, GroupLag, GroupProgress, Lookup, Probe, Report, Tracker};
 use ottla_metadata::Image;
 use ottla_peers::{PeerError, Peers};
+use ottla_replicas::leader::Leader;
 use ottla_replicas::partition::{Isolation, OffsetSpec};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{BoxFuture, Disk, Work, all, before};
@@ -30,6 +31,7 @@ const PARTITIONS_MAX: usize = 2000;
 const LATEST: i64 = -1;
 
 type Answers = Vec<(Lookup, Answer)>;
+type Probed = Vec<(Probe, Option<(Offset, bool)>)>;
 
 impl<F: Files> Node<F> {
     /// Measures lag until the future is dropped, and publishes the report of each round.
@@ -52,8 +54,14 @@ impl<F: Files> Node<F> {
                 };
                 (tracker, lookups) = self.compute(tracker, proceed).await;
             }
-            let report;
-            (tracker, report) = self.compute(tracker, Tracker::finish).await;
+            let (probes, report);
+            (tracker, probes) = self.compute(tracker, |tracker, now| tracker.probes(now)).await;
+            let probed = self.probe(&peers, probes).await;
+            let finish = move |tracker: &mut Tracker, now| {
+                probed.into_iter().for_each(|(probe, found)| tracker.on_probed(probe, found, now));
+                tracker.finish(now)
+            };
+            (tracker, report) = self.compute(tracker, finish).await;
             publish(report);
             next_round.await;
         }
@@ -123,6 +131,22 @@ impl<F: Files> Node<F> {
             }) as BoxFuture<Answers>
         });
         all(asked.collect()).await.concat()
+    }
+
+    /// Sends probes one at a time, so that only one batch is in memory, until the round has waited long enough.
+    async fn probe(&self, peers: &Peers, probes: Vec<Probe>) -> Probed {
+        let (deadline, mut probed, mut failure) = (self.runtime().now().instant + WAIT_MAX, Probed::new(), None);
+        for probe in probes {
+            let Some(leader) = Leader::find(&self.broker.replicas, peers, probe.topic, probe.index) else { continue };
+            probed.push((probe, leader.skip_invisible(probe.from).await.map_err(|error| failure = Some(error)).ok()));
+            if deadline <= self.runtime().now().instant {
+                break;
+            }
+        }
+        if let Some(error) = failure {
+            tracing::warn!("cannot tell transaction markers from records in the consumer lag: {error}");
+        }
+        probed
     }
 }
 

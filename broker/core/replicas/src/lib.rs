@@ -6,7 +6,7 @@
 //!
 //! Reading order:
 //!
-//! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `schema_log`, [`fetch_sessions`].
+//! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `schema_log`, [`leader`], [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
 //! - The object store: `tiered`, `diskless`.
@@ -24,6 +24,7 @@ mod fetch_session;
 pub mod fetch_sessions;
 mod fetcher;
 mod in_sync;
+pub mod leader;
 pub mod load;
 mod maintenance;
 pub mod metrics;

@@ -2,9 +2,7 @@
 //!
 //! Nothing runs until such a topic is written to. The topic is then read in rounds, each up to its end, by one task at a
 //! time. A batch with an unknown id waits for a round that began after it was checked, and all waiting batches share that
-//! round. Reading from the topic's leader is in `schema_log/leader.rs`.
-
-mod leader;
+//! round. Reading from the topic's leader is in [`crate::leader`].
 
 use std::sync::Arc;
 
@@ -14,11 +12,16 @@ use ottla_controller::METADATA_DISK;
 use ottla_peers::Peers;
 use ottla_records::{AbortedFilter, BatchError, Decompressor, stored_batches};
 use ottla_schema_check::Schemas;
-use ottla_vocabulary::{Duration, Instant, Offset, TopicId};
+use ottla_vocabulary::{Duration, Instant, Offset, PartitionIndex, TopicId};
 use ottla_waiting::{Watched, Work, before, ranks};
 
-use self::leader::{Chunk, Leader};
+use crate::leader::{Chunk, Leader};
 use crate::replicas::Replicas;
+
+/// Every registry uses only this partition.
+const PARTITION: PartitionIndex = PartitionIndex(0);
+
+const FETCH_BYTES_MAX: u32 = 1 << 20;
 
 /// The shortest time from one round to the next. It bounds the load that producers with unknown ids can cause.
 const ROUND_INTERVAL: Duration = Duration::from_millis(50);
@@ -133,23 +136,23 @@ impl<F: Files> Replicas<F> {
     /// Runs one round. A copy that is rebuilt replaces the current one only when it is complete.
     async fn read_to_end(&self, topic: &str, position: Option<Position>, now: Instant) -> Result<(), String> {
         let log = &self.schema_log;
-        let leader = Leader::find(self, &log.peers, topic)?;
+        let missing = "it does not exist; start a schema registry on this cluster, or set ottla.schema.topic";
+        let topic = self.view.image().topics.by_text(topic).ok_or(missing)?.id;
+        let leader = Leader::find(self, &log.peers, topic, PARTITION).ok_or("it has no leader")?;
         let (start, end) = leader.offsets().await?;
         let is_valid = |position: &Position| {
-            position.topic == leader.topic_id
-                && (start..=end).contains(&position.next)
-                && now < position.read_at + RELOAD_AFTER
+            position.topic == topic && (start..=end).contains(&position.next) && now < position.read_at + RELOAD_AFTER
         };
         let (schemas, mut next) = match position.filter(is_valid) {
             Some(position) => (log.schemas.load_full(), position.next),
             None => (Arc::default(), start),
         };
         let advance = |next| {
-            let position = Position { topic: leader.topic_id, next, read_at: now };
+            let position = Position { topic, next, read_at: now };
             log.rounds.update(|rounds| rounds.position = Some(position));
         };
         while next < end {
-            let (chunk, into) = (leader.fetch(next).await?, Arc::clone(&schemas));
+            let (chunk, into) = (leader.fetch(next, FETCH_BYTES_MAX).await?, Arc::clone(&schemas));
             let replayed = self.disks.later(METADATA_DISK, Work::Load, move || replay(chunk, next, &into)).await;
             next = match replayed {
                 Ok(reached) if next < reached => reached,

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use ottla_client::{Admin, Settings};
+use ottla_client::{Admin, NewRecord, Settings, TransactionalProducer};
 use ottla_config::Properties;
 use ottla_config::broker::tiered::{PREFIX, STORE_FAILURES, StoreConfig};
 use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
@@ -167,6 +167,28 @@ fn a_directory_is_a_store_once_it_is_marked() -> Result<()> {
     assert!(check_contract(&properties).unwrap_err().to_string().contains("ottla-store does not exist"));
     std::fs::write(root.join("ottla-store"), "")?;
     check_store(folder.path(), &properties)
+}
+
+#[tokio::test]
+async fn an_offloaded_marker_keeps_no_group_waiting() -> Result<()> {
+    let (folder, store) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    std::fs::write(store.path().join("ottla-store"), "")?;
+    let mut properties =
+        settings(&format!("storage.backend.class=FileSystemStorage\nstorage.root={}", store.path().display()));
+    properties.extend(["ottla.lag.enable=true", "ottla.lag.interval.ms=100"].map(str::to_owned));
+    let archive = Archive::start(folder.path(), &properties)?;
+    let brokers = std::slice::from_ref(&archive.broker.bootstrap);
+    let mut producer = TransactionalProducer::connect(brokers, Default::default(), "writer").await?;
+    producer.send(TOPIC, &[NewRecord::default()]).await?;
+    producer.commit().await?;
+    let await_metric =
+        |name: &str, value: i64| until(name, || Ok((archive.metric(name)? as i64 == value).then_some(())));
+    await_metric(&format!("kafka_log_log_logendoffset{{topic=\"{TOPIC}\""), 2)?;
+    archive.wait_until_offloaded()?;
+    let mut admin = Admin::connect(brokers, Settings::default()).await?;
+    admin.set_group_offsets("done", &[((TOPIC.to_owned(), 0), Offset(1))].into()).await?;
+    await_metric("kafka_consumergroup_lag_sum", 1)?;
+    until("the marker is skipped", || Ok((archive.metric("kafka_consumergroup_lag_seconds")? == 0.0).then_some(())))
 }
 
 #[test]
