@@ -1,6 +1,6 @@
 //! The client's TLS configuration: trusted authorities and an optional client certificate, both read from PEM.
 //!
-//! A [`Tls`] is immutable. To use a renewed certificate, create a new one and reconnect.
+//! To use a renewed certificate, create a new [`Tls`] and reconnect, or let [`Tls::renewed_by`] supply it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,7 +19,10 @@ pub type Identity = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
 /// The authorities that a client trusts, and the certificate that it presents.
 #[derive(Clone)]
-pub struct Tls(Arc<ClientConfig>);
+pub struct Tls {
+    config: Arc<ClientConfig>,
+    renew: Option<Arc<dyn Fn() -> Tls + Send + Sync>>,
+}
 
 /// Why certificates cannot be used. Messages never quote the input, which may contain a private key.
 #[derive(Debug, thiserror::Error)]
@@ -76,12 +79,24 @@ impl Tls {
         };
         // Without resumption, every connection verifies the broker's certificate.
         config.resumption = Resumption::disabled();
-        Ok(Tls(Arc::new(config)))
+        Ok(Tls { config: Arc::new(config), renew: None })
     }
 
-    /// Returns the configuration, for other protocols than Kafka's.
+    /// Takes the certificates of each new connection from `renew`, which may block. Open connections are not affected.
+    #[must_use]
+    pub fn renewed_by(self, renew: impl Fn() -> Tls + Send + Sync + 'static) -> Tls {
+        Tls { renew: Some(Arc::new(renew)), ..self }
+    }
+
+    /// Returns the configuration without any renewal, for other protocols than Kafka's.
     pub fn config(&self) -> Arc<ClientConfig> {
-        Arc::clone(&self.0)
+        Arc::clone(&self.config)
+    }
+
+    /// Returns the configuration for a new connection.
+    pub async fn current_config(&self) -> Arc<ClientConfig> {
+        let Some(renew) = self.renew.clone() else { return self.config() };
+        tokio::task::spawn_blocking(move || renew().config).await.unwrap_or_else(|_| self.config())
     }
 
     /// Performs the handshake with the broker at `host:port`.
@@ -89,7 +104,7 @@ impl Tls {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
         let host = ServerName::try_from(host).map_err(std::io::Error::other)?;
-        TlsConnector::from(Arc::clone(&self.0)).connect(host, stream).await
+        TlsConnector::from(self.current_config().await).connect(host, stream).await
     }
 }
 

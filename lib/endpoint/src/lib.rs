@@ -3,14 +3,17 @@
 //! It is a crate of its own, so that the client does not depend on the broker's configuration and on Java's store formats.
 
 mod oauth;
+mod stores;
 
 use std::time::Duration;
 
-use ottla_client::{Login, SaslMechanism, Settings, Tls};
+use ottla_client::{Login, SaslMechanism, Settings};
 use ottla_config::Properties;
 use ottla_config::broker::oauth_client;
 use ottla_config::jaas::LoginModule;
-use ottla_keystores::{STORE_KEYS, StoreSettings};
+use ottla_keystores::STORE_KEYS;
+
+pub use self::stores::tls;
 
 /// The default of Java's `request.timeout.ms`.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -119,21 +122,6 @@ fn timeout(properties: &Properties) -> Result<Duration, PropertyError> {
     let millis = text.parse::<u32>().ok().filter(|millis| 0 < *millis);
     let millis = millis.ok_or_else(|| invalid(KEY, format!("must be a positive number; got \"{text}\"")))?;
     Ok(Duration::from_millis(millis.into()))
-}
-
-/// Reads the stores that the keys `ssl.*` name. Without a trust store, the system's authorities are trusted.
-///
-/// # Errors
-/// If a store cannot be read or used.
-pub fn tls(properties: &Properties) -> Result<Tls, PropertyError> {
-    let stores = StoreSettings::read(properties).and_then(|stores| {
-        let [own, trusted] = stores.contents()?;
-        Ok((stores.identity(&own)?, stores.trusted(&trusted)?))
-    });
-    let (identity, trusted) = stores.map_err(|error| invalid("ssl.*", format!("{error:#}")))?;
-    let authorities = trusted.unwrap_or_else(ottla_keystores::services::system_authorities);
-    let tls = Tls::from_der(authorities, identity.map(|identity| (identity.chain, identity.key)));
-    tls.map_err(|error| invalid("ssl.*", error.to_string()))
 }
 
 fn add_login(properties: &Properties, settings: &mut Settings) -> Result<(), PropertyError> {

@@ -72,6 +72,7 @@ enum Trust {
     Nobody,
     Listener(Arc<Tls>),
     Fixed(Arc<ClientConfig>),
+    Client(ottla_client::Tls),
 }
 
 impl Peers {
@@ -93,7 +94,7 @@ impl Peers {
 
     /// Creates a client with the authorities and the certificate of a Kafka client.
     pub fn trusting(tls: &ottla_client::Tls) -> Peers {
-        Peers { trust: Trust::Fixed(tls.config()), kept: Mutex::default() }
+        Peers { trust: Trust::Client(tls.clone()), kept: Mutex::default() }
     }
 
     /// Forwards a client's request with its headers and its address. The caller adds its own mark against loops, and
@@ -181,6 +182,7 @@ impl Peers {
             Trust::Nobody => bail!("it uses TLS, and this server has no certificates"),
             Trust::Listener(tls) => Some(tls.for_peers()),
             Trust::Fixed(config) => Some(Arc::clone(config)),
+            Trust::Client(tls) => Some(tls.current_config().await),
         };
         Ok(Route { host: &to.host, port: to.port, tls, proxy: None, step_time_max: None }.open().await?)
     }
