@@ -271,7 +271,7 @@ async fn alter(state: &Path, admin: &mut Admin, options: Alter, output: Output) 
 async fn delete(state: &Path, admin: &mut Admin, options: Delete, output: Output) -> Result<()> {
     let name = options.topic.name();
     // Other topics are deleted without a question, because scripts run on terminals too.
-    let is_owned = owners::note_topic(state, admin, name, "creates it again, without its records").await;
+    let is_owned = owners::note_topic(state, admin, name, "recreates it empty if it is deleted").await;
     if is_owned && !options.yes && confirm(&format!("Delete topic {name} with all its records?"))? == Some(false) {
         bail!("topic {name} was not deleted");
     }
