@@ -11,7 +11,10 @@ mod ownership;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 
+use ottla_metadata::Image;
+use ottla_metadata::image::Partition;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{Duration, Uuid};
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -172,9 +175,7 @@ impl Consumers {
     /// Returns the coordinator according to a random broker.
     fn coordinator(&mut self, cluster: &Cluster) -> Option<usize> {
         let image = cluster.image(self.brokers.start + self.random.index(self.brokers.len()))?;
-        let offsets = image.topics.by_text(OFFSETS)?;
-        let leader = offsets.partition(coordinator_partition(GROUP, offsets.partitions.len() as i32))?.leader?;
-        usize::try_from(leader.0 - 1).ok()
+        usize::try_from(shard(&image)?.leader?.0 - 1).ok()
     }
 
     /// Commits an offset as a partition's former owner, with the epoch in which it owned the partition.
@@ -214,4 +215,10 @@ impl Consumers {
             .try_for_each(|one| self.ownership.check_offset(one.partition_index, one.committed_offset))?;
         Ok(true)
     }
+}
+
+/// Returns the group's partition of the offsets topic.
+fn shard(image: &Image) -> Option<&Arc<Partition>> {
+    let offsets = image.topics.by_text(OFFSETS)?;
+    offsets.partition(coordinator_partition(GROUP, offsets.partitions.len() as i32))
 }

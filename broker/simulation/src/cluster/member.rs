@@ -234,7 +234,6 @@ fn load(text: &str) -> BrokerConfig {
 impl Drop for Member {
     /// Breaks the reference cycle between the runtime's tasks and the node.
     fn drop(&mut self) {
-        self.settling = None;
         self.runtime.kill();
     }
 }
@@ -286,6 +285,7 @@ impl Member {
 
     pub(super) fn end(&mut self, death: Death, seed: u64) {
         (self.apis, self.opening, self.entering, self.failing, self.is_serving) = (None, None, None, None, false);
+        self.settling = None;
         self.runtime.kill();
         self.disk = match death {
             Death::Kill => self.disk.after_kill(seed),

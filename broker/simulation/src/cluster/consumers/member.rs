@@ -10,7 +10,7 @@ use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetComm
 use ottla_wire::{Message, OffsetCommitRequest, OffsetCommitResponse};
 
 use super::ownership::{Claim, Ownership};
-use super::{GROUP, Partitions, SESSION, TOPIC};
+use super::{GROUP, Partitions, SESSION, TOPIC, shard};
 use crate::cluster::groups::Commits;
 use crate::cluster::{Cluster, Sent};
 use crate::model::Kept;
@@ -192,9 +192,14 @@ impl Member {
         Ok(())
     }
 
-    /// Records that the coordinator has renewed the session, no earlier than `sent_at`.
-    pub(super) fn renew_session(&mut self, sent_at: Instant) {
-        self.session_end = sent_at + SESSION;
+    /// Extends the session from `sent_at`, unless the group's partition has an eligible leader outside the ISR.
+    ///
+    /// That replica may hold an uncommitted removal of this member, which takes effect if it is elected. The heartbeat does
+    /// not prevent that, because it is answered without a write, as in Kafka.
+    pub(super) fn renew_session(&mut self, turn: &Turn<'_>, sent_at: Instant) {
+        if !has_eligible_outsider(turn.cluster) {
+            self.session_end = sent_at + SESSION;
+        }
     }
 
     /// Applies an assignment: immediately if it only adds partitions, and otherwise after a delay.
@@ -227,6 +232,10 @@ impl Member {
         let offset = turn.ownership.try_commit(partition);
         self.send(turn, Asked::Commit { partition, offset }, &commit_request(&self.claim(partition), offset), 9);
     }
+}
+
+fn has_eligible_outsider(cluster: &Cluster) -> bool {
+    cluster.newest_image().and_then(|image| shard(image)).is_some_and(|shard| !shard.elr.is_empty())
 }
 
 pub(super) fn commit_request(claim: &Claim, offset: i64) -> OffsetCommitRequest<'_> {
