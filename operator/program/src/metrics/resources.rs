@@ -9,7 +9,7 @@ use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use ottla_metrics::Page;
 use ottla_model::hibernation::HIBERNATED;
-use ottla_model::names;
+use ottla_model::{names, tenancy};
 use ottla_plan::rules::backup::{BACKED_UP, BACKUP_TO};
 use serde::Deserialize;
 
@@ -24,6 +24,8 @@ pub(crate) struct Present {
     name: String,
     is_paused: bool,
     is_template: bool,
+    /// True for the topics and users of a tenant.
+    is_tenants: bool,
     wants_backups: bool,
     /// True if it has a phase, which Strimzi does not write.
     is_ours: bool,
@@ -54,6 +56,7 @@ impl Present {
             name: resource.name().to_owned(),
             is_paused: resource.is_paused() || names::is_true(resource.annotation(names::PAUSE)),
             is_template: names::is_true(resource.annotation(TEMPLATE)),
+            is_tenants: resource.cluster().is_some_and(|cluster| tenancy::split(cluster).0.is_some()),
             wants_backups: resource.annotation(BACKUP_TO).is_some(),
             is_ours: status.as_ref().is_some_and(|status| status.phase.is_some()),
             conditions: status.unwrap_or_default().conditions,
@@ -87,7 +90,10 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
         if kind == Kind::Kafka && resource.is_ours {
             render_conditions(page, resource);
         }
-        render_info(page, kind, resource);
+        // Metrics need no login, so other tenants would learn the name.
+        if !resource.is_tenants {
+            render_info(page, kind, resource);
+        }
     }
     for (namespace, [all, paused, not_ready]) in counts {
         page.add("strimzi_resources", &[kind.name(), namespace], all);

@@ -109,6 +109,10 @@ fn clients_reach_only_their_own(site: &Site) {
     assert_eq!(Vec::from_iter(site.topics(&site.bank)), ["bank.accounts"]);
     let grants = site.shop.try_kubectl(&format!("get kafka c --namespace={}", site.owner.namespace), "");
     assert!(grants.unwrap_err().contains("Forbidden"));
+    let metrics = site.operator.as_ref().unwrap().get("/metrics");
+    let counted = format!("strimzi_resources{{kind=\"KafkaTopic\",namespace=\"{}\"}} 1", site.bank.namespace);
+    assert!(metrics.contains(&counted), "{metrics}");
+    assert_eq!(metrics.lines().find(|line| line.contains(&site.bank.namespace) && line.contains("_info")), None);
 }
 
 fn users_gain_nothing(site: &Site) {
