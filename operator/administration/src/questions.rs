@@ -51,6 +51,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineNetworks(_)
         | Question::MissingMachine(_)
         | Question::MayCreate(_)
+        | Question::Connectors
         | Question::Custody { .. }
         | Question::MetricsRules(_)
         | Question::Ports(_)

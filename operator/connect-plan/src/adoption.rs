@@ -1,11 +1,12 @@
 //! Takes over a KafkaConnect, a KafkaMirrorMaker2 or a KafkaBridge from Strimzi, and gives it back. It follows the
-//! adoption of its Kafka, or an annotation of its own (`request`).
+//! adoption of its Kafka, or an annotation of its own (`request`), unless its connectors would fail (`obstacles`).
 //!
 //! Their state is in Kafka, so both directions are alike: one operator stands back, its *workload* (a StrimziPodSet, a
 //! StatefulSet or a Deployment) is deleted, and the other's ordinary reconciliation replaces the pods (`handover`). As
 //! with a Kafka, the stage and the progress are annotations, because Strimzi overwrites the status.
 
 mod handover;
+mod obstacles;
 mod request;
 
 use ottla_crds::{Kind, WorkerResource};
@@ -91,7 +92,21 @@ pub fn has_begun(resource: &WorkerResource) -> bool {
 /// Returns whether an adoption includes the connectors while Strimzi still watches. Strimzi acts on every change to a
 /// KafkaConnector, even during a pause of its KafkaConnect, so each operator would answer the other's status.
 pub fn takes_connectors(resource: &WorkerResource) -> bool {
-    has_begun(resource) && (resource.kind.is_mirror() || !is_paused(resource))
+    has_begun(resource) && resource.kind.is_mirror()
+}
+
+/// Returns whether Ottla runs the workers while Strimzi serves their KafkaConnectors.
+pub fn shares_workers(resource: &WorkerResource) -> bool {
+    has_begun(resource) && !resource.kind.is_mirror() && is_paused(resource)
+}
+
+/// Adds the connectors that have failed on [shared workers](shares_workers) to the progress. Their statuses do not show it.
+pub fn report_failed(plan: &mut Plan, connectors: &[String]) {
+    let progress = plan.adoption.as_mut().and_then(|report| report.annotations.get_mut(PROGRESS)?.as_mut());
+    if let (Some(progress), [first, others @ ..]) = (progress, connectors) {
+        let more = if others.is_empty() { " has".to_owned() } else { format!(" and {} more have", others.len()) };
+        *progress += &format!("; warning: the connector {first:?}{more} failed, and the workers' logs say why");
+    }
 }
 
 /// Shows in the progress that the connectors of a mirror are not ready, although its workers are. `status` covers both.
@@ -103,13 +118,17 @@ pub fn report_connectors(plan: &mut Plan, status: &Value) {
 }
 
 impl Adoption<'_> {
-    /// Pauses Strimzi, unless the ordinary plan refuses the resource.
+    /// Pauses Strimzi, unless the ordinary plan refuses the resource, or there is an obstacle.
     fn begin(&self, trial: &Plan) -> Plan {
         if is_paused(self.resource) {
             return self.blocked(&format!("annotation {PAUSE} is set; remove it, so that the adoption can begin"));
         }
         if trial.objects.is_empty() {
             return self.blocked(explain(&trial.status));
+        }
+        // Once Strimzi is gone, its objects no longer follow a remedy.
+        if let Some(why) = self.obstacle(trial).filter(|_| self.resource.annotation(ADOPT) != Some("confirm")) {
+            return self.blocked(&why);
         }
         // The report of an earlier pause would pass for the answer to this one, while Strimzi still replaces pods.
         if let Some(wait) = self.await_strimzi("finish its work").filter(|_| self.is_pause_reported()) {

@@ -90,7 +90,7 @@ pub struct Api {
 pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
     let inquiry = Inquiry::new(inputs.world);
     // While Strimzi serves the KafkaConnectors, its NetworkPolicy stays, because ours would lock it out.
-    let keeps_policy = adoption::has_begun(inputs.resource) && !adoption::takes_connectors(inputs.resource);
+    let keeps_policy = adoption::shares_workers(inputs.resource);
     let without_policy = keeps_policy.then(|| Settings { network_policies: false, ..inputs.settings.clone() });
     let settings = without_policy.as_ref().unwrap_or(inputs.settings);
     let own = |resource: &WorkerResource| plan(&Inputs { resource, settings, ..*inputs }, &inquiry);

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_authorization::Rule;
+use ottla_crds::KafkaConnector;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};
@@ -94,6 +95,8 @@ pub enum Question {
         /// Its name.
         name: String,
     },
+    /// The KafkaConnectors that name the planned resource.
+    Connectors,
     /// The result of [`metrics::check_rules`] for this text. It is slow to compute, so the shell remembers it.
     MetricsRules(String),
     /// The local ports that the machine assigns to these sockets.
@@ -148,6 +151,8 @@ pub enum Answer {
     MayCreate(bool),
     /// To [`Question::Custody`]: `None` if there is no such Kafka, or the operator may not read it.
     Custody(Option<Custody>),
+    /// To [`Question::Connectors`].
+    Connectors(Vec<KafkaConnector>),
     /// To [`Question::MetricsRules`]: what the rules match, or why they are invalid.
     MetricsRules(Result<CheckedRules, String>),
     /// To [`Question::Ports`]: a port for each socket.
@@ -407,6 +412,11 @@ impl<'a> Inquiry<'a> {
         Some(key.clone())
     }
 
+    /// Returns the KafkaConnectors of the planned resource; none while the question is open.
+    pub fn connectors(&self) -> &'a [KafkaConnector] {
+        if let Some(Answer::Connectors(connectors)) = self.answer(Question::Connectors) { connectors } else { &[] }
+    }
+
     /// Withdraws all requests for keys, because nothing will be written.
     pub(crate) fn withdraw_key_requests(&self) {
         self.open.borrow_mut().retain(|question| !matches!(question, Question::PrivateKey { .. }));
@@ -478,6 +488,7 @@ impl Question {
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
             Question::MayCreate(_) => Some(Answer::MayCreate(true)),
             Question::Custody { .. } => Some(Answer::Custody(None)),
+            Question::Connectors => Some(Answer::Connectors(Vec::new())),
             Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
             Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
         }

@@ -11,7 +11,7 @@ use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessR
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams, PostParams};
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::{Kafka, KafkaNodePool, Kind};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::adoption::{Custody, STAGE};
@@ -150,6 +150,12 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if error.denial().is_some() => Answer::Custody(None),
             custody => Answer::Custody(custody?),
         },
+        Question::Connectors => {
+            let api = kubernetes::of_kind(client, Some(namespace), Kind::KafkaConnector);
+            let listed = api.list(&of_cluster(owner.name())).await;
+            let listed = listed.attempt(|| format!("list the KafkaConnectors in {namespace}"))?;
+            Answer::Connectors(listed.iter().map(CompactAny::typed).collect())
+        }
         Question::MetricsRules(text) => Answer::MetricsRules(metrics_rules::check(text).await),
         Question::Password(_) => Answer::Password(ottla_vocabulary::Secret::new(ottla_pki::random_password()?)),
         Question::Ports(_) => unreachable!("pods have ports of their own"),

@@ -1,7 +1,7 @@
 //! A client for Connect's REST API, with a deadline for every call and a bound on every response. Apache's worker and
 //! the native one serve the same API.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -72,6 +72,20 @@ impl RestApi {
     /// See [`RestApi::plugins`].
     pub async fn connectors(&self) -> Result<Map<String, Value>, RestError> {
         self.parse(self.send(Method::GET, "/connectors?expand=status&expand=info", None).await?)
+    }
+
+    /// Returns the sorted names of the connectors that have failed, or have a failed task.
+    ///
+    /// # Errors
+    /// See [`RestApi::plugins`].
+    pub async fn failed(&self) -> Result<Vec<String>, RestError> {
+        let mut all: BTreeMap<String, Value> =
+            self.parse(self.send(Method::GET, "/connectors?expand=status", None).await?)?;
+        all.retain(|_, connector| {
+            let (own, tasks) = (&connector["status"]["connector"], connector["status"]["tasks"].as_array());
+            tasks.into_iter().flatten().chain([own]).any(|part| part["state"] == "FAILED")
+        });
+        Ok(all.into_keys().collect())
     }
 
     /// Returns the keys that a connector class declares as passwords.

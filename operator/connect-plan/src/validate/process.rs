@@ -29,12 +29,8 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
     let image = place.text().filter(|image| !image.is_empty())?;
     let parsed = Image::parse(image);
     let is_old = parsed.is_strimzis() && release(parsed.tag).is_some_and(|release| release < STRIMZI_MIN);
-    // An image of another name has plugins, and may have been rebuilt under its old tag.
-    let is_plain = match parsed.name {
-        "kafka" | "strimzi-kafka" => true,
-        name => name == "kafka-connect" && image.contains("strimzi/"),
-    };
-    if is_old && is_plain {
+    // An image with plugins may have been rebuilt under its old tag.
+    if is_old && is_plain(image) {
         let message = format!(
             "{} has no effect: images of Strimzi before 0.46 cannot read the configuration (got {image}); the operator's \
              image is used",
@@ -58,6 +54,16 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
         findings.warn(WORKERS, Reason::KafkaVersion, message);
     }
     Some(image.to_owned())
+}
+
+/// Returns whether an image is Strimzi's own, or a copy under the same name. Any other may have plugins.
+pub(crate) fn is_plain(image: &str) -> bool {
+    let parsed = Image::parse(image);
+    parsed.is_strimzis()
+        && match parsed.name {
+            "kafka" | "strimzi-kafka" => true,
+            name => name == "kafka-connect" && image.contains("strimzi/"),
+        }
 }
 
 /// Parses the first two numbers of a version or an image tag.

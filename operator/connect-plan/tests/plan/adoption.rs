@@ -1,8 +1,8 @@
 //! Workers that Strimzi runs follow their Kafka to Ottla, and back.
 
-use ottla_connect_plan::adoption::{kafka_of, report_connectors};
+use ottla_connect_plan::adoption::{kafka_of, report_connectors, takes_connectors};
 use ottla_connect_plan::names::Names;
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::{KafkaConnector, Kind, WorkerResource};
 use ottla_model::ObjectKind;
 use ottla_model::names::{self, PAUSE};
 use ottla_model::view::Meta;
@@ -65,6 +65,10 @@ impl Shared {
     fn step(&mut self) -> bool {
         let before = (self.namespace.world.clone(), self.resource.clone());
         let plan = self.namespace.reconcile(&mut self.resource).plan;
+        assert!(
+            self.resource.kind.is_mirror() || !takes_connectors(&self.resource),
+            "Strimzi serves the KafkaConnectors"
+        );
         let [theirs, ours] = self.pods();
         match self.resource.kind {
             Kind::KafkaConnect => assert_eq!(theirs + ours, 3, "workers have stopped:\n{plan}"),
@@ -189,6 +193,48 @@ fn an_obstacle_is_named_and_nothing_changes() {
         it.is_strimzi_running = false;
     };
     blocks(resume, "finish its work");
+}
+
+#[test]
+fn workers_stay_with_strimzi_while_a_connector_would_lose_its_password() {
+    for (value, expected) in [
+        ("${strimzisecrets:streams/db:password}", "must not use the provider strimzisecrets"),
+        ("${dir:/opt/kafka/connect-password/user:password}", "must not refer to /opt/kafka/connect-password,"),
+        ("${strimzienv:CERTS_STORE_PASSWORD}", "must not refer to CERTS_STORE_PASSWORD,"),
+    ] {
+        let mut shared = Shared::connect();
+        let spec = json!({"class": "Source", "config": {"password": value}});
+        shared.namespace.connectors = vec![KafkaConnector::new("streams", "orders", spec)];
+        let progress = shared.follow(Custody::Adopted);
+        assert!(progress.starts_with("Blocked: KafkaConnector orders: spec.config.password"), "{progress}");
+        assert!(progress.contains(expected), "{progress}");
+        assert_eq!((shared.pods(), shared.resource.annotation(PAUSE)), ([3, 0], None));
+        shared.namespace.connectors[0].spec["config"]["password"] = "${strimzienv:PASSWORD}".into();
+        assert!(shared.follow(Custody::Adopted).starts_with("Adopted"));
+    }
+}
+
+#[test]
+fn workers_stay_with_strimzi_while_they_would_lose_their_image_or_it_cannot_start() {
+    let (own, plain) = ("example.com/connect:7", "example.com/strimzi/kafka:0.45.0-kafka-3.9.0");
+    let (before_0_46, since_0_46) = ("log4j.properties", "kafka-connect.properties");
+    for (running, named, file, expected) in [
+        (own, None, since_0_46, "Blocked: the workers run example.com/connect:7"),
+        (own, Some(own), since_0_46, "Adopting"),
+        (own, Some(own), before_0_46, "Blocked: spec.image must be built on Strimzi 0.46"),
+        (plain, Some(plain), before_0_46, "Adopting"),
+        (plain, None, before_0_46, "Adopting"),
+    ] {
+        let mut shared = Shared { is_strimzi_running: false, ..Shared::connect() };
+        let pods = json!({"spec": {"pods": [{"spec": {"containers": [{"image": running}]}}]}});
+        shared.namespace.patch(&ObjectKind::StrimziPodSet.named("my-connect"), &pods);
+        shared.namespace.patch(&ObjectKind::ConfigMap.named("my-connect-config"), &json!({"data": {file: ""}}));
+        change(&mut shared.resource, &json!({"image": named}));
+        let progress = shared.follow(Custody::Adopted);
+        assert!(progress.starts_with(expected), "{running}, {named:?}, {file}: {progress}");
+        annotate(&mut shared.resource, ADOPT, "confirm");
+        assert!(shared.follow(Custody::Adopted).starts_with("Confirmed"));
+    }
 }
 
 #[test]

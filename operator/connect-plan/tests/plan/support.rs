@@ -39,6 +39,7 @@ pub struct Namespace {
     pub others: Vec<WorkerResource>,
     /// Which operator runs the Kafka `c`.
     pub custody: Option<Custody>,
+    pub connectors: Vec<ottla_crds::KafkaConnector>,
     uids: u32,
 }
 
@@ -132,6 +133,7 @@ impl Default for Namespace {
             restarted: Vec::new(),
             others: Vec::new(),
             custody: None,
+            connectors: Vec::new(),
             uids: 0,
         }
     }
@@ -169,6 +171,7 @@ impl Namespace {
             Question::Ports(sockets) => Answer::Ports(sockets.iter().cloned().zip(20000..).collect()),
             Question::PrivateKey { .. } => Answer::PrivateKey(ottla_pki::PrivateKey::sample().unwrap()),
             Question::Custody { name, .. } if name == "c" => Answer::Custody(self.custody),
+            Question::Connectors => Answer::Connectors(self.connectors.clone()),
             other => other.unanswered().unwrap(),
         }
     }

@@ -33,6 +33,7 @@ impl fmt::Display for Question {
             Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
             Question::MissingMachine(volume) => write!(f, "is volume {volume} tied to a node that is gone?"),
             Question::MayCreate(kind) => write!(f, "may the operator create a {}?", kind.name()),
+            Question::Connectors => write!(f, "which KafkaConnectors are there?"),
             Question::Custody { namespace, name } => write!(f, "which operator runs Kafka {namespace}/{name}?"),
             Question::Ports(sockets) => write!(f, "which {} ports do the nodes get?", sockets.len()),
             Question::PrivateKey { holder, .. } => write!(f, "which new private key does {holder} get?"),

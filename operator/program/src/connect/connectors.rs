@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::future::join;
 use kube::runtime::events::EventType;
-use ottla_administration::connectors::reconcile_connector;
+use ottla_administration::connectors::{RestApi, reconcile_connector};
 use ottla_connect_plan::connector::{Outcome, Unserved, references, unserved};
 use ottla_crds::{KafkaConnector, Kind};
 use ottla_model::names;
@@ -29,6 +29,8 @@ const HOSTS: [Kind; 2] = [Kind::KafkaConnect, Kind::KafkaConnectS2I];
 const SURVEY_INTERVAL: Duration = Duration::from_secs(60);
 /// The time until a failed survey is repeated. A Service needs a moment to route to a pod that has become ready.
 const SURVEY_RETRY: Duration = Duration::from_secs(5);
+/// The time between surveys during an adoption.
+const ADOPTION_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Returns the KafkaConnect that a KafkaConnector names. Its name is empty if the label is missing.
 pub(super) fn cluster_of(connector: &CompactAny) -> Reference {
@@ -61,6 +63,10 @@ impl Connect<'_> {
     pub(super) async fn survey(&self, cluster: &Reference) -> Option<Duration> {
         let link = self.link(cluster)?;
         let api = link.api.as_ref()?;
+        if link.service == Service::Suspended {
+            Box::pin(self.find_failed(cluster, api)).await;
+            return Some(ADOPTION_INTERVAL);
+        }
         let named = reference(Kind::KafkaConnect, &cluster.namespace, &cluster.name);
         let find_unwanted = async {
             let Some(api) = link.managed() else { return Ok(()) };
@@ -84,6 +90,23 @@ impl Connect<'_> {
         let resource = format!("{} {}/{}", cluster.kind.name(), cluster.namespace, cluster.name);
         tracing::warn!(%resource, %error, "failed to list plugins and connectors");
         Some(SURVEY_RETRY)
+    }
+
+    /// Notes which connectors have failed, for the progress of an adoption.
+    async fn find_failed(&self, cluster: &Reference, api: &RestApi) {
+        match api.failed().await {
+            Ok(failed) => {
+                if let Some(known) = self.clusters.borrow_mut().get_mut(cluster).filter(|known| known.failed != failed)
+                {
+                    known.failed = failed;
+                    self.wake(cluster, Part::Workers);
+                }
+            }
+            Err(error) => {
+                let resource = format!("{} {}/{}", cluster.kind.name(), cluster.namespace, cluster.name);
+                tracing::warn!(%resource, %error, "failed to check the connectors of adopted workers");
+            }
+        }
     }
 
     /// Returns the link of the resource that a KafkaConnector names. If both kinds have that name, at most one runs.

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use ottla_administration::connectors::RestApi;
-use ottla_connect_plan::WorkersPlan;
 use ottla_connect_plan::connector::{self, SECRETS_DELAY, Sources, Unserved};
 use ottla_connect_plan::model::Connector;
+use ottla_connect_plan::{WorkersPlan, adoption};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_model::finding::Reason;
 use ottla_model::view::{Condition, Status};
@@ -72,7 +72,8 @@ impl Link {
             Some(api) if 0 < api.ready => Service::Managed,
             _ => Service::Unserved(Unserved::Unready(why.to_owned())),
         };
-        let reachable = plan.api.as_ref().filter(|api| 0 < api.ready && service != Service::Suspended);
+        let may_read = service != Service::Suspended || adoption::shares_workers(resource);
+        let reachable = plan.api.as_ref().filter(|api| 0 < api.ready && may_read);
         // The address depends only on the resource's name.
         let connect = |url: &str| earlier.and_then(|link| link.api.clone()).unwrap_or_else(|| RestApi::new(url));
         Link {

@@ -12,7 +12,7 @@ use ottla_plan::World;
 use ottla_plan::question::ROUNDS_MAX;
 use serde_json::Value;
 
-use super::link::Link;
+use super::link::{Link, Service};
 use super::{Connect, mirror};
 use crate::apply::apply;
 use crate::compact::CompactAny;
@@ -50,6 +50,9 @@ impl Connect<'_> {
         plan.conclude(&resource, &applied.progress, now());
         let status = self.status(id, &resource, &plan);
         adoption::report_connectors(&mut plan.plan, &status);
+        if let Some(cluster) = self.clusters.borrow().get(id) {
+            adoption::report_failed(&mut plan.plan, &cluster.failed);
+        }
         report::adoption(client, owner, &plan.plan).await?;
         if !is_strimzis {
             report::status(client, owner, &status).await?;
@@ -143,6 +146,9 @@ impl Connect<'_> {
         if link.managed().is_none() {
             // Connectors may be in any state once the workers are back.
             cluster.mirrored = None;
+        }
+        if link.api.is_none() || link.service != Service::Suspended {
+            cluster.failed.clear();
         }
         let earlier = cluster.link.replace(Rc::clone(&link));
         let is_alike =

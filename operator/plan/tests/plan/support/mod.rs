@@ -258,7 +258,7 @@ impl Namespace {
             Question::MachineNetworks(_) => Answer::MachineNetworks(self.networks.clone().ok_or("forbidden".into())),
             Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
             Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
-            Question::Custody { .. } => unreachable!("only workers and bridges follow a Kafka"),
+            Question::Custody { .. } | Question::Connectors => unreachable!("only workers and bridges follow a Kafka"),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())
