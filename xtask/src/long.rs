@@ -27,7 +27,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, bail};
 use ottla_harness::java::{self, Jars};
 
-use self::programs::{BROKER, CLI, CONNECT, ignored_tests};
+use self::programs::{BROKER, CONNECT, ignored_tests};
 use crate::{demo, packages, place, program, progress};
 
 /// The arguments of `cargo xtask long`.
@@ -398,9 +398,7 @@ fn connect_demo() -> Finding {
 }
 
 fn strimzi() -> Result<Finding> {
-    programs::ensure(&[CLI])?;
-    let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "strimzi"]);
-    command.args(["--", "--ignored", "--nocapture"]);
+    let mut command = ignored_tests("ottla-test-end-to-end", "--test strimzi")?;
     let (figures, failure) =
         listen(&mut command, "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
     Ok(Finding { name: "strimzi", seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })

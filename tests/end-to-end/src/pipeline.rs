@@ -1,7 +1,7 @@
 //! Clients that stay connected while a cluster of [`crate::strimzi`] changes hands. An idempotent producer writes numbers
 //! over TLS with SCRAM, and a group member copies them to a second topic in transactions, of which it aborts every other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -23,6 +23,8 @@ const OUTPUT: &str = "copied";
 /// The producer writes [`BATCH`] records in each interval.
 const INTERVAL: Duration = Duration::from_millis(500);
 const BATCH: usize = 20;
+/// A record counts as lost once so many later ones have been copied: those of five minutes.
+const OVERTAKING_MAX: usize = 600 * BATCH;
 
 /// The running clients.
 #[derive(Debug)]
@@ -74,6 +76,23 @@ impl<'a> Pipeline<'a> {
         await_names(self.namespace);
         let count = self.sent.load(Ordering::Relaxed) + 1;
         self.namespace.consume(&bootstrap(self.namespace, 9092), OUTPUT, &format!("first-{count}"), count).map(drop)
+    }
+
+    /// Waits until a connector has copied all records that were sent before this call to `topic`, at least once.
+    ///
+    /// # Errors
+    /// When a record does not arrive, or the connector has started again from the beginning.
+    pub fn await_copy(&self, topic: &str) -> Result<()> {
+        let (sent, address) = (self.sent.load(Ordering::Relaxed), bootstrap(self.namespace, 9092));
+        let mut missing = BTreeSet::from_iter(0..sent);
+        while !missing.is_empty() {
+            for record in self.namespace.consume(&address, topic, &format!("{topic}-{sent}"), missing.len())? {
+                let number: usize = record.value.unwrap_or_default().parse()?;
+                ensure!(missing.remove(&number) || 0 < number, "{topic} has the first record twice");
+                ensure!(number < sent + OVERTAKING_MAX, "{topic} lacks the record {:?}", missing.first());
+            }
+        }
+        Ok(())
     }
 
     /// Stops the clients, checks that both topics hold every record once and in order, and returns the number of records.

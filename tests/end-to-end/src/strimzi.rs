@@ -1,11 +1,12 @@
 //! Reproduces a cluster that Strimzi runs: three dual-role nodes of Apache Kafka with a gap in their ids, two volumes each,
-//! static voters and mutual TLS, a topic, a SCRAM user, a mirror and a bridge. Strimzi's own images are not available to
-//! the tests.
+//! static voters and mutual TLS, a topic, a SCRAM user, a KafkaConnect, a mirror and a bridge. Strimzi's own images are
+//! not available to the tests.
 //!
 //! The names, labels, owners and field managers are those of Strimzi 1.2. The API version of StrimziPodSets and the voters'
-//! addresses are those of 0.45 to 0.48. `operator` and `followers` play Strimzi's controllers. The nodes run on the JVM of
-//! our Connect image, without Strimzi's agent, and all other pods do nothing.
+//! addresses are those of 0.45 to 0.48. `operator` and `followers` play Strimzi's controllers. The nodes and the workers of
+//! the KafkaConnect run on the JVM of our Connect image, without Strimzi's agent. All other pods do nothing.
 
+mod connect;
 mod followers;
 mod objects;
 mod operator;
@@ -19,6 +20,8 @@ use anyhow::{Context, Result};
 use ottla_harness::java::Jars;
 use serde_json::{Value, json};
 
+pub use self::connect::{CONNECT, CONNECTOR, WORKERS, create_connector};
+use self::followers::Followers;
 pub use self::followers::{BRIDGE, MIRROR};
 use self::objects::{Writer, ready_status, set_status};
 use crate::kubernetes::{OPERATOR_NAMESPACE, kubernetes, run};
@@ -86,15 +89,16 @@ impl Strimzi {
         let mut writer = Writer::new(namespace, variables);
         let (secrets, authority) = secrets::generate(namespace.name())?;
         create_cluster(&mut writer, secrets)?;
-        let followers = followers::create(&mut writer)?;
-        let operator =
-            operator::start(namespace.name().to_owned(), kafka_status(namespace, release, &authority), followers);
+        let (followers, ready) = (Followers::new(&writer)?, kafka_status(namespace, release, &authority));
+        let operator = operator::start(namespace.name().to_owned(), ready, followers.clone());
         for pod in PODS {
             namespace.wait(&format!("pod/{pod}"), "ready", is_ready)?;
         }
         namespace.wait_ready(&kafka())?;
         await_names(namespace);
+        followers.create(&mut writer)?;
         create_entities(&mut writer)?;
+        connect::start_connector(namespace)?;
         Ok(Strimzi { authority, _operator: operator })
     }
 }

@@ -1,4 +1,4 @@
-//! A running Strimzi cluster is adopted in place and returned, while its clients keep working. Three JVMs keep two cores busy,
+//! A running Strimzi cluster is adopted in place and returned, while its clients keep working. Five JVMs keep two cores busy,
 //! so this test has a binary of its own.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
@@ -14,8 +14,8 @@ use ottla_test_end_to_end::load::{await_names, kafka, pods};
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use ottla_test_end_to_end::pipeline::Pipeline;
 use ottla_test_end_to_end::strimzi::{
-    BRIDGE, CLUSTER_ID, IDS, KAFKA_3_9, KAFKA_4_0, KAFKA_4_3, KAFKA_4_4, MIRROR, PAUSE, POD_SET, PODS, Release,
-    Strimzi, bootstrap, is_ready,
+    BRIDGE, CLUSTER_ID, CONNECT, CONNECTOR, IDS, KAFKA_3_9, KAFKA_4_0, KAFKA_4_3, KAFKA_4_4, MIRROR, PAUSE, POD_SET,
+    PODS, Release, Strimzi, WORKERS, bootstrap, create_connector, is_ready,
 };
 use serde_json::{Value, json};
 
@@ -24,7 +24,9 @@ const STEPS_MAX: usize = 200;
 /// The owners of the pods after the adoption. The last pod follows the gap.
 const OWNERS: [&str; 3] = ["StatefulSet", "StatefulSet", "Kafka"];
 /// The resources that follow the cluster.
-const FOLLOWERS: [&str; 2] = [MIRROR, BRIDGE];
+const FOLLOWERS: [&str; 3] = [CONNECT, MIRROR, BRIDGE];
+/// The topic that the connector writes.
+const CONNECTOR_TOPIC: &str = "connect.my-topic";
 
 #[test]
 fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
@@ -66,7 +68,9 @@ impl Trial {
         let strimzi = Strimzi::start(namespace, release).unwrap();
         let pipeline = Pipeline::start(namespace, &strimzi.authority).unwrap();
         let (identity, entries) = (self.identity(), namespace.get(POD_SET).unwrap()["spec"].take());
-        pipeline.await_progress().unwrap();
+        let connector = namespace.get(CONNECTOR).unwrap();
+        let await_clients = || pipeline.await_progress().and_then(|()| pipeline.await_copy(CONNECTOR_TOPIC)).unwrap();
+        await_clients();
         self.check();
 
         for &(request, count) in requests {
@@ -79,27 +83,33 @@ impl Trial {
             }
             self.expect_pods(count, ["StrimziPodSet"; 3]);
             self.expect_followers((count == PODS.len()).then_some("Adopted"));
-            pipeline.await_progress().unwrap();
+            await_clients();
         }
 
-        namespace.ask(&["annotate", MIRROR, BRIDGE, "ottla.io/adopt=false"]).unwrap();
+        namespace.ask(&["annotate", CONNECT, MIRROR, BRIDGE, "ottla.io/adopt=false"]).unwrap();
         self.expect_followers(None);
-        namespace.ask(&["annotate", MIRROR, BRIDGE, "ottla.io/adopt-"]).unwrap();
+        await_clients();
+        namespace.ask(&["annotate", CONNECT, MIRROR, BRIDGE, "ottla.io/adopt-"]).unwrap();
 
         self.ask("confirm", |progress| progress.starts_with("Confirmed"));
         self.expect_followers(Some("Confirmed"));
+        self.expect_failure_in_progress();
+        assert_eq!(namespace.get(CONNECTOR).unwrap(), connector, "Strimzi would answer any change");
         drop(strimzi);
-        namespace.ask(&["annotate", &kafka(), MIRROR, BRIDGE, &format!("{PAUSE}-"), "ottla.io/adopt-"]).unwrap();
+        namespace
+            .ask(&["annotate", &kafka(), CONNECT, MIRROR, BRIDGE, &format!("{PAUSE}-"), "ottla.io/adopt-"])
+            .unwrap();
         namespace.wait(&kafka(), "adopted for good", |found| progress(found).is_empty()).unwrap();
         self.expect_ottla_in_charge();
         let has_version = |found: &Value| found["status"]["kafkaMetadataVersion"] == release.metadata_version;
         namespace.wait(&kafka(), "reporting its metadata version", has_version).unwrap();
         assert_eq!(self.identity(), identity);
-        pipeline.await_progress().unwrap();
+        await_clients();
+        self.expect_connector_managed();
         let (records, kills) = (pipeline.finish().unwrap(), self.kills.get());
         println!("Kafka {}: {records} records arrived once, with {kills} kills of the operator", release.version);
         self.expect_records("own.my-topic", records);
-        namespace.ask(&["delete", MIRROR, BRIDGE]).unwrap();
+        namespace.ask(&["delete", CONNECT, MIRROR, BRIDGE]).unwrap();
         self.scale_and_hibernate();
         self.expect_records("my-topic", records);
         namespace.discard().unwrap();
@@ -128,9 +138,12 @@ impl Trial {
         assert_eq!(BTreeSet::from_iter(read.unwrap().into_iter().map(|record| record.value)).len(), count, "{topic}");
     }
 
-    /// Waits until the progress of the mirror and the bridge begins with a word or, without one, until they are Strimzi's.
+    /// Waits until the progress of the followers begins with a word or, without one, until they are Strimzi's.
     fn expect_followers(&self, word: Option<&str>) {
-        let is_done = |found: &Value| word.map_or(progress(found).is_empty(), |word| progress(found).starts_with(word));
+        let is_done = |found: &Value| {
+            self.expect_a_running_worker();
+            word.map_or(progress(found).is_empty(), |word| progress(found).starts_with(word))
+        };
         for follower in FOLLOWERS {
             self.namespace.wait(follower, word.unwrap_or("Strimzi's"), is_done).unwrap();
         }
@@ -138,13 +151,40 @@ impl Trial {
         let selector = format!("--selector=strimzi.io/cluster=my,app.kubernetes.io/managed-by={other}");
         let kinds = "statefulsets,strimzipodsets,deployments,services,configmaps,secrets";
         assert_eq!(self.namespace.ask(&["get", kinds, &selector, "--output=name"]).unwrap(), "");
+        for worker in WORKERS {
+            let pod = self.namespace.wait(&format!("pod/{worker}"), "ready", is_ready).unwrap();
+            assert_ne!(pod["metadata"]["labels"]["app.kubernetes.io/managed-by"], other, "{worker}");
+        }
+    }
+
+    fn expect_a_running_worker(&self) {
+        let workers = self.namespace.list("pods", "strimzi.io/kind=KafkaConnect").unwrap();
+        assert!(workers.iter().any(is_running), "all workers are replaced at once");
+    }
+
+    /// Checks that the progress names a connector whose task cannot write its file.
+    fn expect_failure_in_progress(&self) {
+        let config = json!({"connector.class": "FileStreamSink", "topics": "my-topic", "file": "/opt/kafka/spool"});
+        create_connector(&self.namespace, "spool", &config).unwrap();
+        let is_named = |found: &Value| progress(found).contains(r#"the connector "spool" has failed"#);
+        self.namespace.wait(CONNECT, "naming the failed connector", is_named).unwrap();
+    }
+
+    /// Checks that Ottla's operator may call the workers, and carries out a change to the KafkaConnector.
+    fn expect_connector_managed(&self) {
+        let policy = self.namespace.get("networkpolicy/my-connect").unwrap();
+        assert!(policy["spec"].to_string().contains("ottla-operator"), "{policy:#}");
+        self.namespace.patch(CONNECTOR, &json!({"spec": {"state": "paused"}})).unwrap();
+        let is_paused = |found: &Value| found["status"]["connectorStatus"]["connector"]["state"] == "PAUSED";
+        self.namespace.wait(CONNECTOR, "paused", is_paused).unwrap();
     }
 
     fn check(&self) {
         let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
         let mut ottla = kubernetes().command(program.to_str().unwrap());
         let report = run(ottla.args(["adopt", CLUSTER, "-n", self.namespace.name(), "--check"])).unwrap();
-        assert!(PODS.iter().chain(&["KafkaBridge", "rbac.createPods"]).all(|part| report.contains(part)), "{report}");
+        let mut parts = PODS.iter().chain(&["KafkaConnect", "KafkaBridge", "rbac.createPods"]);
+        assert!(parts.all(|part| report.contains(part)), "{report}");
     }
 
     /// Makes a request and follows its progress. Each step has its own timeout.
@@ -153,15 +193,15 @@ impl Trial {
         let mut steps = vec![progress(&namespace.get(&kafka()).unwrap()).to_owned()];
         namespace.ask(&["annotate", "--overwrite", &kafka(), &format!("ottla.io/adopt={request}")]).unwrap();
         while let Some(last) = steps.last().filter(|last| !is_done(last)) {
-            let has_moved = |found: &Value| progress(found) != last;
+            let has_moved = |found: &Value| {
+                self.expect_a_running_worker();
+                progress(found) != last
+            };
             let step = progress(&namespace.wait(&kafka(), "at the next step", has_moved).unwrap()).to_owned();
             println!("adopt={request}: {step}");
             assert!(steps.len() < STEPS_MAX, "the adoption does not end");
             let pods = pods(namespace);
-            // On a busy machine, a pod that nobody replaces can fail its probe.
-            let present = PODS.iter().filter_map(|name| pods.get(*name));
-            let running = present
-                .filter(|pod| pod["metadata"]["deletionTimestamp"].is_null() && pod["status"]["phase"] == "Running");
+            let running = PODS.iter().filter(|name| pods.get(**name).is_some_and(is_running));
             assert!(running.count() >= PODS.len() - 1, "two pods are replaced at once");
             if self.is_killing && !steps.contains(&step) {
                 self.kill_operator();
@@ -218,6 +258,7 @@ impl Trial {
             ("secret/my-user", ".data.password"),
             ("kafkatopic/my-topic", ".status.topicId"),
             ("service/my-cluster-kafka-bootstrap", ".spec.clusterIP"),
+            ("service/my-connect-api", ".spec.clusterIP"),
             ("persistentvolumeclaims", ".items[*].metadata.uid"),
         ];
         let read = |(resource, path)| {
@@ -226,6 +267,11 @@ impl Trial {
         };
         fields.map(read).into()
     }
+}
+
+/// Returns whether a pod is not being replaced. Its readiness would not tell, because probes fail on a busy machine.
+fn is_running(pod: &Value) -> bool {
+    pod["metadata"]["deletionTimestamp"].is_null() && pod["status"]["phase"] == "Running"
 }
 
 fn progress(kafka: &Value) -> &str {

@@ -19,7 +19,6 @@ pub(super) struct Program {
 
 pub(super) const BROKER: Program = Program { package: "ottla-broker", variable: "OTTLA_BROKER" };
 pub(super) const CONNECT: Program = Program { package: "ottla-connect", variable: "OTTLA_CONNECT" };
-pub(super) const CLI: Program = Program { package: "ottla-cli", variable: "OTTLA" };
 
 /// Builds the programs whose variables are not set.
 pub(super) fn ensure(programs: &[Program]) -> Result<()> {

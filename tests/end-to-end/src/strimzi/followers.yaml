@@ -19,3 +19,31 @@ spec:
       targetCluster: target
       topicsPattern: my-topic
       sourceConnector: {config: {replication.factor: 3, sync.topic.acls.enabled: "false"}}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaConnect
+metadata: {name: my, annotations: {strimzi.io/use-connector-resources: "true"}}
+spec:
+  replicas: 2
+  bootstrapServers: my-cluster-kafka-bootstrap:9092
+  jvmOptions: {-Xms: 128m, -Xmx: 256m}
+  config: {offset.flush.interval.ms: 1000, scheduled.rebalance.max.delay.ms: 0, plugin.discovery: service_load}
+  template:
+    connectContainer:
+      env: [{name: OTTLA_JAVA_PROFILE, value: short}]
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaConnector
+metadata: {name: copy, labels: {strimzi.io/cluster: my}}
+spec:
+  class: org.apache.kafka.connect.mirror.MirrorSourceConnector
+  config:
+    source.cluster.alias: connect
+    source.cluster.bootstrap.servers: my-cluster-kafka-bootstrap:9092
+    target.cluster.bootstrap.servers: my-cluster-kafka-bootstrap:9092
+    topics: my-topic
+    replication.factor: "3"
+    emit.offset-syncs.enabled: "false"
+    sync.topic.acls.enabled: "false"
+    key.converter: org.apache.kafka.connect.converters.ByteArrayConverter
+    value.converter: org.apache.kafka.connect.converters.ByteArrayConverter
