@@ -3,8 +3,8 @@
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_connect_plan::adoption::{KINDS, kafka_of};
-use ottla_crds::{Kafka, KafkaNodePool, WorkerResource};
+use ottla_connect_plan::adoption::{Candidate, KINDS, kafka_of};
+use ottla_crds::{Kafka, KafkaConnector, KafkaNodePool, Kind, WorkerResource};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::adoption::{self, ADOPT, Change, Preview};
@@ -27,14 +27,24 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
         output.remark("workers and bridges of other namespaces may follow too, and cannot be listed");
         followers(&kubectl, name, false)
     };
-    match followers(&kubectl, name, true).or_else(in_namespace) {
-        Ok(followers) => changes.extend(followers),
-        Err(error) => output.remark(&format!("the workers and bridges that would follow cannot be listed: {error:#}")),
+    let followers = followers(&kubectl, name, true).or_else(in_namespace).inspect_err(|error| {
+        output.remark(&format!("the workers and bridges that would follow cannot be listed: {error:#}"));
+    });
+    let mut warnings =
+        Vec::from_iter(findings.warnings.iter().map(|one| json!(["warning", one.reason.name(), one.message])));
+    for follower in followers.unwrap_or_default() {
+        let object = format!("{} {}/{}", follower.kind.name(), follower.namespace(), follower.name());
+        match obstacle(&follower) {
+            Ok(None) => {}
+            Ok(Some(why)) => warnings.push(json!(["warning", object, format!("it would stay with Strimzi: {why}")])),
+            Err(error) => output.remark(&format!("{object} cannot be checked: {error:#}")),
+        }
+        let what = "restarted with Ottla after the nodes, if the operator watches and accepts it";
+        changes.push(Change { is_final: false, object, what });
     }
     changes.sort_by_key(|change| change.is_final);
     let changes =
         changes.iter().map(|one| json!([if one.is_final { "confirm" } else { "adopt" }, one.object, one.what]));
-    let warnings = findings.warnings.iter().map(|one| json!(["warning", one.reason.name(), one.message]));
     let obstacles = findings.refusals.iter().map(|one| json!(["obstacle", one.reason.name(), one.message]));
     output.table(&Table::new("kind subject detail", changes.chain(warnings).chain(obstacles)), "nothing would change");
     ensure!(findings.refusals.is_empty(), "the adoption is blocked by {}", count(findings.refusals.len(), "obstacle"));
@@ -80,21 +90,31 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
 }
 
 /// Lists the workers and bridges that would follow a Kafka.
-fn followers(kubectl: &Kubectl<'_>, kafka: &str, in_all_namespaces: bool) -> Result<Vec<Change>> {
-    let (mut changes, followed) = (Vec::new(), Some((kubectl.namespace.to_owned(), kafka.to_owned())));
+fn followers(kubectl: &Kubectl<'_>, kafka: &str, in_all_namespaces: bool) -> Result<Vec<WorkerResource>> {
+    let (mut followers, followed) = (Vec::new(), Some((kubectl.namespace.to_owned(), kafka.to_owned())));
     let scope = format!("--all-namespaces={in_all_namespaces}");
     for kind in KINDS {
-        for body in kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group()), &scope])? {
-            let [namespace, name] =
-                ["namespace", "name"].map(|field| body["metadata"][field].as_str().unwrap_or_default());
-            let resource = WorkerResource::new(kind, namespace, name, body["spec"].clone());
-            if kafka_of(&resource) == followed && Meta::of(&body).annotation(ADOPT).is_none() {
-                let what = "restarted with Ottla after the nodes, if the operator watches and accepts it";
-                changes.push(Change { is_final: false, object: format!("{} {namespace}/{name}", kind.name()), what });
+        for mut body in kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group()), &scope])? {
+            let mut resource = WorkerResource::new(kind, "", "", body["spec"].take());
+            resource.metadata = serde_json::from_value(body["metadata"].take())?;
+            if kafka_of(&resource) == followed && resource.annotation(ADOPT).is_none() {
+                followers.push(resource);
             }
         }
     }
-    Ok(changes)
+    Ok(followers)
+}
+
+/// Returns why a follower would stay with Strimzi. Whether a mirror needs Java is known only to the operator.
+fn obstacle(follower: &WorkerResource) -> Result<Option<String>> {
+    let (kubectl, is_connect) = (Kubectl { namespace: follower.namespace() }, follower.kind == Kind::KafkaConnect);
+    let list = |kinds: &str| kubectl.list(&[kinds, &format!("--selector={}={}", names::CLUSTER, follower.name())]);
+    let mut world = World::default();
+    let listed = list(&[ObjectKind::StrimziPodSet, ObjectKind::ConfigMap].map(resource).join(","))?;
+    listed.into_iter().filter_map(Object::observed).for_each(|object| world.insert(object));
+    let connectors = if is_connect { list("kafkaconnectors.kafka.strimzi.io")? } else { Vec::new() };
+    let connectors: Vec<KafkaConnector> = serde_json::from_value(connectors.into())?;
+    Ok(Candidate { resource: follower, world: &world, connectors: &connectors, is_java: is_connect }.obstacle())
 }
 
 /// Returns kubectl's unambiguous name of a kind.

@@ -12,7 +12,7 @@ mod request;
 use ottla_crds::{Kind, WorkerResource};
 use ottla_model::condition::PAUSED;
 use ottla_model::names::{self as shared, PAUSE};
-use ottla_model::view::{Condition, Status};
+use ottla_model::view::{Condition, Meta, Status};
 use ottla_plan::adoption::{ADOPT, BLOCKED_MS, CONFIRMED, MIXED, POLL_MS, PROGRESS, Report, STAGE};
 use ottla_plan::question::Inquiry;
 use ottla_plan::{Action, Plan};
@@ -20,9 +20,11 @@ use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use self::handover::Operator;
+pub use self::obstacles::Candidate;
 use self::request::Request;
 pub use self::request::kafka_of;
-use crate::names::Names;
+use crate::model::Runtime;
+use crate::names::{Names, WORKER_RUNTIME};
 
 /// The kinds that can be adopted.
 pub const KINDS: [Kind; 3] = [Kind::KafkaConnect, Kind::KafkaMirrorMaker2, Kind::KafkaBridge];
@@ -100,12 +102,19 @@ pub fn shares_workers(resource: &WorkerResource) -> bool {
     has_begun(resource) && !resource.kind.is_mirror() && is_paused(resource)
 }
 
-/// Adds the connectors that have failed on [shared workers](shares_workers) to the progress. Their statuses do not show it.
-pub fn report_failed(plan: &mut Plan, connectors: &[String]) {
-    let progress = plan.adoption.as_mut().and_then(|report| report.annotations.get_mut(PROGRESS)?.as_mut());
-    if let (Some(progress), [first, others @ ..]) = (progress, connectors) {
-        let more = if others.is_empty() { " has".to_owned() } else { format!(" and {} more have", others.len()) };
-        *progress += &format!("; warning: the connector {first:?}{more} failed, and the workers' logs say why");
+/// Adds the connectors that have failed on [shared workers](shares_workers) to the progress, because their statuses do not
+/// show it. `None` means that the workers do not answer.
+pub fn report_failed(plan: &mut Plan, connectors: Option<&[String]>) {
+    let warning = match connectors {
+        None => "the connectors cannot be checked, because the operator does not reach the REST API".to_owned(),
+        Some([]) => return,
+        Some([one]) => format!("the connector {one:?} has failed; see the workers' logs"),
+        Some([one, more @ ..]) => {
+            format!("the connector {one:?} and {} more have failed; see the workers' logs", more.len())
+        }
+    };
+    if let Some(progress) = plan.adoption.as_mut().and_then(|report| report.annotations.get_mut(PROGRESS)?.as_mut()) {
+        *progress += &format!("; warning: {warning}");
     }
 }
 
@@ -126,8 +135,10 @@ impl Adoption<'_> {
         if trial.objects.is_empty() {
             return self.blocked(explain(&trial.status));
         }
-        // Once Strimzi is gone, its objects no longer follow a remedy.
-        if let Some(why) = self.obstacle(trial).filter(|_| self.resource.annotation(ADOPT) != Some("confirm")) {
+        let connectors = if self.resource.kind == Kind::KafkaConnect { self.inquiry.connectors() } else { &[] };
+        let candidate =
+            Candidate { resource: self.resource, world: self.inquiry.world, connectors, is_java: runs_java(trial) };
+        if let Some(why) = candidate.obstacle() {
             return self.blocked(&why);
         }
         // The report of an earlier pause would pass for the answer to this one, while Strimzi still replaces pods.
@@ -246,6 +257,11 @@ impl Adoption<'_> {
 
 fn is_paused(resource: &WorkerResource) -> bool {
     shared::is_true(resource.annotation(PAUSE))
+}
+
+fn runs_java(plan: &Plan) -> bool {
+    let mut templates = plan.objects.iter().map(|object| Meta::of(&object.body["spec"]["template"]));
+    templates.any(|template| template.annotation(WORKER_RUNTIME) == Some(Runtime::Java.name()))
 }
 
 fn is_ready(plan: &Plan) -> bool {

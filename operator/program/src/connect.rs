@@ -62,8 +62,8 @@ struct Cluster {
     link: Option<Rc<Link>>,
     /// The connector plugins that its workers have listed.
     plugins: Option<Vec<Value>>,
-    /// The connectors that have failed while Strimzi serves them.
-    failed: Vec<String>,
+    /// The connectors that have failed while Strimzi serves them, or why that is unknown. `None` at other times.
+    failed: Option<Result<Vec<String>, String>>,
     /// The status of a mirror's connectors.
     mirrored: Option<mirror::Mirrored>,
     /// The passes over a mirror's connectors, which may outlast the item that started them.

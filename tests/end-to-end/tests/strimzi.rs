@@ -27,6 +27,13 @@ const OWNERS: [&str; 3] = ["StatefulSet", "StatefulSet", "Kafka"];
 const FOLLOWERS: [&str; 3] = [CONNECT, MIRROR, BRIDGE];
 /// The topic that the connector writes.
 const CONNECTOR_TOPIC: &str = "connect.my-topic";
+/// A connector that works only on Strimzi's workers.
+const OBSTACLE: &str = r#"
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaConnector
+metadata: {name: history, labels: {strimzi.io/cluster: my}}
+spec: {class: Source, config: {password: "${strimzidir:/opt/kafka/connect-password/my-user:password}"}}
+"#;
 
 #[test]
 fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
@@ -71,7 +78,7 @@ impl Trial {
         let connector = namespace.get(CONNECTOR).unwrap();
         let await_clients = || pipeline.await_progress().and_then(|()| pipeline.await_copy(CONNECTOR_TOPIC)).unwrap();
         await_clients();
-        self.check();
+        self.with_obstacle(|| self.check());
 
         for &(request, count) in requests {
             if count == 0 {
@@ -89,7 +96,11 @@ impl Trial {
         namespace.ask(&["annotate", CONNECT, MIRROR, BRIDGE, "ottla.io/adopt=false"]).unwrap();
         self.expect_followers(None);
         await_clients();
-        namespace.ask(&["annotate", CONNECT, MIRROR, BRIDGE, "ottla.io/adopt-"]).unwrap();
+        self.with_obstacle(|| {
+            namespace.ask(&["annotate", CONNECT, MIRROR, BRIDGE, "ottla.io/adopt-"]).unwrap();
+            let is_blocked = |found: &Value| progress(found).starts_with("Blocked: KafkaConnector history");
+            namespace.wait(CONNECT, "blocked", is_blocked).unwrap();
+        });
 
         self.ask("confirm", |progress| progress.starts_with("Confirmed"));
         self.expect_followers(Some("Confirmed"));
@@ -157,6 +168,12 @@ impl Trial {
         }
     }
 
+    fn with_obstacle(&self, act: impl FnOnce()) {
+        self.namespace.apply(OBSTACLE).unwrap();
+        act();
+        self.namespace.ask(&["delete", "kafkaconnector/history"]).unwrap();
+    }
+
     fn expect_a_running_worker(&self) {
         let workers = self.namespace.list("pods", "strimzi.io/kind=KafkaConnect").unwrap();
         assert!(workers.iter().any(is_running), "all workers are replaced at once");
@@ -183,7 +200,12 @@ impl Trial {
         let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
         let mut ottla = kubernetes().command(program.to_str().unwrap());
         let report = run(ottla.args(["adopt", CLUSTER, "-n", self.namespace.name(), "--check"])).unwrap();
-        let mut parts = PODS.iter().chain(&["KafkaConnect", "KafkaBridge", "rbac.createPods"]);
+        let mut parts = PODS.iter().chain(&[
+            "KafkaConnect",
+            "stay with Strimzi: KafkaConnector history",
+            "KafkaBridge",
+            "rbac.createPods",
+        ]);
         assert!(parts.all(|part| report.contains(part)), "{report}");
     }
 

@@ -1,71 +1,84 @@
 //! Finds what works in Strimzi's workers but would fail in Ottla's, although the resource itself is valid.
 
-use ottla_crds::{KafkaConnector, Kind};
+use ottla_crds::{KafkaConnector, Kind, WorkerResource};
 use ottla_model::ObjectKind;
-use ottla_plan::Plan;
+use ottla_model::names::is_true;
+use ottla_plan::World;
+use ottla_plan::adoption::ADOPT;
+use ottla_plan::image::Image;
 use serde_json::Value;
 
-use super::Adoption;
-use crate::names;
+use crate::names::{self, Names};
 use crate::validate::{self, process};
 
 /// Where Strimzi up to 1.0 keeps the workers' own credentials. Connectors with a Kafka client of their own often reuse them.
-const STRIMZIS_CREDENTIALS: [&str; 6] = [
+const STRIMZIS_CREDENTIALS: [&str; 7] = [
     "/opt/kafka/connect-certs",
     "/opt/kafka/connect-password",
     "/opt/kafka/oauth",
     "/tmp/kafka/cluster.",
     "/tmp/kafka/oauth.",
+    "/tmp/strimzi-connect.properties",
     ":CERTS_STORE_PASSWORD}",
 ];
 
-impl Adoption<'_> {
-    /// Returns the first obstacle with its remedy. `trial` is the ordinary plan.
-    pub(super) fn obstacle(&self, trial: &Plan) -> Option<String> {
-        match self.resource.kind {
-            Kind::KafkaBridge => None,
-            Kind::KafkaConnect => self
-                .old_image()
-                .or_else(|| self.unnamed_image(trial))
-                .or_else(|| missing_credential(&self.resource.spec))
-                .or_else(|| self.connectors().iter().find_map(of_connector)),
-            _ => self.old_image(),
-        }
+/// A resource as Strimzi runs it.
+pub struct Candidate<'a> {
+    /// The resource.
+    pub resource: &'a WorkerResource,
+    /// Strimzi's objects. Only the StrimziPodSet and the ConfigMap are read.
+    pub world: &'a World,
+    /// The KafkaConnectors that name it.
+    pub connectors: &'a [KafkaConnector],
+    /// Whether Ottla would run it on Java workers.
+    pub is_java: bool,
+}
+
+impl Candidate<'_> {
+    /// Returns the first obstacle with its remedy.
+    pub fn obstacle(&self) -> Option<String> {
+        let of_image = match self.resource.spec["image"].as_str().filter(|image| !image.is_empty()) {
+            _ if self.resource.kind == Kind::KafkaBridge => return None,
+            Some(image) => self.old_image(image),
+            None => self.unnamed_image(),
+        };
+        let has_resources = is_true(self.resource.annotation(validate::USE_CONNECTOR_RESOURCES));
+        let mut connectors = self.connectors.iter().filter(|_| has_resources);
+        of_image.or_else(|| missing_credential(&self.resource.spec)).or_else(|| connectors.find_map(of_connector))
     }
 
     /// Strimzi before 0.46 passes the settings in variables, so an image that was built for it reads no file.
-    fn old_image(&self) -> Option<String> {
-        let image = self.named_image().filter(|image| !process::is_plain(image))?;
-        let config = self.inquiry.world.named(ObjectKind::ConfigMap, &self.names.config())?;
-        config["data"][names::PROPERTIES_FILE].is_null().then(|| {
+    fn old_image(&self, image: &str) -> Option<String> {
+        let config = self.world.named(ObjectKind::ConfigMap, &self.names().config())?;
+        // Once Strimzi is gone, its ConfigMap says nothing about a rebuilt image.
+        let is_exempt = process::is_replaced(image) || self.resource.annotation(ADOPT) == Some("confirm");
+        (config["data"][names::PROPERTIES_FILE].is_null() && !is_exempt).then(|| {
             format!(
                 "spec.image must be built on Strimzi 0.46 or later, and {image} runs under an earlier release; upgrade \
-                 Strimzi and rebuild the image, or list its plugins in spec.build instead"
+                 Strimzi and the image, or remove the field if the image adds no plugins"
             )
         })
     }
 
     /// An image that is set in Strimzi's operator may have plugins, which the workers would lose.
-    fn unnamed_image(&self, trial: &Plan) -> Option<String> {
-        if self.named_image().is_some() || self.resource.spec["build"].is_object() {
-            return None;
-        }
-        let theirs = self.inquiry.object(&ObjectKind::StrimziPodSet.named(self.names.component()))?;
-        let ours = trial.objects.iter().find(|object| object.key.kind.has_pods())?;
-        let running = image_of(&theirs["spec"]["pods"][0])?;
-        (!process::is_plain(running) && Some(running) != image_of(&ours.body["spec"]["template"])).then(|| {
+    fn unnamed_image(&self) -> Option<String> {
+        let set = self.world.named(ObjectKind::StrimziPodSet, &self.names().component())?;
+        let running = set["spec"]["pods"][0]["spec"]["containers"][0]["image"].as_str()?;
+        (self.is_java && !self.resource.spec["build"].is_object() && !is_stock(running)).then(|| {
             format!("the workers run {running}, whose plugins Ottla's image may lack; name that image in spec.image")
         })
     }
 
-    fn named_image(&self) -> Option<&str> {
-        self.resource.spec["image"].as_str().filter(|image| !image.is_empty())
+    fn names(&self) -> Names<'_> {
+        Names { kind: self.resource.kind, resource: self.resource.name() }
     }
+}
 
-    fn connectors(&self) -> &[KafkaConnector] {
-        let are_used = ottla_model::names::is_true(self.resource.annotation(validate::USE_CONNECTOR_RESOURCES));
-        if are_used { self.inquiry.connectors() } else { &[] }
-    }
+/// Returns whether an image is one that Strimzi, Red Hat or Ottla publishes.
+fn is_stock(image: &str) -> bool {
+    let parsed = Image::parse(image);
+    let is_red_hats = parsed.is_strimzis() && parsed.name.starts_with("kafka-") && parsed.name.contains("-rhel");
+    process::is_plain(image) || is_red_hats || image.contains("ottla/connect:")
 }
 
 fn of_connector(connector: &KafkaConnector) -> Option<String> {
@@ -80,12 +93,8 @@ fn missing_credential(spec: &Value) -> Option<String> {
         let value = value.as_str()?;
         let place = STRIMZIS_CREDENTIALS.into_iter().find(|place| value.contains(place))?.trim_matches([':', '}', '.']);
         Some(format!(
-            "spec.config.{key} must not refer to {place}, which only Strimzi's workers have; mount the Secret with \
-             spec.template.pod.volumes of the KafkaConnect"
+            "spec.config.{key} must not refer to {place}, which only Strimzi's workers have; give the KafkaConnect the \
+             Secret as a variable for strimzienv, or as a volume under /mnt"
         ))
     })
-}
-
-fn image_of(pod: &Value) -> Option<&str> {
-    pod["spec"]["containers"][0]["image"].as_str()
 }

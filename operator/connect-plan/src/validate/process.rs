@@ -28,9 +28,7 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
     let place = spec.field("image");
     let image = place.text().filter(|image| !image.is_empty())?;
     let parsed = Image::parse(image);
-    let is_old = parsed.is_strimzis() && release(parsed.tag).is_some_and(|release| release < STRIMZI_MIN);
-    // An image with plugins may have been rebuilt under its old tag.
-    if is_old && is_plain(image) {
+    if is_replaced(image) {
         let message = format!(
             "{} has no effect: images of Strimzi before 0.46 cannot read the configuration (got {image}); the operator's \
              image is used",
@@ -44,7 +42,7 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
         version.peek().and_then(Value::as_str).filter(|text| release(text).is_some_and(|release| release < KAFKA_MIN));
     let sign = old_version.map(|text| format!("{} is {text}", version.path()));
     if let Some(sign) =
-        sign.or_else(|| (is_old && parsed.has_strimzis_tag()).then(|| format!("the tag is {}", parsed.tag)))
+        sign.or_else(|| (is_old(parsed) && parsed.has_strimzis_tag()).then(|| format!("the tag is {}", parsed.tag)))
     {
         let message = format!(
             "{sign}, so {} may be based on Strimzi before 0.46, whose images cannot read the configuration; if the \
@@ -54,6 +52,15 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
         findings.warn(WORKERS, Reason::KafkaVersion, message);
     }
     Some(image.to_owned())
+}
+
+/// Returns whether the operator's image is used instead. One with plugins may have been rebuilt under its old tag.
+pub(crate) fn is_replaced(image: &str) -> bool {
+    is_old(Image::parse(image)) && is_plain(image)
+}
+
+fn is_old(image: Image<'_>) -> bool {
+    image.is_strimzis() && release(image.tag).is_some_and(|release| release < STRIMZI_MIN)
 }
 
 /// Returns whether an image is Strimzi's own, or a copy under the same name. Any other may have plugins.

@@ -1,6 +1,6 @@
 //! Workers that Strimzi runs follow their Kafka to Ottla, and back.
 
-use ottla_connect_plan::adoption::{kafka_of, report_connectors, takes_connectors};
+use ottla_connect_plan::adoption::{kafka_of, report_connectors, report_failed, takes_connectors};
 use ottla_connect_plan::names::Names;
 use ottla_crds::{KafkaConnector, Kind, WorkerResource};
 use ottla_model::ObjectKind;
@@ -223,7 +223,9 @@ fn workers_stay_with_strimzi_while_they_would_lose_their_image_or_it_cannot_star
         (own, Some(own), since_0_46, "Adopting"),
         (own, Some(own), before_0_46, "Blocked: spec.image must be built on Strimzi 0.46"),
         (plain, Some(plain), before_0_46, "Adopting"),
+        (plain, Some("example.com/strimzi/kafka@sha256:abc"), before_0_46, "Blocked: spec.image must be built"),
         (plain, None, before_0_46, "Adopting"),
+        ("example.com/amq-streams/kafka-39-rhel9:2.9.0", None, before_0_46, "Adopting"),
     ] {
         let mut shared = Shared { is_strimzi_running: false, ..Shared::connect() };
         let pods = json!({"spec": {"pods": [{"spec": {"containers": [{"image": running}]}}]}});
@@ -233,8 +235,22 @@ fn workers_stay_with_strimzi_while_they_would_lose_their_image_or_it_cannot_star
         let progress = shared.follow(Custody::Adopted);
         assert!(progress.starts_with(expected), "{running}, {named:?}, {file}: {progress}");
         annotate(&mut shared.resource, ADOPT, "confirm");
-        assert!(shared.follow(Custody::Adopted).starts_with("Confirmed"));
+        assert_eq!(shared.follow(Custody::Adopted).starts_with("Blocked"), (running, named) == (own, None));
     }
+}
+
+#[test]
+fn the_progress_tells_healthy_connectors_from_those_that_cannot_be_checked() {
+    let mut shared = Shared::connect();
+    let (plain, failed) = (shared.follow(Custody::Adopted), ["a", "b", "c"].map(str::to_owned));
+    let progress = |connectors| {
+        let mut plan = shared.namespace.plan(&shared.resource).plan;
+        report_failed(&mut plan, connectors);
+        plan.adoption.unwrap().annotations[PROGRESS].clone().unwrap()
+    };
+    assert_eq!(progress(Some(&[])), plain);
+    assert!(progress(Some(&failed)).contains("\"a\" and 2 more have failed"));
+    assert!(progress(None).contains("cannot be checked"));
 }
 
 #[test]

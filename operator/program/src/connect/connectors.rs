@@ -94,19 +94,15 @@ impl Connect<'_> {
 
     /// Notes which connectors have failed, for the progress of an adoption.
     async fn find_failed(&self, cluster: &Reference, api: &RestApi) {
-        match api.failed().await {
-            Ok(failed) => {
-                if let Some(known) = self.clusters.borrow_mut().get_mut(cluster).filter(|known| known.failed != failed)
-                {
-                    known.failed = failed;
-                    self.wake(cluster, Part::Workers);
-                }
-            }
-            Err(error) => {
-                let resource = format!("{} {}/{}", cluster.kind.name(), cluster.namespace, cluster.name);
-                tracing::warn!(%resource, %error, "failed to check the connectors of adopted workers");
-            }
+        let failed = Some(api.failed().await.map_err(|error| error.to_string()));
+        let mut clusters = self.clusters.borrow_mut();
+        let Some(known) = clusters.get_mut(cluster).filter(|known| known.failed != failed) else { return };
+        if let Some(Err(error)) = &failed {
+            let resource = format!("{} {}/{}", cluster.kind.name(), cluster.namespace, cluster.name);
+            tracing::warn!(%resource, %error, "failed to check the connectors of adopted workers");
         }
+        known.failed = failed;
+        self.wake(cluster, Part::Workers);
     }
 
     /// Returns the link of the resource that a KafkaConnector names. If both kinds have that name, at most one runs.

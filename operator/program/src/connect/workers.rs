@@ -50,8 +50,8 @@ impl Connect<'_> {
         plan.conclude(&resource, &applied.progress, now());
         let status = self.status(id, &resource, &plan);
         adoption::report_connectors(&mut plan.plan, &status);
-        if let Some(cluster) = self.clusters.borrow().get(id) {
-            adoption::report_failed(&mut plan.plan, &cluster.failed);
+        if let Some(failed) = self.clusters.borrow().get(id).and_then(|cluster| cluster.failed.as_ref()) {
+            adoption::report_failed(&mut plan.plan, failed.as_deref().ok());
         }
         report::adoption(client, owner, &plan.plan).await?;
         if !is_strimzis {
@@ -148,7 +148,7 @@ impl Connect<'_> {
             cluster.mirrored = None;
         }
         if link.api.is_none() || link.service != Service::Suspended {
-            cluster.failed.clear();
+            cluster.failed = None;
         }
         let earlier = cluster.link.replace(Rc::clone(&link));
         let is_alike =
