@@ -12,7 +12,7 @@ use ottla_lag::{Answer, GroupLag, GroupProgress, Lookup, Probe, Report, Tracker}
 use ottla_metadata::Image;
 use ottla_peers::{PeerError, Peers};
 use ottla_replicas::leader::Leader;
-use ottla_replicas::partition::{Isolation, OffsetSpec};
+use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{BoxFuture, Disk, Work, all, before};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -161,17 +161,27 @@ impl<F: Files> Broker<F> {
         }
         let asked = by_disk.into_iter().map(|(disk, partitions)| {
             let answered = self.disks.run_cancellable(disk, Work::Serve, move || {
-                let answers = partitions.into_iter().filter_map(|(lookup, partition)| {
-                    let spec = lookup.time.map_or(OffsetSpec::Latest, OffsetSpec::Time);
-                    let found = partition.list_offset(Isolation::ReadUncommitted, LeaderEpoch::NONE, spec).ok()?;
-                    Some((lookup, (found.offset, found.timestamp)))
-                });
-                answers.collect::<Answers>()
+                Vec::from_iter(partitions.into_iter().map(|(lookup, partition)| {
+                    (lookup, partition.list_offset(Isolation::ReadUncommitted, LeaderEpoch::NONE, spec_of(lookup)))
+                }))
             });
             let deadline = self.disks.sleep(WAIT_MAX);
-            Box::pin(async move { before(deadline, answered).await.unwrap_or_default() }) as BoxFuture<Answers>
+            Box::pin(async move { before(deadline, answered).await.unwrap_or_default() }) as BoxFuture<Vec<_>>
         });
-        all(asked.collect()).await.concat()
+        let mut results: Vec<(Lookup, Result<ListedOffset, ErrorCode>)> = all(asked.collect()).await.concat();
+        // One at a time, so that consumers keep most of the store's capacity. The next round continues.
+        let search_offloaded = async {
+            for (lookup, result) in &mut results {
+                if matches!(result, Err(ErrorCode::OffsetMovedToTieredStorage)) {
+                    let (id, spec) = ((lookup.topic, lookup.index), spec_of(*lookup));
+                    *result =
+                        self.replicas.list_offset(id, Isolation::ReadUncommitted, LeaderEpoch::NONE, spec).get().await;
+                }
+            }
+        };
+        before(self.disks.sleep(WAIT_MAX), search_offloaded).await;
+        let found = results.into_iter().filter_map(|(lookup, result)| Some((lookup, result.ok()?)));
+        found.map(|(lookup, found)| (lookup, (found.offset, found.timestamp))).collect()
     }
 
     /// Sends sorted lookups to another broker, and adds its answers.
@@ -221,4 +231,8 @@ impl<F: Files> Broker<F> {
         }
         result
     }
+}
+
+fn spec_of(lookup: Lookup) -> OffsetSpec {
+    lookup.time.map_or(OffsetSpec::Latest, OffsetSpec::Time)
 }
