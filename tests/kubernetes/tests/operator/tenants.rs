@@ -112,7 +112,8 @@ fn clients_reach_only_their_own(site: &Site) {
     let metrics = site.operator.as_ref().unwrap().get("/metrics");
     let counted = format!("strimzi_resources{{kind=\"KafkaTopic\",namespace=\"{}\"}} 1", site.bank.namespace);
     assert!(metrics.contains(&counted), "{metrics}");
-    assert_eq!(metrics.lines().find(|line| line.contains(&site.bank.namespace) && line.contains("_info")), None);
+    let mut of_bank = metrics.lines().filter(|line| line.contains(&site.bank.namespace));
+    assert_eq!(of_bank.find(|line| line.contains("accounts") || line.contains("admin")), None);
 }
 
 fn users_gain_nothing(site: &Site) {
