@@ -13,7 +13,7 @@ struct Loaded {
     settings: StoreSettings,
     contents: [Vec<u8>; 2],
     tls: Tls,
-    /// Why the stores could not be used since then. It is logged once.
+    /// The error of the last reload, kept so that it is logged only once.
     problem: Option<String>,
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::{Instant, Offset};
 
-/// What is known about the offsets that follow the commits on one partition.
+/// The probe results for one partition, by committed offset.
 #[derive(Debug, Default)]
 pub(crate) struct Skips(BTreeMap<Offset, Skip>);
 
@@ -15,7 +15,7 @@ pub(crate) struct Skips(BTreeMap<Offset, Skip>);
 struct Skip {
     /// All offsets from the commit up to this one are invisible.
     next: Offset,
-    /// When `next` may be probed; `None` if it has a visible record.
+    /// The earliest time for another probe; `None` once a visible record is found.
     due: Option<Instant>,
 }
 

@@ -28,11 +28,11 @@ const PASSES_MAX: usize = 8;
 /// The searches in one pass. Each may read a batch from a leader's disk.
 pub(crate) const SEARCHES_MAX: usize = 1000;
 
-/// An offset is probed once it has waited for so many rounds, so a group that keeps up causes no fetch. A probe that got
-/// nowhere is repeated after as many.
+/// The rounds to wait before probing an offset, and before retrying a probe that made no progress. A group that keeps up
+/// is never probed.
 const PROBE_ROUNDS: u32 = 6;
 
-/// A larger lag is not probed.
+/// The largest lag that is probed, in offsets.
 const PROBED_LAG_MAX: i64 = 10_000;
 
 /// The probes in one round. Each reads at least one batch from a leader's disk.
@@ -57,7 +57,7 @@ pub struct Lookup {
 /// A leader's answer, as in ListOffsets: an offset, which is negative if a search finds nothing, and its timestamp.
 pub type Answer = (Offset, Timestamp);
 
-/// A question to a partition's leader: where is the next committed record?
+/// A request to find the next committed record of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Probe {
     /// The topic.

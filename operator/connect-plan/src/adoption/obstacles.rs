@@ -1,4 +1,4 @@
-//! Finds what works in Strimzi's workers but would fail in Ottla's, although the resource itself is valid.
+//! Checks whether a valid resource has an image, setting or connector that would fail after the adoption.
 
 use ottla_crds::{KafkaConnector, Kind, WorkerResource};
 use ottla_model::ObjectKind;
@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::names::{self, Names};
 use crate::validate::{self, process};
 
-/// Where Strimzi up to 1.0 keeps the workers' own credentials. Connectors with a Kafka client of their own often reuse them.
+/// The locations of the workers' credentials in Strimzi up to 1.0. Connectors with their own Kafka client often reuse them.
 const STRIMZIS_CREDENTIALS: [&str; 7] = [
     "/opt/kafka/connect-certs",
     "/opt/kafka/connect-password",
@@ -22,7 +22,7 @@ const STRIMZIS_CREDENTIALS: [&str; 7] = [
     ":CERTS_STORE_PASSWORD}",
 ];
 
-/// A resource as Strimzi runs it.
+/// A resource that Strimzi runs, with the inputs for checking it.
 pub struct Candidate<'a> {
     /// The resource.
     pub resource: &'a WorkerResource,
@@ -30,7 +30,7 @@ pub struct Candidate<'a> {
     pub world: &'a World,
     /// The KafkaConnectors that name it.
     pub connectors: &'a [KafkaConnector],
-    /// Whether Ottla would run it on Java workers.
+    /// True if the resource needs Java workers after the adoption.
     pub is_java: bool,
 }
 

@@ -54,7 +54,7 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
     Some(image.to_owned())
 }
 
-/// Returns whether the operator's image is used instead. One with plugins may have been rebuilt under its old tag.
+/// Returns whether the operator's image replaces this one. A custom image stays, since it may have been rebuilt.
 pub(crate) fn is_replaced(image: &str) -> bool {
     is_old(Image::parse(image)) && is_plain(image)
 }
