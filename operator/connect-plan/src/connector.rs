@@ -27,7 +27,7 @@ use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::Value;
 
 pub use self::call::{Call, RestError};
-pub use self::diagnosis::summary as trace_summary;
+pub use self::diagnosis::{has_failed, summary as trace_summary};
 pub use self::pass::{Pass, Report};
 pub use self::reachability::source_addresses;
 pub use self::requests::still_answered;

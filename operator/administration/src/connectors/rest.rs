@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use hyper::Method;
-use ottla_connect_plan::connector::{Call, RestError};
+use ottla_connect_plan::connector::{Call, RestError, has_failed};
 use ottla_http::Peers;
 use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
@@ -81,10 +81,7 @@ impl RestApi {
     pub async fn failed(&self) -> Result<Vec<String>, RestError> {
         let mut all: BTreeMap<String, Value> =
             self.parse(self.send(Method::GET, "/connectors?expand=status", None).await?)?;
-        all.retain(|_, connector| {
-            let (own, tasks) = (&connector["status"]["connector"], connector["status"]["tasks"].as_array());
-            tasks.into_iter().flatten().chain([own]).any(|part| part["state"] == "FAILED")
-        });
+        all.retain(|_, connector| has_failed(&connector["status"]));
         Ok(all.into_keys().collect())
     }
 

@@ -119,6 +119,11 @@ pub(super) fn idle_mirror(wanted: &Connector, status: &Value) -> Option<Warning>
     instances(status).nth(1).is_none().then_some(Warning { reason: "NothingMirrored", message })
 }
 
+/// Returns whether a connector or one of its tasks has failed, given its status from the REST API.
+pub fn has_failed(status: &Value) -> bool {
+    instances(status).any(|instance| instance["state"] == "FAILED")
+}
+
 /// Returns the states of the connector and of its tasks.
 pub(super) fn instances(status: &Value) -> impl Iterator<Item = &Value> {
     std::iter::once(&status["connector"]).chain(status["tasks"].as_array().into_iter().flatten())

@@ -398,7 +398,7 @@ impl Pass {
     }
 
     fn has_failed(&self) -> bool {
-        self.report.status.iter().flat_map(diagnosis::instances).any(|instance| instance["state"] == "FAILED")
+        self.report.status.as_ref().is_some_and(diagnosis::has_failed)
     }
 
     fn missing_secret(&self) -> Option<&String> {
