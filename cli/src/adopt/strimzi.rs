@@ -107,6 +107,9 @@ fn followers(kubectl: &Kubectl<'_>, kafka: &str, in_all_namespaces: bool) -> Res
 
 /// Returns why a follower would stay with Strimzi. Whether a mirror needs Java is known only to the operator.
 fn obstacle(follower: &WorkerResource) -> Result<Option<String>> {
+    if follower.kind == Kind::KafkaBridge {
+        return Ok(None);
+    }
     let (kubectl, is_connect) = (Kubectl { namespace: follower.namespace() }, follower.kind == Kind::KafkaConnect);
     let list = |kinds: &str| kubectl.list(&[kinds, &format!("--selector={}={}", names::CLUSTER, follower.name())]);
     let mut world = World::default();
