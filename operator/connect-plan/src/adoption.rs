@@ -13,9 +13,11 @@ use ottla_crds::{Kind, WorkerResource};
 use ottla_model::condition::PAUSED;
 use ottla_model::names::{self as shared, PAUSE};
 use ottla_model::view::{Condition, Meta, Status};
-use ottla_plan::adoption::{ADOPT, BLOCKED_MS, CONFIRMED, MIXED, POLL_MS, PROGRESS, Report, STAGE};
+use ottla_plan::adoption::{
+    ADOPT, BLOCKED_MS, CONFIRMED, MIXED, POLL_MS, PROGRESS, Report, STAGE, unmaintained_policy,
+};
 use ottla_plan::question::Inquiry;
-use ottla_plan::{Action, Plan};
+use ottla_plan::{Action, Plan, Settings};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -38,6 +40,7 @@ struct Adoption<'a> {
     resource: &'a WorkerResource,
     names: Names<'a>,
     inquiry: &'a Inquiry<'a>,
+    settings: &'a Settings,
     now: Timestamp,
 }
 
@@ -45,10 +48,12 @@ struct Adoption<'a> {
 pub fn plan<P: Default + AsMut<Plan>>(
     resource: &WorkerResource,
     inquiry: &Inquiry<'_>,
+    settings: &Settings,
     now: Timestamp,
     own: impl Fn(&WorkerResource) -> P,
 ) -> P {
-    let adoption = Adoption { resource, names: Names { kind: resource.kind, resource: resource.name() }, inquiry, now };
+    let adoption =
+        Adoption { resource, names: Names { kind: resource.kind, resource: resource.name() }, inquiry, settings, now };
     let is_possible = KINDS.contains(&resource.kind) && inquiry.world.platform.machine().is_none();
     let (stage, is_strimzis) =
         (resource.annotation(STAGE), is_possible && adoption.workload(Operator::Strimzi).is_some());
@@ -70,7 +75,10 @@ pub fn plan<P: Default + AsMut<Plan>>(
             adoption.begin(own(&adoption.as_adopted()).as_mut())
         }
         (Some(RETURNING), _) | (_, Ok(Request::Return)) => adoption.give_back(),
-        (Some(MIXED), Ok(Request::Confirm)) => adoption.annotate([(STAGE, Some(CONFIRMED))]),
+        (Some(MIXED), Ok(Request::Confirm)) => match adoption.unmaintained_policy() {
+            Some(why) => adoption.blocked(&why),
+            None => adoption.annotate([(STAGE, Some(CONFIRMED))]),
+        },
         _ if !is_paused(resource) && (is_strimzis || stage != Some(CONFIRMED)) => adoption.without_pause(),
         _ => {
             let mut planned = own(&adoption.as_adopted());
@@ -138,7 +146,7 @@ impl Adoption<'_> {
         let connectors = if self.resource.kind == Kind::KafkaConnect { self.inquiry.connectors() } else { &[] };
         let candidate =
             Candidate { resource: self.resource, world: self.inquiry.world, connectors, is_java: runs_java(trial) };
-        if let Some(why) = candidate.obstacle() {
+        if let Some(why) = candidate.obstacle().or_else(|| self.unmaintained_policy()) {
             return self.blocked(&why);
         }
         // The report of an earlier pause would pass for the answer to this one, while Strimzi still replaces pods.
@@ -146,6 +154,12 @@ impl Adoption<'_> {
             return wait;
         }
         self.annotate([(PAUSE, Some("true")), (STAGE, Some(MIXED)), (PROGRESS, Some("Adopting: pausing Strimzi"))])
+    }
+
+    fn unmaintained_policy(&self) -> Option<String> {
+        // The operator never connects to a bridge.
+        unmaintained_policy(&self.names.component(), self.inquiry.world, self.settings)
+            .filter(|_| self.resource.kind != Kind::KafkaBridge)
     }
 
     /// Returns the step that must precede the ordinary plan, if there is one.

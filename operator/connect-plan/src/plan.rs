@@ -94,7 +94,7 @@ pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
     let without_policy = keeps_policy.then(|| Settings { network_policies: false, ..inputs.settings.clone() });
     let settings = without_policy.as_ref().unwrap_or(inputs.settings);
     let own = |resource: &WorkerResource| plan(&Inputs { resource, settings, ..*inputs }, &inquiry);
-    let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.now, own);
+    let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.settings, inputs.now, own);
     planned.plan.questions = inquiry.questions();
     if !planned.plan.questions.is_empty() {
         planned.plan.actions.clear();

@@ -80,7 +80,7 @@ pub struct RegistryApi {
 pub fn plan_servers(inputs: &Inputs<'_>) -> ServersPlan {
     let inquiry = Inquiry::new(inputs.world);
     let own = |resource: &ServerResource| plan(&Inputs { resource, ..*inputs }, &inquiry);
-    let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.now, own);
+    let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.settings, inputs.now, own);
     planned.plan.questions = inquiry.questions();
     if !planned.plan.questions.is_empty() {
         (planned.plan.actions, planned.processes, planned.api) = (Vec::new(), None, None);

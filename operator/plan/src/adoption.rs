@@ -29,6 +29,7 @@ use ottla_vocabulary::Timestamp;
 pub use self::custody::Custody;
 pub(crate) use self::members::node_ids;
 pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
+pub use self::obstacles::unmaintained_policy;
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;

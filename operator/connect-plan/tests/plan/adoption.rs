@@ -122,6 +122,22 @@ fn workers_stay_with_strimzi_until_all_nodes_are_adopted() {
 }
 
 #[test]
+fn workers_stay_with_strimzi_if_nobody_would_maintain_their_network_policy() {
+    for mut shared in [Shared::connect(), Shared::mirror()] {
+        shared.namespace.settings.network_policies = false;
+        let progress = shared.follow(Custody::Adopted);
+        assert!(progress.starts_with("Blocked: NetworkPolicy my-"), "{progress}");
+        assert_eq!(shared.pods()[1], 0);
+        shared.namespace.settings.network_policies = true;
+        assert!(shared.follow(Custody::Adopted).starts_with("Adopted"));
+    }
+    let mut shared = Shared::connect();
+    shared.follow(Custody::Adopted);
+    shared.namespace.settings.network_policies = false;
+    assert!(shared.follow(Custody::Confirmed).starts_with("Blocked: NetworkPolicy my-connect"));
+}
+
+#[test]
 fn a_return_from_any_step_leaves_no_trace() {
     for mut shared in [Shared::connect(), Shared::mirror()] {
         let before = shared.objects();

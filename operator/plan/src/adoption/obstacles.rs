@@ -14,7 +14,8 @@ use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use crate::model::{Cluster, VolumeSource};
 use crate::rules::{checks, hosts, ownership, pool_size, racks};
-use crate::settings::WATCHED_NAMESPACES;
+use crate::settings::{Settings, WATCHED_NAMESPACES};
+use crate::world::World;
 use crate::{inspect, render, validate};
 
 /// The annotation in which Strimzi records a pod's Kafka version.
@@ -30,6 +31,19 @@ pub(super) const NO_POD_SETS: &str = "the StrimziPodSets are gone; set ottla.io/
     volumes, or remove strimzi.io/pause-reconciliation to have Strimzi create them again";
 pub(super) const STRIMZI_IS_BACK: &str = "Strimzi has created StrimziPodSets for a cluster that Ottla runs; stop Strimzi \
     from watching this resource, delete them with --cascade=orphan, and then delete Strimzi's pods one at a time";
+
+/// Returns the obstacle if Strimzi has a NetworkPolicy of this name that Ottla would not take over. Deleting it instead
+/// would open what it protects.
+pub fn unmaintained_policy(name: &str, world: &World, settings: &Settings) -> Option<String> {
+    let is_strimzis = Meta::of(world.named(ObjectKind::NetworkPolicy, name)?).is_strimzis();
+    (is_strimzis && !settings.network_policies).then(|| {
+        format!(
+            "NetworkPolicy {name} is Strimzi's, and may lock out Ottla's operator, whose STRIMZI_NETWORK_POLICY_GENERATION \
+             is false; set that to true, or set it to false in Strimzi too and replace the policy with one \
+             of another name that admits both operators"
+        )
+    })
+}
 
 impl Adoption<'_> {
     /// Checks that Strimzi has finished its work, so that the cluster matches its spec and a later report of a pause is new.
@@ -93,6 +107,7 @@ impl Adoption<'_> {
         // During a migration to KRaft, the controllers exist and still write to ZooKeeper.
         let mut configurations = self.members.iter().filter_map(|member| member.properties(self.pass.world));
         let is_migrating = configurations.any(|properties| properties.get("zookeeper.connect").is_some());
+        let policy = names::network_policy(&cluster.name);
         Err(if is_migrating || !self.members.iter().any(Member::is_controller) {
             format!("the cluster uses ZooKeeper; finish a migration to KRaft with Strimzi, or {MIRROR}")
         } else if !self.pass.kafka.spec["kafka"]["tieredStorage"].is_null() {
@@ -106,6 +121,8 @@ impl Adoption<'_> {
                 "spec.entityOperator watches namespace {other}, which nobody would serve; let Ottla's operator watch it, \
                  and set its {WATCHED_NAMESPACES} to true"
             )
+        } else if let Some(why) = unmaintained_policy(&policy, self.pass.world, self.pass.settings) {
+            why
         } else if let Some(pod) = wanted.symmetric_difference(&present).next() {
             format!("pod {pod} is not both in a pool and in a StrimziPodSet; pools cannot be scaled during an adoption")
         } else {

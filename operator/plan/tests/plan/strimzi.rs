@@ -180,6 +180,21 @@ fn no_pod_is_replaced_while_a_replica_or_voter_lags_or_nobody_would_create_it() 
 }
 
 #[test]
+fn a_network_policy_that_nobody_would_maintain_blocks_the_adoption_but_no_return() {
+    let (mut cluster, policy) = (Strimzi::new(), ObjectKind::NetworkPolicy.named("my-cluster-network-policy-kafka"));
+    cluster.ask("true");
+    cluster.namespace.settings.network_policies = false;
+    for (request, adopted) in [("confirm", 5), ("true", 0)] {
+        let progress = cluster.ask(request);
+        assert!(progress.starts_with(&format!("Blocked: {policy} is Strimzi's")), "{progress}");
+        assert_eq!(cluster.adopted().len(), adopted);
+        assert_eq!(cluster.ask("false"), "");
+    }
+    cluster.namespace.world.remove(&policy);
+    assert!(cluster.ask("true").starts_with("Adopted 5 of 5"));
+}
+
+#[test]
 fn a_diskless_topic_of_kafka_blocks_the_adoption() {
     let mut cluster = Strimzi::new();
     cluster.namespace.diskless_topics = names::keys([("plain", "false"), ("t", "true")]);
