@@ -142,6 +142,9 @@ labelsExclusionPattern: ""
 # Whether the operator creates NetworkPolicies and PodDisruptionBudgets for clusters.
 generateNetworkPolicy: true
 generatePodDisruptionBudget: true
+# If not empty, the generated NetworkPolicies admit only these namespaces to the metrics of brokers, workers and the operator,
+# and to the workers' JMX. For the operator, `operatorNetworkPolicy` takes precedence.
+metricsNamespaces: []
 
 leaderElection:
   enable: true
@@ -231,7 +234,7 @@ operatorNetworkPolicy:
   enabled: false
   metricsFrom: []
   # Complete NetworkPolicy rules: `ingress` replaces `metricsFrom`, and `egress` limits outgoing connections.
-  # The operator connects to DNS, the API server, port 9091 of brokers, port 8083 of workers, and the port of schema registries.
+  # The operator connects to DNS, the API server, ports 9090 and 9091 of nodes, port 8083 of workers, and the port of schema registries.
   ingress: []
   egress: []
 

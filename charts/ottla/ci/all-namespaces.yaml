@@ -6,3 +6,4 @@ tmpDirSizeLimit: 1Mi
 logVolume: co-config-volume
 kafkaConnect: {image: {name: kafka, tagPrefix: ""}}
 podDisruptionBudget: {enabled: true, maxUnavailable: 0}
+metricsNamespaces: [monitoring]

@@ -128,6 +128,13 @@ spec:
               value: {{ .Values.generateNetworkPolicy | quote }}
             - name: STRIMZI_POD_DISRUPTION_BUDGET_GENERATION
               value: {{ .Values.generatePodDisruptionBudget | quote }}
+            {{- with .Values.metricsNamespaces }}
+            {{- if not $.Values.generateNetworkPolicy }}
+            {{- fail "metricsNamespaces must be empty while generateNetworkPolicy is false" }}
+            {{- end }}
+            - name: OTTLA_METRICS_NAMESPACES
+              value: {{ join "," . | quote }}
+            {{- end }}
             {{- with .Values.clusterRelease }}
             - name: OTTLA_CLUSTER_RELEASE
               value: {{ . }}

@@ -216,6 +216,11 @@ pub fn is_false(value: Option<&str>) -> bool {
     value.is_some_and(|value| value.eq_ignore_ascii_case("false"))
 }
 
+/// Returns whether Kubernetes accepts a string as the name of a namespace.
+pub fn is_namespace(name: &str) -> bool {
+    is_valid(name) && !name.contains('.') && name.len() <= 63
+}
+
 /// Returns whether Kubernetes accepts a string as an object name.
 pub fn is_valid(name: &str) -> bool {
     let is_inner = |letter: u8| letter.is_ascii_lowercase() || letter.is_ascii_digit();

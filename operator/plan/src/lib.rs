@@ -17,7 +17,7 @@
 //! - [`upkeep`] and [`cruise_control`] hold the facts and the settings for the balancer.
 //! - [`recovery`] brings a deleted cluster back from its volumes.
 //! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
-//! - [`tenancy`] holds the grants that confine those of other namespaces.
+//! - [`tenancy`] holds the grants that confine those of other namespaces, and [`scrapers`] keeps tenants from metrics.
 //!
 //! ```
 //! use ottla_plan::{Settings, World, plan_kafka};
@@ -57,6 +57,7 @@ pub mod release;
 mod render;
 pub mod rules;
 mod running;
+pub mod scrapers;
 pub mod settings;
 pub mod status;
 pub mod surroundings;

@@ -46,6 +46,8 @@ pub struct Settings {
     pub assigned_users: bool,
     /// Whether NetworkPolicies are created.
     pub network_policies: bool,
+    /// The only namespaces that these policies admit to metrics; empty for no such limit.
+    pub metrics_namespaces: Vec<String>,
     /// Whether PodDisruptionBudgets are created.
     pub disruption_budgets: bool,
     /// The default time for which a node must have been ready before another one stops.
@@ -100,6 +102,7 @@ impl Default for Settings {
             service_domain: "cluster.local".to_owned(),
             assigned_users: false,
             network_policies: true,
+            metrics_namespaces: Vec::new(),
             disruption_budgets: true,
             settling_ms: crate::rules::settling::DEFAULT_MS,
             architecture: None,

@@ -182,8 +182,8 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
     Ok(())
 }
 
-/// Applies or deletes a Secret. `seen` is the Secret as the plan saw it.
-pub(crate) async fn secret(
+/// Applies or deletes an object that belongs to no cluster. `seen` is the object as the plan saw it.
+pub(crate) async fn single(
     context: &Context,
     namespace: &str,
     action: &Action,
@@ -197,7 +197,7 @@ pub(crate) async fn secret(
             let delete = DeleteParams::background().preconditions(unchanged(key, uid, &world));
             remove(context, namespace, key, &delete, &world).await
         }
-        other => unreachable!("a Secret is applied or deleted, and this is {other}"),
+        other => unreachable!("a single object is applied or deleted, and this is {other}"),
     }
 }
 
@@ -379,9 +379,9 @@ mod tests {
         let context = server.context();
         server.state().secrets.insert("keys".to_owned(), current.body.clone());
 
-        assert!(secret(&context, NAMESPACE, &action, Some(&stale)).await.unwrap_err().is_conflict());
+        assert!(single(&context, NAMESPACE, &action, Some(&stale)).await.unwrap_err().is_conflict());
         assert_eq!(server.state().secrets["keys"], current.body);
-        secret(&context, NAMESPACE, &action, Some(&current)).await.unwrap();
+        single(&context, NAMESPACE, &action, Some(&current)).await.unwrap();
         assert_eq!(server.state().secrets["keys"]["data"]["key"], "ours");
     }
 }

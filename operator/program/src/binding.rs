@@ -123,7 +123,7 @@ impl Bindings {
         for action in &plan.actions {
             tracing::info!(resource = %format_args!("KafkaAccess {}/{}", access.namespace(), access.name()), "{action}");
             let seen = observed.secrets.iter().find(|secret| secret.key == action.target());
-            apply::secret(&self.context, access.namespace(), action, seen).await?;
+            apply::single(&self.context, access.namespace(), action, seen).await?;
         }
         Ok(plan.status)
     }

@@ -17,7 +17,7 @@ use crate::dependents::Dependents;
 use crate::error::{Error, Retries, Rewrites};
 use crate::keys::Keys;
 use crate::metrics::Metrics;
-use crate::settings::Settings;
+use crate::settings::{Scope, Settings};
 
 /// The reporting controller of events. Users filter by Strimzi's value.
 const REPORTER: &str = "strimzi.io/cluster-operator";
@@ -86,6 +86,15 @@ impl Context {
             users: Semaphore::new(USERS_MAX as usize),
             retries,
             start,
+        }
+    }
+
+    /// Returns the watched namespaces. `None` stands for all.
+    pub(crate) fn namespaces(&self) -> Vec<Option<String>> {
+        match &self.settings.scope {
+            Scope::All => vec![None],
+            Scope::Some(namespaces) if namespaces.is_empty() => vec![Some(self.client.default_namespace().to_owned())],
+            Scope::Some(namespaces) => namespaces.iter().cloned().map(Some).collect(),
         }
     }
 

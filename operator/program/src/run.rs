@@ -18,8 +18,8 @@ use crate::http::{self, Readiness};
 use crate::leader::Candidate;
 use crate::metrics::Metrics;
 use crate::owner::Reference;
-use crate::settings::{Scope, Settings};
-use crate::{balancer, binding, connect, discovery, kafka, servers, topic, user, wake};
+use crate::settings::Settings;
+use crate::{balancer, binding, connect, discovery, kafka, own_policy, servers, topic, user, wake};
 
 /// The read timeout for requests to the API server, which detects dead connections.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -99,18 +99,12 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
 /// Runs the controllers for every namespace in scope. After a stop signal, returns once running reconciliations have
 /// finished.
 async fn work(context: Context, stopped: &watch::Receiver<bool>) {
-    let own = context.client.default_namespace().to_owned();
-    let namespaces: Vec<Option<String>> = match &context.settings.scope {
-        Scope::All => vec![None],
-        Scope::Some(namespaces) if namespaces.is_empty() => vec![Some(own)],
-        Scope::Some(namespaces) => namespaces.iter().cloned().map(Some).collect(),
-    };
     let context = Arc::new(context);
     balancer::register(&context);
     let (wake_workers, woken_workers) = mpsc::unbounded();
     let (wake_servers, woken_servers) = mpsc::unbounded();
     let (mut each, mut caches) = (Vec::new(), BTreeMap::new());
-    for namespace in namespaces {
+    for namespace in context.namespaces() {
         let (watched, owners) = wake::objects(&context, namespace.as_deref());
         let (watched, woken) = (Arc::new(watched), divert(owners, wake_workers.clone(), wake_servers.clone()));
         caches.insert(namespace.clone(), Arc::clone(&watched));
@@ -124,7 +118,8 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
     // Workers of different namespaces can conflict, so one controller serves them all.
     let workers = connect::run(&context, caches.clone(), woken_workers.boxed(), stop_signal(stopped));
     let servers = servers::run(&context, caches, woken_servers.boxed(), stop_signal(stopped));
-    future::join3(future::join_all(each), Box::pin(workers), Box::pin(servers)).await;
+    let policy = own_policy::run(&context, stop_signal(stopped));
+    future::join4(future::join_all(each), Box::pin(workers), Box::pin(servers), Box::pin(policy)).await;
 }
 
 /// Keeps the Kafka resources in a stream, and sends all others to the controller of workers or of servers. These

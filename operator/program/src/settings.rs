@@ -209,6 +209,17 @@ mod tests {
     }
 
     #[test]
+    fn the_namespaces_that_may_read_metrics_need_valid_names_and_policies() {
+        let read = |list, policies| {
+            settings(&[("OTTLA_METRICS_NAMESPACES", list), ("STRIMZI_NETWORK_POLICY_GENERATION", policies)])
+        };
+        assert_eq!(read(" a, b,", "true").unwrap().plan.metrics_namespaces, ["a", "b"]);
+        for (list, policies, rule) in [("a b", "true", "separated by commas"), ("a", "false", "must be empty while")] {
+            assert!(read(list, policies).unwrap_err().to_string().contains(rule), "{list}");
+        }
+    }
+
+    #[test]
     fn pods_get_the_architecture_the_proxies_and_the_settling_time_of_the_operator() {
         let plan = |variables: &[(&str, &str)]| settings(variables).map(|settings| settings.plan);
         let defaults = plan(&[]).unwrap();

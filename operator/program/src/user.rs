@@ -203,7 +203,7 @@ impl Users {
             tracing::info!(namespace = user.namespace(), "{issued}");
         }
         if let Some(action) = &plan.secret
-            && let Err(error) = apply::secret(&self.context, user.namespace(), action, seen).await
+            && let Err(error) = apply::single(&self.context, user.namespace(), action, seen).await
         {
             if let Some(why) = error.refusal() {
                 let planned = plan.status.as_ref().unwrap_or(&user.status);

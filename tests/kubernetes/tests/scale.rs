@@ -92,8 +92,8 @@ fn measure(name: &str, clusters: usize, tenants: usize, topics: usize, users: us
     // The label keeps the operator from the clusters that other tests have left.
     let (hosts, selector) = (brokers.hosts(), format!("strimzi.io/cluster-namespace={namespace}"));
     let watched = if tenants.is_empty() { namespace.as_str() } else { "*" };
-    let environment =
-        [ENVIRONMENT, [("STRIMZI_NAMESPACE", watched), ("STRIMZI_CUSTOM_RESOURCE_SELECTOR", &selector)]].concat();
+    let scope = [("STRIMZI_NAMESPACE", watched), ("STRIMZI_CUSTOM_RESOURCE_SELECTOR", &selector)];
+    let environment = [&ENVIRONMENT[..], &scope, &[("STRIMZI_OPERATOR_NAMESPACE", &namespace)]].concat();
     let start = || (Instant::now(), Operator::start_seeing(&kubeconfig, &namespace, &environment, &hosts));
     let list = |kinds: &str, path: &str| {
         server.run(&[

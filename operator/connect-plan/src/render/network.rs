@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 use ottla_model::names::METRICS_PORT;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::model::Metadata;
-use ottla_plan::{Settings, parts};
+use ottla_plan::{Settings, parts, scrapers};
 
 use crate::model::Workers;
 use crate::names;
@@ -35,13 +35,15 @@ pub(super) fn api_service(workers: &Workers) -> Object {
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
-/// Renders the NetworkPolicy. The REST API admits the workers, the operator and the console; metrics and JMX admit everyone.
+/// Renders the NetworkPolicy. The REST API admits the workers, the operator and the console; metrics and JMX admit
+/// [`scrapers`].
 pub(super) fn policy(workers: &Workers, settings: &Settings) -> Object {
     let mut callers = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
     callers.extend(parts::console_peer(settings));
     let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(callers))];
-    ingress.extend(workers.metrics.as_ref().map(|_| parts::ingress_rule(METRICS_PORT, None)));
-    ingress.extend(workers.jmx.map(|_| parts::ingress_rule(names::JMX_PORT, None)));
+    let scraped = [workers.metrics.as_ref().map(|_| METRICS_PORT), workers.jmx.map(|_| names::JMX_PORT)];
+    // Tenants are not listed, because the policy may be in the namespace of one of them.
+    ingress.extend(scraped.into_iter().flatten().map(|port| parts::ingress_rule(port, scrapers::peers(settings, []))));
     let metadata = workers.metadata(&workers.names().component(), &Metadata::default());
     parts::network_policy(metadata, workers.names().selector(), ingress)
 }

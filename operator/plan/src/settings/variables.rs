@@ -27,6 +27,7 @@ impl Variables<'_> {
     /// When a variable has an invalid value.
     pub fn settings(&self) -> Result<Settings, InvalidVariable> {
         let defaults = Settings::default();
+        let network_policies = self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?;
         Ok(Settings {
             image: self.text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
             connect_image: self.text("OTTLA_CONNECT_IMAGE").unwrap_or(defaults.connect_image),
@@ -38,7 +39,8 @@ impl Variables<'_> {
             service_domain: self.text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
             // Set later, by API discovery.
             assigned_users: defaults.assigned_users,
-            network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
+            network_policies,
+            metrics_namespaces: self.metrics_namespaces(network_policies)?,
             disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
             settling_ms: self.settling_ms()?.unwrap_or(defaults.settling_ms),
             holds_clusters: self.holds_clusters()?,
@@ -94,6 +96,18 @@ impl Variables<'_> {
     pub fn flag(&self, name: &str, default: bool) -> Result<bool, InvalidVariable> {
         let Some(value) = self.text(name) else { return Ok(default) };
         value.to_ascii_lowercase().parse().map_err(|_| self.invalid(name, "true or false"))
+    }
+
+    fn metrics_namespaces(&self, has_policies: bool) -> Result<Vec<String>, InvalidVariable> {
+        let name = "OTTLA_METRICS_NAMESPACES";
+        let namespaces = words(&self.text(name).unwrap_or_default());
+        if !namespaces.iter().all(|namespace| ottla_model::names::is_namespace(namespace)) {
+            Err(self.invalid(name, "a list of namespaces, separated by commas"))
+        } else if !has_policies && !namespaces.is_empty() {
+            Err(self.invalid(name, "empty while STRIMZI_NETWORK_POLICY_GENERATION is false"))
+        } else {
+            Ok(namespaces)
+        }
     }
 
     fn settling_ms(&self) -> Result<Option<i64>, InvalidVariable> {

@@ -80,8 +80,7 @@ fn read_grant(kafka: &Kafka, place: &Place<'_>, findings: &mut Findings) -> Gran
     let mut refuse = |field: &str, why: String| findings.refuse(&Subject::Kafka, place.field(field).path(), why);
     let namespace = place.field("namespace").text().unwrap_or_default();
     let prefix = place.field("prefix").text().map_or_else(|| format!("{namespace}."), str::to_owned);
-    if !names::is_valid(namespace) || namespace.contains('.') || 63 < namespace.len() || namespace == kafka.namespace()
-    {
+    if !names::is_namespace(namespace) || namespace == kafka.namespace() {
         refuse("namespace", format!("must be the name of one namespace other than the cluster's (got {namespace:?})"));
     } else if !is_prefix(&prefix) {
         let rule = "must be a topic name that starts with a letter or a digit and ends with '.', '-' or '_'";

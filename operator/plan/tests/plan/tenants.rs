@@ -114,16 +114,23 @@ fn a_grant_restarts_no_pod() {
 
 #[test]
 fn tenants_cannot_reach_the_metrics_that_name_all_topics() {
-    let peers = |tenants: &str| {
-        let objects = Namespace::default().plan(&granting(tenants), &[]).objects;
+    let peers = |tenants: &str, scrapers: Option<&str>| {
+        let mut namespace = Namespace::default();
+        namespace.settings.metrics_namespaces.extend(scrapers.map(str::to_owned));
+        let objects = namespace.plan(&granting(tenants), &[]).objects;
         let policy = objects.iter().find(|object| object.key.kind == ObjectKind::NetworkPolicy).unwrap();
         let rules = policy.body["spec"]["ingress"].as_array().unwrap().iter();
         Value::from_iter(rules.filter(|rule| rule["ports"][0]["port"] == 9404).map(|rule| rule["from"].clone()))
     };
     let others = "{key: kubernetes.io/metadata.name, operator: NotIn, values: [bank, shop]}";
-    let expected = yaml(&format!("[[{{namespaceSelector: {{matchExpressions: [{others}]}}}}]]"));
-    assert_eq!(peers("[{namespace: shop}, {namespace: bank}]"), expected);
-    assert_eq!(peers("[]"), json!([null]));
+    let listed = "{key: kubernetes.io/metadata.name, operator: In, values: [monitoring]}";
+    let selecting =
+        |all: &[&str]| yaml(&format!("[[{{namespaceSelector: {{matchExpressions: [{}]}}}}]]", all.join(",")));
+    let tenants = "[{namespace: shop}, {namespace: bank}]";
+    assert_eq!(peers(tenants, None), selecting(&[others]));
+    assert_eq!(peers(tenants, Some("monitoring")), selecting(&[listed, others]));
+    assert_eq!(peers("[]", Some("monitoring")), selecting(&[listed]));
+    assert_eq!(peers("[]", None), json!([null]));
 }
 
 #[test]

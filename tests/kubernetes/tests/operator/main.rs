@@ -10,6 +10,7 @@ mod console;
 mod election;
 mod healing;
 mod hold;
+mod own_policy;
 mod ownership;
 mod rebalances;
 mod tenants;

@@ -111,7 +111,8 @@ fn start(server: &Kubectl, name: &str) -> (String, Operator) {
     }
     server.apply_all(&resources);
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
-    let operator = Operator::start(&kubeconfig, &namespace, &[("STRIMZI_LOG_LEVEL", "info,kube_client=debug")]);
+    let environment = [("STRIMZI_LOG_LEVEL", "info,kube_client=debug"), ("STRIMZI_OPERATOR_NAMESPACE", &namespace)];
+    let operator = Operator::start(&kubeconfig, &namespace, &environment);
     (namespace, operator)
 }
 

@@ -58,7 +58,8 @@ impl Site {
 
     pub(super) fn start_operator(&mut self) {
         let served = [&self.owner, &self.shop, &self.bank, &self.lab].map(|team| team.namespace.as_str()).join(",");
-        let (environment, hosts) = ([crate::ALONE[0], ("STRIMZI_NAMESPACE", &served)], self.pods.hosts());
+        let home = ("STRIMZI_OPERATOR_NAMESPACE", self.owner.namespace.as_str());
+        let (environment, hosts) = ([crate::ALONE[0], ("STRIMZI_NAMESPACE", &served), home], self.pods.hosts());
         self.operator = Some(Operator::start_seeing(&self.kubeconfig, &self.owner.namespace, &environment, &hosts));
     }
 
