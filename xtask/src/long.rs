@@ -121,7 +121,11 @@ enum Run {
     /// written.
     Upgrade(upgrade::Arguments),
     /// Adopt a reproduction of a Strimzi cluster and return it three times, under load and while the operator is killed.
-    Strimzi,
+    Strimzi {
+        /// Adopt Kafka 4.0 and 3.9, instead of 4.4 and 4.3.
+        #[arg(long)]
+        older: bool,
+    },
     /// Cause each problem that has an alert in a cluster that Prometheus scrapes, and run its runbook.
     Monitoring,
     /// Fuzz the decoders with cargo-fuzz, which is installed if it is missing.
@@ -225,7 +229,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::ConnectDemo => connect_demo(),
         Run::Containers => containers::run()?,
         Run::Upgrade(arguments) => upgrade::run(arguments)?,
-        Run::Strimzi => strimzi()?,
+        Run::Strimzi { older } => strimzi(*older)?,
         Run::Monitoring => monitoring()?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
@@ -397,11 +401,12 @@ fn connect_demo() -> Finding {
     Finding { name: "connect-demo", seeds: "one example".to_owned(), figures, failure }
 }
 
-fn strimzi() -> Result<Finding> {
+fn strimzi(is_older: bool) -> Result<Finding> {
+    let (name, test) = if is_older { ("strimzi --older", "older_releases") } else { ("strimzi", "recent_releases") };
     let mut command = ignored_tests("ottla-test-end-to-end", "--test strimzi")?;
     let (figures, failure) =
-        listen(&mut command, "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
-    Ok(Finding { name: "strimzi", seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })
+        listen(command.arg(test), "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
+    Ok(Finding { name, seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })
 }
 
 /// Runs a command. Returns the output lines that are figures, and its failure, if any.

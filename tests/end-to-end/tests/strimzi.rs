@@ -42,18 +42,26 @@ fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
 
 #[test]
 #[ignore = "it takes long, and kills the shared operator: cargo xtask long strimzi"]
-fn a_cluster_changes_hands_repeatedly_while_the_operator_is_killed() {
+fn recent_releases_change_hands_repeatedly_while_the_operator_is_killed() {
+    change_hands([KAFKA_4_4, KAFKA_4_3]);
+}
+
+#[test]
+#[ignore = "it takes long, and kills the shared operator: cargo xtask long strimzi --older"]
+fn older_releases_change_hands_repeatedly_while_the_operator_is_killed() {
+    change_hands([KAFKA_4_0, KAFKA_3_9]);
+}
+
+/// A trial mostly waits for pods, so two run at a time.
+fn change_hands(releases: [Release; 2]) {
     let mut requests = [("true", 3), ("false", 0)].repeat(3);
     requests.push(("true", 3));
-    // A trial mostly waits for pods, so two run at a time.
-    for pair in [[KAFKA_4_4, KAFKA_4_3], [KAFKA_4_0, KAFKA_3_9]] {
-        std::thread::scope(|scope| {
-            for release in pair {
-                let (name, requests) = (format!("adoption-{}", release.version.replace('.', "-")), &requests);
-                scope.spawn(move || Trial::new(&name, true).run(release, requests));
-            }
-        });
-    }
+    std::thread::scope(|scope| {
+        for release in releases {
+            let (name, requests) = (format!("adoption-{}", release.version.replace('.', "-")), &requests);
+            scope.spawn(move || Trial::new(&name, true).run(release, requests));
+        }
+    });
 }
 
 struct Trial {
