@@ -48,7 +48,17 @@ pub fn kubernetes() -> &'static Kubernetes {
 /// Returns whether the cluster is the slow variant of `cargo xtask kubernetes up`.
 #[must_use]
 pub fn is_slow() -> bool {
-    std::env::var("OTTLA_KUBERNETES").is_ok_and(|words| words.split(',').any(|word| word == "slow"))
+    is_variant("slow")
+}
+
+/// Returns whether the cluster's network enforces NetworkPolicies.
+#[must_use]
+pub fn enforces_policies() -> bool {
+    is_variant("policies")
+}
+
+fn is_variant(wanted: &str) -> bool {
+    std::env::var("OTTLA_KUBERNETES").is_ok_and(|words| words.split(',').any(|word| word == wanted))
 }
 
 /// Returns the root of the checkout.

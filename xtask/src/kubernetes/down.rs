@@ -15,7 +15,7 @@ use rustix::process::Signal;
 use super::layout::{Layout, NODES_MAX, Shape};
 use super::processes::{Processes, send};
 use super::programs::CONTAINERD;
-use super::{network, node, state};
+use super::{network, node, policies, state};
 use crate::program;
 
 /// Everything stops within a second of SIGTERM, except the API server.
@@ -48,6 +48,8 @@ pub fn remove(layout: &Layout) -> Result<()> {
         for node in 1..=NODES_MAX {
             remove_cgroups(node)?;
         }
+        // `layout` may be that of the variant which replaces this cluster.
+        policies::remove(&Layout::new(Shape::Whole)?)?;
         network::remove(layout)?;
         forget_addresses();
         forget_shims();

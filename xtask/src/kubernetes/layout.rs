@@ -47,7 +47,9 @@ impl Layout {
     pub fn of(shape: Shape, variant: Variant) -> Result<Self> {
         let (name, variant) = match shape {
             Shape::Whole => ("run", variant),
-            Shape::ControlPlane => ("run-control-plane", Variant { ipv6: false, slow: false, ..variant }),
+            Shape::ControlPlane => {
+                ("run-control-plane", Variant { ipv6: false, slow: false, policies: false, ..variant })
+            }
         };
         Ok(Self { shape, variant, run: cache::folder("kubernetes")?.join(name) })
     }

@@ -17,6 +17,7 @@ mod certificates;
 mod control_plane;
 mod network;
 mod node;
+mod policies;
 mod sandbox;
 mod storage;
 

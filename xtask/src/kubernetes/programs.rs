@@ -104,6 +104,9 @@ pub const CERT_MANAGER: Family =
     family!("cert-manager", "1.21.3", 3.0, main: include_str!("../../modules/cert-manager/main.go"));
 /// kstatus and an interpreter for Argo CD's health checks, for `cargo xtask long gitops`.
 pub const GITOPS: Family = family!("gitops", "1.2.3", 1.0, main: include_str!("../../modules/gitops/main.go"));
+/// The controller of kube-network-policies, for the variant `policies`.
+pub const NETWORK_POLICIES: Family =
+    family!("network-policies", "0.8.0", 2.0, main: include_str!("../../modules/network-policies/main.go"));
 
 /// Set this variable to compile every family, which tests the newer versions.
 const COMPILE: &str = "OTTLA_COMPILE_KUBERNETES";
@@ -280,7 +283,7 @@ mod tests {
 
     #[test]
     fn every_module_file_requires_the_version_that_is_shown() {
-        for family in all(&KUBERNETES).into_iter().chain([&OPA, &CERT_MANAGER, &GITOPS]) {
+        for family in all(&KUBERNETES).into_iter().chain([&OPA, &CERT_MANAGER, &GITOPS, &NETWORK_POLICIES]) {
             assert!(
                 family.module.split_whitespace().any(|word| word == format!("v{}", family.module_version)),
                 "xtask/modules/{}/go.mod does not require v{}",

@@ -14,7 +14,7 @@ use super::processes::Processes;
 use super::programs::{self, Family};
 use super::state::{self, State};
 use super::variant::Variant;
-use super::{certificates, control_plane, down, network, node, storage};
+use super::{certificates, control_plane, down, network, node, policies, storage};
 use crate::packages::{self, Package};
 use crate::{program, progress};
 
@@ -142,6 +142,9 @@ fn start(layout: &Layout, nodes: u8) -> Result<Access> {
         return Ok(access);
     }
     network::start(layout, &processes)?;
+    if layout.variant.policies {
+        policies::enforce(layout, &processes)?;
+    }
     for node in 1..=nodes {
         let step = progress::step(node_name(node));
         node::start(layout, &processes, node)?;

@@ -25,6 +25,10 @@ pub struct Variant {
     /// Cache names for 30 s, drop packets to pods that are gone, and let load balancers adopt pods 30 s late.
     #[arg(long)]
     pub slow: bool,
+    /// Enforce NetworkPolicies between pods.
+    #[arg(long)]
+    #[serde(default)]
+    pub policies: bool,
 }
 
 impl Variant {
@@ -35,7 +39,13 @@ impl Variant {
 
     /// Returns the words that name this variant, in [`VARIABLE`] and as options.
     pub fn words(self) -> Vec<&'static str> {
-        let words = [(self.oldest, "oldest"), (self.newest, "newest"), (self.ipv6, "ipv6"), (self.slow, "slow")];
+        let words = [
+            (self.oldest, "oldest"),
+            (self.newest, "newest"),
+            (self.ipv6, "ipv6"),
+            (self.slow, "slow"),
+            (self.policies, "policies"),
+        ];
         words.into_iter().filter_map(|(is_chosen, word)| is_chosen.then_some(word)).collect()
     }
 
@@ -56,7 +66,8 @@ impl Variant {
                 "newest" => variant.newest = true,
                 "ipv6" => variant.ipv6 = true,
                 "slow" => variant.slow = true,
-                _ => bail!("{VARIABLE}: each word must be oldest, newest, ipv6 or slow; got {word:?}"),
+                "policies" => variant.policies = true,
+                _ => bail!("{VARIABLE}: each word must be oldest, newest, ipv6, slow or policies; got {word:?}"),
             }
         }
         ensure!(!(variant.oldest && variant.newest), "{VARIABLE}: oldest and newest exclude each other; got {words:?}");
@@ -70,7 +81,7 @@ mod tests {
 
     #[test]
     fn a_variant_is_read_from_its_words_and_other_words_are_refused() {
-        for words in ["", "slow", "newest", "oldest,ipv6,slow"] {
+        for words in ["", "slow", "newest", "oldest,ipv6,slow,policies"] {
             assert_eq!(Variant::parse(words).unwrap().words().join(","), words);
         }
         for (words, error) in [("ipv6,old", "got \"old\""), ("newest,oldest", "exclude each other")] {

@@ -13,4 +13,5 @@ mod hibernation_and_recovery;
 mod listeners;
 mod mirror;
 mod scenarios;
+mod tenants;
 mod tutorial;
