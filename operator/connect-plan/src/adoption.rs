@@ -10,6 +10,7 @@ mod obstacles;
 mod request;
 
 use ottla_crds::{Kind, WorkerResource};
+use ottla_model::ObjectKind;
 use ottla_model::condition::PAUSED;
 use ottla_model::names::{self as shared, PAUSE};
 use ottla_model::view::{Condition, Meta, Status};
@@ -17,7 +18,7 @@ use ottla_plan::adoption::{
     ADOPT, BLOCKED_MS, CONFIRMED, MIXED, POLL_MS, PROGRESS, Report, STAGE, unmaintained_policy,
 };
 use ottla_plan::question::Inquiry;
-use ottla_plan::{Action, Plan, Settings};
+use ottla_plan::{Action, Plan, Settings, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -108,6 +109,16 @@ pub fn takes_connectors(resource: &WorkerResource) -> bool {
 /// Returns whether Ottla runs the workers while Strimzi serves their KafkaConnectors.
 pub fn shares_workers(resource: &WorkerResource) -> bool {
     has_begun(resource) && !resource.kind.is_mirror() && is_paused(resource)
+}
+
+/// Returns the name for the workers' NetworkPolicy. On [shared workers](shares_workers), it only adds to Strimzi's: alone, it
+/// would lock Strimzi out.
+pub(crate) fn policy_name(resource: &WorkerResource, world: &World) -> Option<String> {
+    let name = Names { kind: resource.kind, resource: resource.name() }.component();
+    if !shares_workers(resource) {
+        return Some(name);
+    }
+    world.named(ObjectKind::NetworkPolicy, &name).map(|_| format!("{name}-adoption"))
 }
 
 /// Adds the connectors that have failed on [shared workers](shares_workers) to the progress, because their statuses do not

@@ -89,11 +89,8 @@ pub struct Api {
 /// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
 pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
     let inquiry = Inquiry::new(inputs.world);
-    // While Strimzi serves the KafkaConnectors, its NetworkPolicy stays, because ours would lock it out.
-    let keeps_policy = adoption::shares_workers(inputs.resource);
-    let without_policy = keeps_policy.then(|| Settings { network_policies: false, ..inputs.settings.clone() });
-    let settings = without_policy.as_ref().unwrap_or(inputs.settings);
-    let own = |resource: &WorkerResource| plan(&Inputs { resource, settings, ..*inputs }, &inquiry);
+    let policy = adoption::policy_name(inputs.resource, inputs.world);
+    let own = |resource: &WorkerResource| plan(&Inputs { resource, ..*inputs }, policy.as_deref(), &inquiry);
     let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.settings, inputs.now, own);
     planned.plan.questions = inquiry.questions();
     if !planned.plan.questions.is_empty() {
@@ -130,7 +127,7 @@ impl AsMut<Plan> for WorkersPlan {
     }
 }
 
-fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
+fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     let Inputs { resource, world, now, .. } = *inputs;
     let names = Names { kind: resource.kind, resource: resource.name() };
     // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
@@ -142,7 +139,7 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     }
     let (workers, mut findings) = validate::workers(resource, inputs.others, &world.platform, inputs.settings);
     let (mut planned, mut obstacle) = match &workers {
-        Some(workers) => decide(inputs, workers, inquiry, &mut findings),
+        Some(workers) => decide(inputs, workers, policy, inquiry, &mut findings),
         None => Default::default(),
     };
     if !findings.refusals.is_empty() {
@@ -177,6 +174,7 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
 fn decide(
     inputs: &Inputs<'_>,
     workers: &Workers,
+    policy: Option<&str>,
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
 ) -> (WorkersPlan, Option<Trouble>) {
@@ -196,7 +194,7 @@ fn decide(
     let is_building = build.image.is_none();
     let image = build.image.map(|image| (image, build.record)).or_else(|| interim::present_image(workers, world));
     let (image, build_record) = image.unwrap_or_default();
-    let mut wanted = Wanted { workers, settings, configuration, image, build_record, logins, jmx };
+    let mut wanted = Wanted { workers, settings, policy, configuration, image, build_record, logins, jmx };
     let template = render::pod_template(&wanted);
     let is_frozen = is_building && !interim::can_start(workers, &wanted.configuration.properties, &template, world);
     if is_frozen || (workers.kind.is_mirror() && !roll::is_complete(workers, &template, world)) {

@@ -31,6 +31,8 @@ pub(crate) struct Wanted<'a> {
     pub(crate) workers: &'a Workers,
     /// The operator's settings.
     pub(crate) settings: &'a Settings,
+    /// The name of the NetworkPolicy, unless an adoption rules one out.
+    pub(crate) policy: Option<&'a str>,
     /// What the workers read when they start.
     pub(crate) configuration: Configuration,
     /// The image of the workers.
@@ -52,7 +54,7 @@ pub(crate) fn objects(wanted: &Wanted<'_>, template: Value, started: i32) -> Vec
     objects.extend([network::headless_service(workers), network::api_service(workers)]);
     // Without connector resources, users' own programs call the REST API, and only users know which.
     if settings.network_policies && workers.manages_connectors {
-        objects.push(network::policy(workers, settings));
+        objects.extend(wanted.policy.map(|name| network::policy(name, workers, settings)));
     }
     if settings.disruption_budgets {
         objects.push(workers.disruption_budget());

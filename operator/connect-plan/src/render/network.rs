@@ -37,13 +37,13 @@ pub(super) fn api_service(workers: &Workers) -> Object {
 
 /// Renders the NetworkPolicy. The REST API admits the workers, the operator and the console; metrics and JMX admit
 /// [`scrapers`].
-pub(super) fn policy(workers: &Workers, settings: &Settings) -> Object {
+pub(super) fn policy(name: &str, workers: &Workers, settings: &Settings) -> Object {
     let mut callers = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
     callers.extend(parts::console_peer(settings));
     let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(callers))];
     let scraped = [workers.metrics.as_ref().map(|_| METRICS_PORT), workers.jmx.map(|_| names::JMX_PORT)];
     // Tenants are not listed, because the policy may be in the namespace of one of them.
     ingress.extend(scraped.into_iter().flatten().map(|port| parts::ingress_rule(port, scrapers::peers(settings, []))));
-    let metadata = workers.metadata(&workers.names().component(), &Metadata::default());
+    let metadata = workers.metadata(name, &Metadata::default());
     parts::network_policy(metadata, workers.names().selector(), ingress)
 }

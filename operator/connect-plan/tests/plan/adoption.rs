@@ -122,6 +122,26 @@ fn workers_stay_with_strimzi_until_all_nodes_are_adopted() {
 }
 
 #[test]
+fn a_second_policy_admits_the_operator_only_beside_that_of_strimzi() {
+    let mut shared = Shared::connect();
+    let policies = |shared: &Shared| shared.namespace.world.of_kind(ObjectKind::NetworkPolicy).count();
+    shared.follow(Custody::Adopted);
+    let added = shared.namespace.get(ObjectKind::NetworkPolicy, "my-connect-adoption");
+    assert!(added["spec"]["ingress"].to_string().contains("ottla-operator"), "{added:#}");
+
+    let mut open = shared.clone();
+    open.namespace.world.remove(&ObjectKind::NetworkPolicy.named("my-connect"));
+    open.follow(Custody::Adopted);
+    assert_eq!(policies(&open), 0);
+
+    shared.follow(Custody::Confirmed);
+    shared.is_strimzi_running = false;
+    shared.remove(PAUSE);
+    shared.follow(Custody::Ottla);
+    assert_eq!(policies(&shared), 1);
+}
+
+#[test]
 fn workers_stay_with_strimzi_if_nobody_would_maintain_their_network_policy() {
     for mut shared in [Shared::connect(), Shared::mirror()] {
         shared.namespace.settings.network_policies = false;
