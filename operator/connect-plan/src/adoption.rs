@@ -10,10 +10,10 @@ mod obstacles;
 mod request;
 
 use ottla_crds::{Kind, WorkerResource};
-use ottla_model::ObjectKind;
 use ottla_model::condition::PAUSED;
 use ottla_model::names::{self as shared, PAUSE};
 use ottla_model::view::{Condition, Meta, Status};
+use ottla_model::{ObjectKey, ObjectKind};
 use ottla_plan::adoption::{
     ADOPT, BLOCKED_MS, CONFIRMED, MIXED, POLL_MS, PROGRESS, Report, STAGE, unmaintained_policy,
 };
@@ -111,14 +111,16 @@ pub fn shares_workers(resource: &WorkerResource) -> bool {
     has_begun(resource) && !resource.kind.is_mirror() && is_paused(resource)
 }
 
-/// Returns the name for the workers' NetworkPolicy. On [shared workers](shares_workers), it only adds to Strimzi's: alone, it
-/// would lock Strimzi out.
+/// Returns the name for the workers' NetworkPolicy. [Shared workers](shares_workers) get a second policy beside Strimzi's,
+/// and none if Strimzi has none, because ours alone would lock Strimzi out.
 pub(crate) fn policy_name(resource: &WorkerResource, world: &World) -> Option<String> {
-    let name = Names { kind: resource.kind, resource: resource.name() }.component();
-    if !shares_workers(resource) {
-        return Some(name);
+    let names = Names { kind: resource.kind, resource: resource.name() };
+    let name = names.component();
+    // The pause may be set again after the policy was taken over.
+    if shares_workers(resource) && !names.has_labels(world.named(ObjectKind::NetworkPolicy, &name)?) {
+        return Some(format!("{name}-adoption"));
     }
-    world.named(ObjectKind::NetworkPolicy, &name).map(|_| format!("{name}-adoption"))
+    Some(name)
 }
 
 /// Adds the connectors that have failed on [shared workers](shares_workers) to the progress, because their statuses do not
@@ -167,10 +169,15 @@ impl Adoption<'_> {
         self.annotate([(PAUSE, Some("true")), (STAGE, Some(MIXED)), (PROGRESS, Some("Adopting: pausing Strimzi"))])
     }
 
+    /// Returns Strimzi's NetworkPolicy. That of a bridge does not matter, because the operator never connects to one.
+    fn policy(&self) -> Option<ObjectKey> {
+        let key = ObjectKind::NetworkPolicy.named(self.names.component());
+        (self.resource.kind != Kind::KafkaBridge && Meta::of(self.inquiry.world.get(&key)?).is_strimzis())
+            .then_some(key)
+    }
+
     fn unmaintained_policy(&self) -> Option<String> {
-        // The operator never connects to a bridge.
-        unmaintained_policy(&self.names.component(), self.inquiry.world, self.settings)
-            .filter(|_| self.resource.kind != Kind::KafkaBridge)
+        unmaintained_policy(&self.policy()?.name, self.inquiry.world, self.settings)
     }
 
     /// Returns the step that must precede the ordinary plan, if there is one.
@@ -204,9 +211,11 @@ impl Adoption<'_> {
         } else if self.resource.annotation(STAGE) != Some(CONFIRMED) {
             let holder = if self.resource.annotation(ADOPT).is_some() { "this resource" } else { "its Kafka" };
             Some(format!("Adopted; set {ADOPT} of {holder} to confirm to finish, or to false to return"))
+        } else if leaves_status {
+            Some(format!("Confirmed; stop Strimzi from watching this resource, and only then remove {PAUSE}"))
         } else {
-            leaves_status
-                .then(|| format!("Confirmed; stop Strimzi from watching this resource, and only then remove {PAUSE}"))
+            let left = self.policy().filter(|key| own.objects.iter().all(|object| object.key != *key));
+            left.map(|key| format!("Confirmed; delete or replace Strimzi's {key}, which Ottla does not take over"))
         };
         let stage = progress.is_none().then_some((STAGE, None));
         own.adoption =

@@ -137,8 +137,19 @@ fn a_second_policy_admits_the_operator_only_beside_that_of_strimzi() {
     shared.follow(Custody::Confirmed);
     shared.is_strimzi_running = false;
     shared.remove(PAUSE);
+    let mut unmanaged = shared.clone();
     shared.follow(Custody::Ottla);
     assert_eq!(policies(&shared), 1);
+
+    annotate(&mut shared.resource, STAGE, "confirmed");
+    annotate(&mut shared.resource, PAUSE, "true");
+    shared.follow(Custody::Ottla);
+    assert_eq!(policies(&shared), 1, "a late pause leaves the REST API closed");
+
+    annotate(&mut unmanaged.resource, "strimzi.io/use-connector-resources", "false");
+    assert!(unmanaged.follow(Custody::Ottla).contains("delete or replace Strimzi's NetworkPolicy my-connect"));
+    unmanaged.namespace.world.remove(&ObjectKind::NetworkPolicy.named("my-connect"));
+    assert_eq!(unmanaged.follow(Custody::Ottla), "");
 }
 
 #[test]

@@ -39,7 +39,7 @@ pub fn unmaintained_policy(name: &str, world: &World, settings: &Settings) -> Op
     (is_strimzis && !settings.network_policies).then(|| {
         format!(
             "NetworkPolicy {name} is Strimzi's, and may lock out Ottla's operator, whose STRIMZI_NETWORK_POLICY_GENERATION \
-             is false; set that to true, or set it to false in Strimzi too and replace the policy with one \
+             is false; set that to true; or set it to false in Strimzi too, delete the policy, and create one \
              of another name that admits both operators"
         )
     })
