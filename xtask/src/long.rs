@@ -15,20 +15,19 @@ mod install;
 mod kubernetes;
 mod programs;
 mod results;
+mod scenarios;
 mod services;
+mod simulated;
 mod supply_chain;
 mod upgrade;
 
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
-use ottla_harness::java::{self, Jars};
 
-use self::programs::{BROKER, CONNECT, ignored_tests};
-use crate::{demo, packages, place, program, progress};
+use crate::{packages, place, program, progress};
 
 /// The arguments of `cargo xtask long`.
 #[derive(clap::Args)]
@@ -213,24 +212,24 @@ pub fn run(arguments: &Arguments) -> Result<()> {
                 (_, _, true) => ("simulation --diskless", Some("--diskless")),
                 _ => ("simulation", None),
             };
-            simulation(*minutes, *seeds, *from, world)?
+            simulated::simulation(*minutes, *seeds, *from, world)?
         }
-        Run::LogCrashes { seeds, from } => log_crashes(*seeds, *from)?,
-        Run::Quorum => quorum()?,
-        Run::OddValues => odd_values()?,
-        Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
+        Run::LogCrashes { seeds, from } => simulated::log_crashes(*seeds, *from)?,
+        Run::Quorum => simulated::quorum()?,
+        Run::OddValues => simulated::odd_values()?,
+        Run::Cluster { minutes, seed } => scenarios::cluster(*minutes, *seed)?,
         Run::Diskless => diskless::run()?,
         Run::Fire(arguments) => fire::run(arguments)?,
         Run::Roll => kubernetes::roll()?,
         Run::Kubernetes(arguments) => kubernetes::tests(arguments)?,
         Run::Adoption { only, trips } => adoption::run(only, *trips)?,
-        Run::Ecosystem => ecosystem()?,
-        Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
-        Run::ConnectDemo => connect_demo(),
+        Run::Ecosystem => scenarios::ecosystem()?,
+        Run::Connect { scenarios, only, seed } => scenarios::connect(scenarios, only.as_deref(), *seed)?,
+        Run::ConnectDemo => scenarios::connect_demo(),
         Run::Containers => containers::run()?,
         Run::Upgrade(arguments) => upgrade::run(arguments)?,
-        Run::Strimzi { older } => strimzi(*older)?,
-        Run::Monitoring => monitoring()?,
+        Run::Strimzi { older } => scenarios::strimzi(*older)?,
+        Run::Monitoring => scenarios::monitoring()?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
         Run::HalfOpen => hostile::attack("half-open", "half_open")?,
@@ -238,11 +237,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             packages::ensure(&[packages::SSLSCAN, packages::TESTSSL])?;
             hostile::attack("scanners", "scanners")?
         }
-        Run::Keycloak => keycloak()?,
+        Run::Keycloak => scenarios::keycloak()?,
         Run::Opa => services::opa()?,
         Run::CertManager => services::cert_manager()?,
         Run::Gitops => services::gitops()?,
-        Run::Stores => stores()?,
+        Run::Stores => scenarios::stores()?,
         Run::Serializers => http::serializers()?,
         Run::PublicSuites(suites) => http::public_suites(suites)?,
         Run::Schemathesis { examples, seed } => http::schemathesis(*examples, *seed)?,
@@ -261,152 +260,6 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         None => Ok(()),
         Some(failure) => bail!("{} found something:\n{failure}", finding.name),
     }
-}
-
-fn simulation(
-    minutes: u64,
-    seeds: Option<u64>,
-    from: Option<u64>,
-    (name, option): (&'static str, Option<&str>),
-) -> Result<Finding> {
-    let step = progress::step("build the simulation");
-    let mut build = cargo(&["build", "--quiet", "--profile", "simulation", "--package", "ottla-simulation"]);
-    program::run(&mut build)?;
-    step.done();
-    // The current time, shifted so that runs that start at different times share no seeds, however fast they are.
-    let from = from.unwrap_or(now() << 16);
-    let to = from.saturating_add(seeds.unwrap_or(u64::from(u32::MAX)));
-    let mut command = Command::new("nice");
-    command.args(["-n", "10"]).arg(place::target().join("simulation").join("ottla-simulation"));
-    command.arg("--keep-going").args(["--seeds", &format!("{from}..{to}")]);
-    command.args(option);
-    if seeds.is_none() {
-        command.args(["--minutes", &minutes.to_string()]);
-    }
-    let log = log_file("simulation")?;
-    let (mut last, mut failures) = (String::new(), String::new());
-    let mut step = progress::step(format!("worlds from seed {from} on, logged in {}", log.display()));
-    let ran = program::run_logged(&mut command, &log, |line| {
-        if line.starts_with("broken: ") || line.starts_with("again with: ") {
-            let _ = writeln!(failures, "{line}"); // writing to a string cannot fail
-        }
-        line.clone_into(&mut last);
-        step.note(line);
-    });
-    step.done();
-    let failure = match (ran, failures.is_empty()) {
-        (Ok(()), _) => None,
-        (Err(_), false) => Some(failures),
-        (Err(error), true) => Some(format!("{error:#}")),
-    };
-    Ok(Finding { name, seeds: format!("from {from}"), figures: last, failure })
-}
-
-fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {
-    let range = format!("{from}..{}", from + seeds);
-    let mut command = cargo(&["test", "--package", "ottla-simulation", "--test", "log", "--", "--nocapture"]);
-    command.env("OTTLA_CRASH_SEEDS", &range);
-    let (figures, failure) =
-        listen(&mut command, "log-crashes", &format!("logs of scripts {range}"), |line| line.contains(" images "))?;
-    Ok(Finding { name: "log-crashes", seeds: range, figures: figures.join(", "), failure })
-}
-
-fn quorum() -> Result<Finding> {
-    let mut command = cargo(&["test", "--release", "--package", "ottla-quorum", "--lib", "more_of_everything"]);
-    command.args(["--", "--ignored", "--nocapture"]);
-    let (figures, failure) =
-        listen(&mut command, "quorum", "a quorum in every order", |line| line.contains(" states"))?;
-    Ok(Finding { name: "quorum", seeds: "every order".to_owned(), figures: figures.join(", "), failure })
-}
-
-fn odd_values() -> Result<Finding> {
-    let mut command = cargo(&["test", "--package", "ottla-plan", "--test", "plan", "odd::no_value"]);
-    command.env("OTTLA_ALL_ODD_VALUES", "1");
-    let (figures, failure) =
-        listen(&mut command, "odd-values", "plans with odd values", |line| line.starts_with("test result"))?;
-    Ok(Finding { name: "odd-values", seeds: "every value".to_owned(), figures: figures.join(", "), failure })
-}
-
-fn keycloak() -> Result<Finding> {
-    packages::ensure(packages::KEYCLOAK)?;
-    let mut command = cargo(&["test", "--package", "ottla-external", "--test", "services", "keycloak::"]);
-    command.args(["--", "--ignored", "--nocapture"]);
-    let (figures, failure) = listen(&mut command, "keycloak", "a real Keycloak", |line| line.starts_with("Keycloak "))?;
-    Ok(Finding { name: "keycloak", seeds: "one realm".to_owned(), figures: figures.join(", "), failure })
-}
-
-fn stores() -> Result<Finding> {
-    packages::ensure(packages::CLIENTS)?;
-    let mut command = ignored_tests("ottla-test-cluster", "--test tiered")?;
-    command.arg("clouds::");
-    let (figures, failure) = listen(&mut command, "stores", "object stores", |line| line.starts_with("test result"))?;
-    Ok(Finding { name: "stores", seeds: "two stores".to_owned(), figures: figures.join(", "), failure })
-}
-
-fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
-    programs::ensure(&[BROKER])?;
-    let seed = seed.unwrap_or_else(now);
-    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "combined", "--", "--nocapture"]);
-    command.env("OTTLA_CLUSTER_MINUTES", minutes.to_string()).env("OTTLA_CLUSTER_SEED", seed.to_string());
-    // The test prints a line for each fault and a summary. After a failure, the last line shows how far it got.
-    let (figures, failure) =
-        listen(&mut command, "cluster", &format!("a cluster in trouble of seed {seed}"), |line| {
-            line.contains("over after")
-        })?;
-    let last = figures.last().cloned().unwrap_or_default();
-    Ok(Finding { name: "cluster", seeds: format!("{seed}, {minutes} min"), figures: last, failure })
-}
-
-fn ecosystem() -> Result<Finding> {
-    packages::ensure(packages::CLIENTS)?;
-    programs::ensure(&[BROKER])?;
-    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "exactly_once"]);
-    command.args(["--test", "streams_smoke", "--", "--ignored", "--nocapture"]);
-    let (figures, failure) =
-        listen(&mut command, "ecosystem", "Flink, Spark, Streams and rust-rdkafka", |line| line.contains(" copied "))?;
-    Ok(Finding { name: "ecosystem", seeds: "one and three nodes".to_owned(), figures: figures.join("; "), failure })
-}
-
-fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Result<Finding> {
-    packages::ensure(&[packages::CLIENTS, &[packages::POSTGRES]].concat())?;
-    programs::ensure(&[BROKER, CONNECT])?;
-    java::archive_classes(Jars::Kafka)?;
-    let seed = seed.unwrap_or_else(now);
-    let mut command = cargo(&["test", "--package", "ottla-test-connect", "--test", "scenarios", "--"]);
-    command.args(["--ignored", "--nocapture"]).envs(only.map(|broker| ("OTTLA_CONNECT_BROKER", broker)));
-    command.env("OTTLA_CONNECT_SCENARIOS", scenarios.join(",")).env("OTTLA_CONNECT_SEED", seed.to_string());
-    let is_row = |line: &str| line.starts_with('|');
-    let (lines, failure) = listen(&mut command, "connect", &format!("Connect and mirrors of seed {seed}"), |line| {
-        is_row(line) || line.contains(" scenarios passed with ") || line.starts_with("database with Ottla")
-    })?;
-    let (table, figures): (Vec<String>, Vec<String>) = lines.into_iter().partition(|line| is_row(line));
-    println!("{}\n", table.join("\n"));
-    let selection = if scenarios.is_empty() { String::new() } else { format!(", only {}", scenarios.join(" ")) };
-    Ok(Finding { name: "connect", seeds: format!("{seed}{selection}"), figures: figures.join("; "), failure })
-}
-
-fn monitoring() -> Result<Finding> {
-    packages::unpack_prometheus()?;
-    let mut command = ignored_tests("ottla-test-monitoring", "--lib")?;
-    let (figures, failure) =
-        listen(&mut command, "monitoring", "dashboards and alerts", |line| line.contains(" alerts fired"))?;
-    Ok(Finding { name: "monitoring", seeds: "both spellings".to_owned(), figures: figures.join(", "), failure })
-}
-
-fn connect_demo() -> Finding {
-    let (figures, failure) = match demo::connect::run() {
-        Ok(figures) => (figures, None),
-        Err(error) => (String::new(), Some(format!("{error:#}"))),
-    };
-    Finding { name: "connect-demo", seeds: "one example".to_owned(), figures, failure }
-}
-
-fn strimzi(is_older: bool) -> Result<Finding> {
-    let (name, test) = if is_older { ("strimzi --older", "older_releases") } else { ("strimzi", "recent_releases") };
-    let mut command = ignored_tests("ottla-test-end-to-end", "--test strimzi")?;
-    let (figures, failure) =
-        listen(command.arg(test), "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
-    Ok(Finding { name, seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })
 }
 
 /// Runs a command. Returns the output lines that are figures, and its failure, if any.
