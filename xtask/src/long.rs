@@ -1,13 +1,16 @@
 //! `cargo xtask long NAME`: checks that take too long for CI. Each replaces its row in docs/internals/runs.md with its
-//! commit, its seeds and its result.
+//! commit, its verdict and one figure. The row is [`evidence`] until the code in its [`catalogue`] entry changes.
 //!
 //! `cargo xtask long --help` describes the runs. A run that fails is recorded too, and prints the command that
 //! reproduces the failure.
 
 pub mod adoption;
 mod architectures;
+mod catalogue;
 mod containers;
+mod coverage;
 mod diskless;
+mod evidence;
 mod fire;
 mod hostile;
 mod http;
@@ -18,23 +21,45 @@ mod results;
 mod scenarios;
 mod services;
 mod simulated;
+mod stale;
 mod supply_chain;
 mod upgrade;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
-use crate::{packages, place, program, progress};
+use self::evidence::Checkout;
+use self::results::Verdict;
+use crate::{build, packages, place, program, progress};
+
+/// The variables that substitute programs of an unknown commit, or weaken tests. A run with one counts as shortened.
+const WEAKENING_VARIABLES: &[&str] = &[
+    build::PROGRAMS,
+    "OTTLA",
+    "OTTLA_BROKER",
+    "OTTLA_BRIDGE",
+    "OTTLA_CONNECT",
+    "OTTLA_CONSOLE",
+    "OTTLA_OPERATOR",
+    "OTTLA_ACCEPT",
+    "OTTLA_CONNECT_SMALL",
+    "OTTLA_ONLY",
+    "OTTLA_TEST_AGAINST",
+    "OTTLA_CONNECT_BROKER",
+];
 
 /// The arguments of `cargo xtask long`.
 #[derive(clap::Args)]
+#[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
 pub struct Arguments {
     /// Which run.
     #[command(subcommand)]
-    run: Run,
+    run: Option<Run>,
+    #[command(flatten)]
+    stale: stale::Options,
 }
 
 #[derive(clap::Subcommand)]
@@ -42,7 +67,7 @@ enum Run {
     /// Simulate a node or a cluster with faults, from new seeds.
     Simulation {
         /// Stop after this many minutes.
-        #[arg(long, default_value_t = 30)]
+        #[arg(long, default_value_t = simulated::MINUTES)]
         minutes: u64,
         /// Stop after this many seeds.
         #[arg(long)]
@@ -63,7 +88,7 @@ enum Run {
     /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
         /// How many scripts.
-        #[arg(long, default_value_t = 300)]
+        #[arg(long, default_value_t = simulated::LOG_SCRIPTS)]
         seeds: u64,
         /// The first seed.
         #[arg(long, default_value_t = 0)]
@@ -76,7 +101,7 @@ enum Run {
     /// Kill, pause and restart three broker processes in random order.
     Cluster {
         /// Stop after this many minutes.
-        #[arg(long, default_value_t = 30)]
+        #[arg(long, default_value_t = scenarios::CLUSTER_MINUTES)]
         minutes: u64,
         /// The seed for the order. By default, one that no earlier run has used.
         #[arg(long)]
@@ -96,7 +121,7 @@ enum Run {
         #[arg(default_value = "", hide_default_value = true)]
         only: String,
         /// How many times each cluster goes there and back.
-        #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = adoption::TRIPS, value_parser = clap::value_parser!(u32).range(1..))]
         trips: u32,
     },
     /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed; Kafka Streams runs its smoke test.
@@ -130,7 +155,7 @@ enum Run {
     /// Fuzz the decoders with cargo-fuzz, which is installed if it is missing.
     Fuzz {
         /// The time for all targets together.
-        #[arg(long, default_value_t = 60)]
+        #[arg(long, default_value_t = hostile::FUZZ_MINUTES)]
         minutes: u64,
     },
     /// 200,000 hostile frames against a broker, before and after login, while an honest client is timed.
@@ -156,7 +181,7 @@ enum Run {
     /// schemathesis against the OpenAPI documents of the registry and the bridge.
     Schemathesis {
         /// The number of random requests for each operation.
-        #[arg(long, default_value_t = 200)]
+        #[arg(long, default_value_t = http::EXAMPLES)]
         examples: u32,
         /// Their seed. By default, one that no earlier run has used.
         #[arg(long)]
@@ -192,19 +217,85 @@ enum Run {
 /// The result of a run.
 struct Finding {
     name: &'static str,
+    /// The seeds or other inputs that reproduce the run.
     seeds: String,
     figures: String,
     failure: Option<String>,
+    is_shortened: bool,
 }
 
-/// Performs a run and records its result.
+impl Finding {
+    fn new(name: &'static str, seeds: String, figures: String, failure: Option<String>) -> Self {
+        Self { name, seeds, figures, failure, is_shortened: false }
+    }
+
+    fn shortened_if(self, condition: bool) -> Self {
+        Self { is_shortened: self.is_shortened || condition, ..self }
+    }
+
+    fn verdict(&self) -> Verdict {
+        match self.failure {
+            Some(_) => Verdict::Failed,
+            None if self.is_shortened => Verdict::Shortened,
+            None => Verdict::Passed,
+        }
+    }
+}
+
+/// Performs a run and records its result, or handles `--stale`.
 ///
 /// # Errors
-/// When the run finds a failure, or cannot start.
+/// When a run finds a failure, or cannot start.
 pub fn run(arguments: &Arguments) -> Result<()> {
+    match &arguments.run {
+        Some(run) => track(|| perform(run)),
+        None => stale::run(&arguments.stale),
+    }
+}
+
+/// Runs `tests`, and records the row `test --full`. They return whether every ring ran; if not, the run is shortened.
+///
+/// # Errors
+/// When the tests fail, or the row cannot be written.
+#[expect(dead_code, reason = "`cargo xtask test` has no `--full` yet")]
+pub fn track_full_tests(tests: impl FnOnce() -> Result<bool>) -> Result<()> {
+    track(|| {
+        let began = Instant::now();
+        let result = tests();
+        let is_complete = matches!(result, Ok(true));
+        let duration = format!("{} minutes", began.elapsed().as_secs().div_ceil(60));
+        let failure = result.err().map(|error| format!("{error:#}"));
+        Ok(Finding::new(catalogue::FULL_TESTS, "fixed seeds".to_owned(), duration, failure).shortened_if(!is_complete))
+    })
+}
+
+/// Checks that `commit` has the evidence that a release needs.
+///
+/// # Errors
+/// When a run of the release set lacks a fresh, full pass, or the clone lacks the history.
+pub fn ensure_releasable(commit: &str) -> Result<()> {
+    Checkout::observe()?.ensure_releasable(commit)
+}
+
+fn track(run: impl FnOnce() -> Result<Finding>) -> Result<()> {
     // Read before the run, because the checkout may change during it.
-    let commit = commit()?;
-    let finding = match &arguments.run {
+    let checkout = Checkout::observe()?;
+    if let Some(file) = checkout.uncommitted.first() {
+        eprintln!("warning: the run will not be recorded if it covers an uncommitted change, such as that of {file}");
+    }
+    let is_weakened = WEAKENING_VARIABLES.iter().any(|name| std::env::var_os(name).is_some());
+    let finding = run()?.shortened_if(is_weakened || build::profile() != "release");
+    println!("{} ({}): {}", finding.name, finding.seeds, finding.figures);
+    let recorded = checkout.record(&finding).map(|message| println!("{message}"));
+    match (finding.failure, recorded) {
+        (None, recorded) => recorded,
+        (Some(failure), Ok(())) => bail!("{} failed:\n{failure}", finding.name),
+        (Some(failure), Err(error)) => bail!("{} failed:\n{failure}\nnot recorded: {error:#}", finding.name),
+    }
+}
+
+fn perform(run: &Run) -> Result<Finding> {
+    Ok(match run {
         Run::Simulation { minutes, seeds, from, clusters, balancing, diskless } => {
             let world = match (clusters, balancing, diskless) {
                 (true, _, _) => ("simulation --clusters", Some("--cluster")),
@@ -254,20 +345,35 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Archive => install::from_archive()?,
         Run::Release => install::from_release()?,
         Run::Architectures => architectures::run()?,
-    };
-    results::record(&finding, &commit)?;
-    match finding.failure {
-        None => Ok(()),
-        Some(failure) => bail!("{} found something:\n{failure}", finding.name),
-    }
+    })
 }
 
 /// Runs a command. Returns the output lines that are figures, and its failure, if any.
+///
+/// Test binaries succeed when their filter matches nothing. That is an error here, so that it is never recorded.
 fn listen(
     command: &mut Command,
     name: &str,
     what: &str,
     is_figure: impl Fn(&str) -> bool,
+) -> Result<(Vec<String>, Option<String>)> {
+    let mut passed = None;
+    let (figures, failure) = listen_unchecked(command, name, what, |line| {
+        if line.starts_with("test result: ") {
+            *passed.get_or_insert(0) += count(line, "passed;");
+        }
+        is_figure(line)
+    })?;
+    ensure!(failure.is_some() || passed != Some(0), "{command:?} ran no test");
+    Ok((figures, failure))
+}
+
+/// Like [`listen`], for a command that may run no test.
+fn listen_unchecked(
+    command: &mut Command,
+    name: &str,
+    what: &str,
+    mut is_figure: impl FnMut(&str) -> bool,
 ) -> Result<(Vec<String>, Option<String>)> {
     let log = log_file(name)?;
     let mut figures = Vec::new();
@@ -282,25 +388,9 @@ fn listen(
     Ok((figures, ran.err().map(|error| format!("{error:#}"))))
 }
 
-fn ensure_subcommand(name: &str, version: &str) -> Result<()> {
-    if program::output(Command::new("cargo").args([name, "--version"])).is_ok() {
-        return Ok(());
-    }
-    let log = log_file(&format!("install-cargo-{name}"))?;
-    let mut step = progress::step(format!("install cargo-{name}, logged in {}", log.display()));
-    let mut install = Command::new("cargo");
-    install.args(["install", "--locked", &format!("cargo-{name}@{version}")]);
-    program::run_logged(&mut install, &log, |line| step.note(line))?;
-    step.done();
-    Ok(())
-}
-
-/// Returns the current commit, marked if the broker's sources have uncommitted changes.
-fn commit() -> Result<String> {
-    let git = |arguments: &[&str]| program::output(Command::new("git").args(arguments).current_dir(place::checkout()));
-    let commit = git(&["rev-parse", "--short", "HEAD"])?.trim().to_owned();
-    let changed = git(&["status", "--porcelain", "--untracked-files=no", "--", "broker", "lib"])?;
-    Ok(if changed.is_empty() { commit } else { format!("{commit} and changes") })
+/// Returns the number before `word` in the last line of a test binary.
+fn count(line: &str, word: &str) -> usize {
+    line.split_once(word).and_then(|(before, _)| before.split_whitespace().last()?.parse().ok()).unwrap_or(0)
 }
 
 fn now() -> u64 {
@@ -317,4 +407,17 @@ fn cargo(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO"));
     command.args(arguments).current_dir(place::checkout()).stdin(Stdio::null());
     command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_in_which_no_test_matched_is_an_error() {
+        let check = |output| listen(Command::new("echo").arg(output), "echo", "echo", |_| true);
+        assert!(check("test result: ok. 0 passed; 0 failed").is_err());
+        assert!(check("test result: ok. 10 passed; 0 failed\ntest result: ok. 0 passed; 0 failed").is_ok());
+        assert!(check("not a test binary").is_ok());
+    }
 }

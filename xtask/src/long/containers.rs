@@ -47,7 +47,7 @@ pub(super) fn run() -> Result<Finding> {
     });
     step.done();
     let failure = played.as_ref().err().map(|error| format!("{error:#}"));
-    Ok(Finding { name: "containers", seeds: "one image".to_owned(), figures: played.unwrap_or_default(), failure })
+    Ok(Finding::new("containers", "one image".to_owned(), played.unwrap_or_default(), failure))
 }
 
 /// Returns the program `docker-compose`. Debian's is too old for the example.

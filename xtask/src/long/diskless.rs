@@ -16,5 +16,5 @@ pub(super) fn run() -> Result<Finding> {
     command.args(["--quiet", "diskless::long::"]);
     let (lines, failure) = listen(&mut command, "diskless", "diskless topics", |line| line.starts_with(FIGURE))?;
     let figures = Vec::from_iter(lines.iter().map(|line| &line[FIGURE.len()..])).join("; ");
-    Ok(Finding { name: "diskless", seeds: "six brokers in three racks".to_owned(), figures, failure })
+    Ok(Finding::new("diskless", "six brokers in three racks".to_owned(), figures, failure))
 }

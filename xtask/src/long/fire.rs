@@ -39,7 +39,5 @@ pub(super) fn run(Arguments { minutes, seed }: &Arguments) -> Result<Finding> {
     let (figures, failure) = ran?;
     let profile = if has_test_programs { "test".to_owned() } else { build::profile() };
     let seeds = format!("{seed}, {minutes} min, slow, profile {profile}");
-    // A lesser run does not take the row of the hour with the programs that we ship.
-    let name = if has_test_programs || *minutes < MINUTES { "fire, shortened" } else { "fire" };
-    Ok(Finding { name, seeds, figures: figures.join("; "), failure })
+    Ok(Finding::new("fire", seeds, figures.join("; "), failure).shortened_if(*minutes < MINUTES))
 }

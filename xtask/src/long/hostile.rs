@@ -5,8 +5,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use super::{Finding, cargo, ensure_subcommand, listen};
-use crate::{build, place, program, progress};
+use super::{Finding, cargo, listen};
+use crate::{build, packages, place, program, progress};
+
+/// The length of a full run of `fuzz`.
+pub(super) const FUZZ_MINUTES: u64 = 60;
 
 /// Marks the lines of a test's output that are recorded.
 const RESULT: &str = "result: ";
@@ -16,12 +19,11 @@ pub(super) fn attack(name: &'static str, module: &str) -> Result<Finding> {
     let broker = build::broker_to_measure()?;
     let (results, failure) = results(ignored_test(&format!("{module}::in_full")).env("OTTLA_BROKER", &broker), name)?;
     let profile = broker.parent().and_then(|folder| folder.file_name()).unwrap_or_default();
-    Ok(Finding { name, seeds: format!("{} binary", profile.display()), figures: results.join("; "), failure })
+    Ok(Finding::new(name, format!("{} binary", profile.display()), results.join("; "), failure))
 }
 
 /// Fuzzes every target for an equal share of the time.
 pub(super) fn fuzz(minutes: u64) -> Result<Finding> {
-    ensure_subcommand("fuzz", "0.13.2")?;
     let (targets, mut failure) = results(&mut ignored_test("fuzz::write_corpus"), "fuzz-corpus")?;
     ensure!(failure.is_none(), "write the fuzzer's seeds: {}", failure.unwrap_or_default());
     let folder = place::checkout().join("fuzz");
@@ -40,18 +42,19 @@ pub(super) fn fuzz(minutes: u64) -> Result<Finding> {
             .push(format!("{target}: {}", done.last().filter(|_| failed.is_none()).map_or("failed", String::as_str)));
         failure = failure.or(failed);
     }
-    Ok(Finding { name: "fuzz", seeds: format!("{minutes} min"), figures: figures.join(", "), failure })
+    Ok(Finding::new("fuzz", format!("{minutes} min"), figures.join(", "), failure).shortened_if(minutes < FUZZ_MINUTES))
 }
 
 /// Builds the fuzzer once for all targets, so that the sources may change during the run.
 fn build_fuzzer(folder: &Path) -> Result<PathBuf> {
+    let cargo_fuzz = packages::rust_program("cargo-fuzz", "0.13.2")?;
     // The fuzzer is a workspace of its own, and has to test the same versions of dependencies.
     std::fs::copy(place::checkout().join("Cargo.lock"), folder.join("Cargo.lock"))
         .context("copy Cargo.lock to fuzz/")?;
     std::fs::create_dir_all(folder.join("artifacts")).context("create fuzz/artifacts")?;
     let (triple, output) = (build::Target::host()?.triple, folder.join("target"));
     let step = progress::step("build the fuzzer");
-    let mut command = Command::new("cargo");
+    let mut command = Command::new(cargo_fuzz);
     // Our crates forbid unsafe code, so an address sanitizer would only reduce the number of runs.
     command.args(["fuzz", "build", "--sanitizer", "none", "--codegen-units", "4", "--target", &triple]);
     // Some of the fuzzer's flags are unstable; this lets the toolchain that builds the product take them.

@@ -10,6 +10,9 @@ use super::programs::{self, BROKER};
 use super::{Finding, cargo, now};
 use crate::packages;
 
+/// The requests for each operation in a full run of `schemathesis`.
+pub(super) const EXAMPLES: u32 = 200;
+
 /// The arguments of `public-suites`. docs/internals/testing.md says how to prepare the checkouts.
 #[derive(clap::Args)]
 #[command(arg_required_else_help = true)]
@@ -40,7 +43,8 @@ pub(super) fn public_suites(suites: &Suites) -> Result<Finding> {
     if let Some(script) = &suites.strimzi_bridge {
         commands.push(with_path(test("bridge", "strimzi::"), "STRIMZI_BRIDGE", script)?);
     }
-    run("public-suites", format!("{} suites", commands.len()), commands)
+    let count = commands.len();
+    Ok(run("public-suites", format!("{count} suites"), commands)?.shortened_if(count < 3))
 }
 
 pub(super) fn takeover(karapace: &Path) -> Result<Finding> {
@@ -58,7 +62,7 @@ pub(super) fn schemathesis(examples: u32, seed: Option<u64>) -> Result<Finding> 
         command.env("OTTLA_EXAMPLES", examples.to_string()).env("OTTLA_SEED", seed.to_string());
         command
     });
-    run("schemathesis", format!("{seed}, {examples} examples"), commands.into())
+    Ok(run("schemathesis", format!("{seed}, {examples} examples"), commands.into())?.shortened_if(examples < EXAMPLES))
 }
 
 /// Returns the command for some tests of `registry` or `bridge`.
@@ -82,5 +86,5 @@ fn run(name: &'static str, seeds: String, commands: Vec<Command>) -> Result<Find
         figures.extend(found);
         failure = failure.or(failed);
     }
-    Ok(Finding { name, seeds, figures: figures.join("; "), failure })
+    Ok(Finding::new(name, seeds, figures.join("; "), failure))
 }

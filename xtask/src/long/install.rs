@@ -87,5 +87,5 @@ fn play(programs: &Path) -> Result<String> {
 /// Records the figures of a run, or its failure.
 pub(super) fn finding(name: &'static str, input: &str, played: Result<String>) -> Finding {
     let failure = played.as_ref().err().map(|error| format!("{error:#}"));
-    Finding { name, seeds: input.to_owned(), figures: played.unwrap_or_default(), failure }
+    Finding::new(name, input.to_owned(), played.unwrap_or_default(), failure)
 }

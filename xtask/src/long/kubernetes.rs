@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 
 use super::hostile::results;
 use super::programs::ignored_tests;
-use super::{Finding, listen};
+use super::{Finding, count, listen, listen_unchecked};
 use crate::kubernetes::variant::{self, Variant};
 use crate::test::binaries::{self, Binary};
 use crate::test::job::Job;
@@ -72,12 +72,13 @@ pub(super) fn tests(Arguments { variant, only, names }: &Arguments) -> Result<Fi
     let name = variant.words().iter().fold("kubernetes".to_owned(), |name, word| name + " --" + word);
     let selection = [only.as_slice(), names].concat().join(" ");
     let selection = if selection.is_empty() { selection } else { format!(", only {selection}") };
-    Ok(Finding {
-        name: name.leak(),
-        seeds: format!("version {}{selection}", variant.kubernetes().version()),
-        figures: format!("{passed} tests passed, {failed} failed"),
-        failure: (!failures.is_empty()).then(|| failures.join("\n")),
-    })
+    Ok(Finding::new(
+        name.leak(),
+        format!("version {}{selection}", variant.kubernetes().version()),
+        format!("{passed} tests passed, {failed} failed"),
+        (!failures.is_empty()).then(|| failures.join("\n")),
+    )
+    .shortened_if(!selection.is_empty()))
 }
 
 pub(super) fn roll() -> Result<Finding> {
@@ -90,13 +91,14 @@ pub(super) fn roll() -> Result<Finding> {
     let (figures, failure) = ran?;
     let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| "test".to_owned());
     let seeds = format!("{}, profile {profile}", variant.words().join(", "));
-    Ok(Finding { name: "roll", seeds, figures: figures.join("; "), failure })
+    Ok(Finding::new("roll", seeds, figures.join("; "), failure))
 }
 
 impl Tally {
     fn run(&mut self, name: &str, command: &mut Command) -> Result<()> {
         let words: Vec<&str> = name.split([' ', '-']).filter(|word| !word.is_empty()).collect();
-        let (lines, failure) = listen(command, &words.join("-"), name, |line| line.starts_with("test result: "))?;
+        let (lines, failure) =
+            listen_unchecked(command, &words.join("-"), name, |line| line.starts_with("test result: "))?;
         self.passed += lines.iter().map(|line| count(line, "passed;")).sum::<usize>();
         // A binary that is killed prints no result.
         let failed: usize = lines.iter().map(|line| count(line, "failed;")).sum();
@@ -142,9 +144,4 @@ fn on(variant: Variant, job: &Job) -> Result<Command> {
     let mut command = job.command()?;
     command.env(variant::VARIABLE, variant.words().join(","));
     Ok(command)
-}
-
-/// Returns the number before `word` in the last line of a test binary.
-fn count(line: &str, word: &str) -> usize {
-    line.split_once(word).and_then(|(before, _)| before.split_whitespace().last()?.parse().ok()).unwrap_or(0)
 }

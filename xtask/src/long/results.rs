@@ -1,64 +1,101 @@
-//! The table in docs/internals/runs.md, which has one row for each long run: its latest result.
+//! Parses and renders the table in docs/internals/runs.md, which has one row for each long run.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::fmt;
 
 use anyhow::{Context, Result};
 
-use super::Finding;
-use crate::place;
+/// The page's path in the checkout.
+pub(super) const PAGE: &str = "docs/internals/runs.md";
 
 /// The last line of the table's header. Everything below it is a row.
 const RULE: &str = "|---|---|---|---|\n";
 
-/// Replaces the row of a run, and prints it.
-pub(super) fn record(finding: &Finding, commit: &str) -> Result<()> {
-    let row = render_row(finding, commit);
-    println!("{row}");
-    let path = place::checkout().join("docs/internals/runs.md");
-    let page = fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
-    fs::write(&path, with_row(&page, &row)?).with_context(|| format!("write {}", path.display()))
+/// The page, with its rows by the names of their runs.
+pub(super) struct Results {
+    head: String,
+    pub(super) rows: BTreeMap<String, Row>,
 }
 
-fn render_row(finding: &Finding, commit: &str) -> String {
-    let outcome = if finding.failure.is_some() { "**failed**: " } else { "" };
-    let result = format!("{outcome}{}", finding.figures);
-    let cells = [finding.name, commit, &finding.seeds, &result].map(|cell| cell.replace('|', "\\|").replace('\n', " "));
-    format!("| {} |", cells.join(" | "))
+/// The latest result of a run.
+#[derive(Clone, Default)]
+pub(super) struct Row {
+    pub(super) commit: String,
+    pub(super) verdict: Verdict,
+    pub(super) figure: String,
 }
 
-/// Returns the page with `row` in place of the row of the same name. Rows are sorted by name.
-fn with_row(page: &str, row: &str) -> Result<String> {
-    let (head, rows) = page.split_once(RULE).context("docs/internals/runs.md must end with a table of four columns")?;
-    let rows: BTreeMap<_, _> = rows.lines().chain([row]).map(|row| (row.split(" | ").next(), row)).collect();
-    Ok(rows.into_values().fold(format!("{head}{RULE}"), |page, row| page + row + "\n"))
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Passed,
+    /// Passed with less time, fewer tests or other programs than a full run.
+    Shortened,
+    Failed,
+    #[default]
+    Missing,
+}
+
+impl Verdict {
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Shortened => "shortened",
+            Self::Failed => "FAILED",
+            Self::Missing => "no evidence",
+        }
+    }
+}
+
+impl Results {
+    pub(super) fn parse(page: &str) -> Result<Self> {
+        let (head, rows) = page.split_once(RULE).with_context(|| format!("{PAGE}: must end with a table"))?;
+        let rows = rows.lines().map(|line| {
+            parse_row(line).with_context(|| {
+                format!("{PAGE}: a row must have a run, a commit, a verdict and a figure; got {line:?}")
+            })
+        });
+        Ok(Self { head: head.to_owned(), rows: rows.collect::<Result<_>>()? })
+    }
+}
+
+impl fmt::Display for Results {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{RULE}", self.head)?;
+        self.rows.iter().try_for_each(|(name, Row { commit, verdict, figure })| {
+            writeln!(f, "| {name} | {commit} | {} | {} |", verdict.as_str(), figure.replace(['|', '\n'], " "))
+        })
+    }
+}
+
+fn parse_row(line: &str) -> Option<(String, Row)> {
+    let cells: Vec<&str> = line.split('|').map(str::trim).collect();
+    let ["", name, commit, verdict, figure, ""] = cells[..] else { return None };
+    let verdicts = [Verdict::Passed, Verdict::Shortened, Verdict::Failed, Verdict::Missing];
+    let verdict = verdicts.into_iter().find(|known| known.as_str() == verdict)?;
+    // A name such as HEAD would be fresh forever.
+    let is_hash = commit.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_hash.then(|| (name.to_owned(), Row { commit: commit.to_owned(), verdict, figure: figure.to_owned() }))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_result_replaces_only_the_row_of_its_own_run() {
-        let page = |rows: &str| format!("# Long runs\n\n| run | commit | seeds | result |\n{RULE}{rows}");
-        let before = page("| connect | a | 1 | old |\n| connect-demo | a | 1 | kept |\n");
-        let recorded = |name, figures: &str, failure| {
-            let finding = Finding { name, seeds: "2".to_owned(), figures: figures.to_owned(), failure };
-            with_row(&before, &render_row(&finding, "b")).unwrap()
-        };
-        assert_eq!(
-            recorded("connect", "x | y\nz", Some(String::new())),
-            page("| connect | b | 2 | **failed**: x \\| y z |\n| connect-demo | a | 1 | kept |\n")
-        );
-        assert_eq!(
-            recorded("adoption", "new", None),
-            page("| adoption | b | 2 | new |\n| connect | a | 1 | old |\n| connect-demo | a | 1 | kept |\n")
-        );
-    }
+    use crate::long::catalogue::ENTRIES;
+    use crate::place;
 
     #[test]
     fn the_page_has_one_row_for_each_run_in_order() {
-        let page = fs::read_to_string(place::checkout().join("docs/internals/runs.md")).unwrap();
-        assert_eq!(with_row(&page, page.lines().last().unwrap()).unwrap(), page);
+        let page = std::fs::read_to_string(place::checkout().join(PAGE)).unwrap();
+        let results = Results::parse(&page).unwrap();
+        assert_eq!(results.to_string(), page);
+        assert_eq!(Vec::from_iter(results.rows.keys()), Vec::from_iter(ENTRIES.iter().map(|entry| entry.name)));
+    }
+
+    #[test]
+    fn a_row_needs_a_hash_and_a_known_verdict() {
+        assert!(parse_row("| a | abc123 | passed | 1 |").is_some());
+        for row in ["| a | HEAD | passed | 1 |", "| a | abc123 and changes | passed | 1 |", "| a | abc123 | ok | 1 |"] {
+            assert!(parse_row(row).is_none(), "{row}");
+        }
     }
 }

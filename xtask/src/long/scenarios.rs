@@ -7,12 +7,15 @@ use super::programs::{self, BROKER, CONNECT, ignored_tests};
 use super::{Finding, cargo, listen, now};
 use crate::{demo, packages};
 
+/// The length of a full run of `cluster`.
+pub(super) const CLUSTER_MINUTES: u64 = 30;
+
 pub(super) fn keycloak() -> Result<Finding> {
     packages::ensure(packages::KEYCLOAK)?;
     let mut command = cargo(&["test", "--package", "ottla-external", "--test", "services", "keycloak::"]);
     command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) = listen(&mut command, "keycloak", "a real Keycloak", |line| line.starts_with("Keycloak "))?;
-    Ok(Finding { name: "keycloak", seeds: "one realm".to_owned(), figures: figures.join(", "), failure })
+    Ok(Finding::new("keycloak", "one realm".to_owned(), figures.join(", "), failure))
 }
 
 pub(super) fn stores() -> Result<Finding> {
@@ -20,7 +23,7 @@ pub(super) fn stores() -> Result<Finding> {
     let mut command = ignored_tests("ottla-test-cluster", "--test tiered")?;
     command.arg("clouds::");
     let (figures, failure) = listen(&mut command, "stores", "object stores", |line| line.starts_with("test result"))?;
-    Ok(Finding { name: "stores", seeds: "two stores".to_owned(), figures: figures.join(", "), failure })
+    Ok(Finding::new("stores", "two stores".to_owned(), figures.join(", "), failure))
 }
 
 pub(super) fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
@@ -34,7 +37,7 @@ pub(super) fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
             line.contains("over after")
         })?;
     let last = figures.last().cloned().unwrap_or_default();
-    Ok(Finding { name: "cluster", seeds: format!("{seed}, {minutes} min"), figures: last, failure })
+    Ok(Finding::new("cluster", format!("{seed}, {minutes} min"), last, failure).shortened_if(minutes < CLUSTER_MINUTES))
 }
 
 pub(super) fn ecosystem() -> Result<Finding> {
@@ -44,7 +47,7 @@ pub(super) fn ecosystem() -> Result<Finding> {
     command.args(["--test", "streams_smoke", "--", "--ignored", "--nocapture"]);
     let (figures, failure) =
         listen(&mut command, "ecosystem", "Flink, Spark, Streams and rust-rdkafka", |line| line.contains(" copied "))?;
-    Ok(Finding { name: "ecosystem", seeds: "one and three nodes".to_owned(), figures: figures.join("; "), failure })
+    Ok(Finding::new("ecosystem", "one and three nodes".to_owned(), figures.join("; "), failure))
 }
 
 pub(super) fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Result<Finding> {
@@ -62,7 +65,8 @@ pub(super) fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64
     let (table, figures): (Vec<String>, Vec<String>) = lines.into_iter().partition(|line| is_row(line));
     println!("{}\n", table.join("\n"));
     let selection = if scenarios.is_empty() { String::new() } else { format!(", only {}", scenarios.join(" ")) };
-    Ok(Finding { name: "connect", seeds: format!("{seed}{selection}"), figures: figures.join("; "), failure })
+    Ok(Finding::new("connect", format!("{seed}{selection}"), figures.join("; "), failure)
+        .shortened_if(!scenarios.is_empty() || only.is_some()))
 }
 
 pub(super) fn monitoring() -> Result<Finding> {
@@ -70,7 +74,7 @@ pub(super) fn monitoring() -> Result<Finding> {
     let mut command = ignored_tests("ottla-test-monitoring", "--lib")?;
     let (figures, failure) =
         listen(&mut command, "monitoring", "dashboards and alerts", |line| line.contains(" alerts fired"))?;
-    Ok(Finding { name: "monitoring", seeds: "both spellings".to_owned(), figures: figures.join(", "), failure })
+    Ok(Finding::new("monitoring", "both spellings".to_owned(), figures.join(", "), failure))
 }
 
 pub(super) fn connect_demo() -> Finding {
@@ -78,7 +82,7 @@ pub(super) fn connect_demo() -> Finding {
         Ok(figures) => (figures, None),
         Err(error) => (String::new(), Some(format!("{error:#}"))),
     };
-    Finding { name: "connect-demo", seeds: "one example".to_owned(), figures, failure }
+    Finding::new("connect-demo", "one example".to_owned(), figures, failure)
 }
 
 pub(super) fn strimzi(is_older: bool) -> Result<Finding> {
@@ -86,5 +90,5 @@ pub(super) fn strimzi(is_older: bool) -> Result<Finding> {
     let mut command = ignored_tests("ottla-test-end-to-end", "--test strimzi")?;
     let (figures, failure) =
         listen(command.arg(test), "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
-    Ok(Finding { name, seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })
+    Ok(Finding::new(name, "three round trips each".to_owned(), figures.join("; "), failure))
 }

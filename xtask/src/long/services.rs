@@ -58,5 +58,5 @@ fn finding(name: &'static str, family: &Family, command: &mut Command) -> Result
     let (mut figures, failure) = results(command, name)?;
     // Tests end in any order.
     figures.sort();
-    Ok(Finding { name, seeds: format!("version {}", family.version()), figures: figures.join("; "), failure })
+    Ok(Finding::new(name, format!("version {}", family.version()), figures.join("; "), failure))
 }

@@ -2,11 +2,18 @@
 
 use std::fmt::Write as _;
 use std::process::Command;
+use std::time::Instant;
 
 use anyhow::Result;
 
 use super::{Finding, cargo, listen, log_file, now};
 use crate::{place, program, progress};
+
+/// The length of a full simulation.
+pub(super) const MINUTES: u64 = 30;
+
+/// The number of scripts in a full run of `log-crashes`.
+pub(super) const LOG_SCRIPTS: u64 = 300;
 
 pub(super) fn simulation(
     minutes: u64,
@@ -31,6 +38,7 @@ pub(super) fn simulation(
     let log = log_file("simulation")?;
     let (mut last, mut failures) = (String::new(), String::new());
     let mut step = progress::step(format!("worlds from seed {from} on, logged in {}", log.display()));
+    let began = Instant::now();
     let ran = program::run_logged(&mut command, &log, |line| {
         if line.starts_with("broken: ") || line.starts_with("again with: ") {
             let _ = writeln!(failures, "{line}"); // writing to a string cannot fail
@@ -39,12 +47,13 @@ pub(super) fn simulation(
         step.note(line);
     });
     step.done();
+    let minutes = if seeds.is_some() { began.elapsed().as_secs() / 60 } else { minutes };
     let failure = match (ran, failures.is_empty()) {
         (Ok(()), _) => None,
         (Err(_), false) => Some(failures),
         (Err(error), true) => Some(format!("{error:#}")),
     };
-    Ok(Finding { name, seeds: format!("from {from}"), figures: last, failure })
+    Ok(Finding::new(name, format!("from {from}"), last, failure).shortened_if(minutes < MINUTES))
 }
 
 pub(super) fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {
@@ -53,7 +62,7 @@ pub(super) fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {
     command.env("OTTLA_CRASH_SEEDS", &range);
     let (figures, failure) =
         listen(&mut command, "log-crashes", &format!("logs of scripts {range}"), |line| line.contains(" images "))?;
-    Ok(Finding { name: "log-crashes", seeds: range, figures: figures.join(", "), failure })
+    Ok(Finding::new("log-crashes", range, figures.join(", "), failure).shortened_if(seeds < LOG_SCRIPTS))
 }
 
 pub(super) fn quorum() -> Result<Finding> {
@@ -61,7 +70,7 @@ pub(super) fn quorum() -> Result<Finding> {
     command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) =
         listen(&mut command, "quorum", "a quorum in every order", |line| line.contains(" states"))?;
-    Ok(Finding { name: "quorum", seeds: "every order".to_owned(), figures: figures.join(", "), failure })
+    Ok(Finding::new("quorum", "every order".to_owned(), figures.join(", "), failure))
 }
 
 pub(super) fn odd_values() -> Result<Finding> {
@@ -69,5 +78,5 @@ pub(super) fn odd_values() -> Result<Finding> {
     command.env("OTTLA_ALL_ODD_VALUES", "1");
     let (figures, failure) =
         listen(&mut command, "odd-values", "plans with odd values", |line| line.starts_with("test result"))?;
-    Ok(Finding { name: "odd-values", seeds: "every value".to_owned(), figures: figures.join(", "), failure })
+    Ok(Finding::new("odd-values", "every value".to_owned(), figures.join(", "), failure))
 }

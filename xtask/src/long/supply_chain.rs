@@ -44,7 +44,7 @@ pub(super) fn dependencies(advisories: bool) -> Result<Finding> {
     let (lines, failure) =
         listen(deny(&["check"]).args(&checks), "dependencies", "dependencies against deny.toml", |_| true)?;
     let last = lines.last().cloned().unwrap_or_default();
-    Ok(Finding { name: "dependencies", seeds: checks.join(" "), figures: last, failure })
+    Ok(Finding::new("dependencies", checks.join(" "), last, failure))
 }
 
 /// Packages the client library and the crates that it needs. Cargo builds each from its package alone.
@@ -54,7 +54,7 @@ pub(super) fn package() -> Result<Finding> {
         command.arg(format!("--package=ottla-{name}"));
     }
     let failure = program::run(&mut command).err().map(|error| format!("{error:#}"));
-    Ok(Finding { name: "package", seeds: "ottla-client".to_owned(), figures: "7 crates".to_owned(), failure })
+    Ok(Finding::new("package", "ottla-client".to_owned(), "7 crates".to_owned(), failure))
 }
 
 /// Builds the binaries of a release here and in a clone with its own cargo home, and compares them.
@@ -98,5 +98,5 @@ pub(super) fn reproducible() -> Result<Finding> {
     if failure.is_none() {
         fs::remove_dir_all(&root).with_context(|| format!("remove {}", root.display()))?;
     }
-    Ok(Finding { name: "reproducible", seeds: target.triple, figures: figures.join(", "), failure })
+    Ok(Finding::new("reproducible", target.triple, figures.join(", "), failure))
 }

@@ -41,7 +41,8 @@ pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
     command.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", programs);
     let what = format!("clusters of {from} and of this checkout");
     let (figures, failure) = listen(&mut command, "upgrade", &what, |line| line.contains("records arrived"))?;
-    Ok(Finding { name: "upgrade", seeds: format!("from {from}, {profile}"), figures: figures.join("; "), failure })
+    Ok(Finding::new("upgrade", format!("from {from}, {profile}"), figures.join("; "), failure)
+        .shortened_if(from != "0e1e38a3"))
 }
 
 /// Returns `folder`, and fills it first if it is missing. An interrupted run never leaves it incomplete.

@@ -1,0 +1,116 @@
+//! `cargo xtask long --stale`: lists the runs that lack a fresh, full pass, and repeats them within a given time.
+
+use std::cmp::Reverse;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+
+use super::catalogue::Entry;
+use super::evidence::{Checkout, Status};
+use super::results::Verdict;
+
+/// The options of `cargo xtask long` without the name of a run.
+#[derive(clap::Args)]
+pub(super) struct Options {
+    /// List the runs that have not passed in full since their code changed, oldest first.
+    #[arg(long)]
+    stale: bool,
+    /// With --stale: repeat the runs whose estimated durations fit into this many minutes.
+    #[arg(long, requires = "stale")]
+    minutes: Option<u64>,
+    /// With --stale: only the runs that a release needs.
+    #[arg(long, requires = "stale")]
+    release: bool,
+}
+
+pub(super) fn run(options: &Options) -> Result<()> {
+    let checkout = Checkout::observe()?;
+    let mut stale = checkout.statuses()?;
+    stale.retain(|status| !status.is_fresh_pass() && (!options.release || status.entry.guards_release()));
+    stale.sort_by_key(|status| Reverse(status.age.unwrap_or(u64::MAX)));
+    list(&stale);
+    let Some(minutes) = options.minutes else { return Ok(()) };
+    ensure!(
+        !stale.iter().any(|status| checkout.has_uncommitted_changes(status.entry)),
+        "runs of uncommitted code are not recorded; commit these files first: {}",
+        checkout.uncommitted.join(", ")
+    );
+    let xtask = std::env::current_exe().context("find xtask's own file")?;
+    repeat(&stale, Duration::from_secs(minutes.saturating_mul(60)), |entry| {
+        println!("\n$ cargo xtask {}", entry.arguments().join(" "));
+        let began = Instant::now();
+        let exit = Command::new(&xtask).args(entry.arguments()).status().context("start xtask")?;
+        Ok((exit.success(), began.elapsed()))
+    })
+}
+
+fn list(stale: &[Status]) {
+    if stale.is_empty() {
+        println!("No run is stale.");
+        return;
+    }
+    println!("{:28}{:9}{:>7}  LATEST RESULT", "RUN", "RELEASE", "MINUTES");
+    for status in stale {
+        let release = if status.entry.guards_release() { "needed" } else { "" };
+        let minutes = status.entry.minutes.map_or("manual".to_owned(), |minutes| minutes.to_string());
+        println!("{:28}{release:9}{minutes:>7}  {status}", status.entry.name);
+    }
+}
+
+/// Performs each run that fits into the remaining time. `perform` returns whether the run passed, and its duration.
+///
+/// A run that exceeds its estimate is not killed, because it would leave its servers behind.
+fn repeat(
+    stale: &[Status],
+    mut remaining: Duration,
+    mut perform: impl FnMut(&Entry) -> Result<(bool, Duration)>,
+) -> Result<()> {
+    let mut failed = Vec::new();
+    let mut skipped = Vec::new();
+    for Status { entry, verdict, is_fresh, .. } in stale {
+        if *is_fresh && *verdict == Verdict::Failed {
+            // With other seeds the same code might pass, which would erase the failure.
+            failed.push(entry.name);
+        } else if entry.minutes.is_some_and(|minutes| minutes * 60 <= remaining.as_secs()) {
+            let (has_passed, took) = perform(entry)?;
+            remaining = remaining.saturating_sub(took);
+            failed.extend((!has_passed).then_some(entry.name));
+        } else {
+            skipped.push(entry.name);
+        }
+    }
+    if !skipped.is_empty() {
+        println!("\nSkipped, because they need more time or arguments: {}", skipped.join(", "));
+    }
+    ensure!(failed.is_empty(), "these runs have failed; fix them, or repeat them by name: {}", failed.join(", "));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeating_continues_after_a_failure_and_skips_runs_that_do_not_fit() {
+        let stale = [
+            ("unfixed", Some(1), true),
+            ("failing", Some(10), false),
+            ("manual", None, false),
+            ("long", Some(11), false),
+            ("short", Some(10), false),
+            ("late", Some(1), false),
+        ]
+        .map(|(name, minutes, is_fresh)| {
+            let entry = Box::leak(Box::new(Entry { name, minutes, unit: "", folders: &[] }));
+            Status { entry, verdict: Verdict::Failed, age: Some(1), is_fresh }
+        });
+        let mut performed = Vec::new();
+        let result = repeat(&stale, Duration::from_mins(20), |entry| {
+            performed.push(entry.name);
+            Ok((entry.name != "failing", Duration::from_mins(10)))
+        });
+        assert_eq!(performed, ["failing", "short"]);
+        assert!(result.unwrap_err().to_string().ends_with(": unfixed, failing"));
+    }
+}
