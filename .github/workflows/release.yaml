@@ -10,6 +10,12 @@ permissions:
 
 concurrency: release-${{ github.ref }}
 
+env:
+  # The checkout belongs to the runner's user, and the container runs as root.
+  GIT_CONFIG_COUNT: "1"
+  GIT_CONFIG_KEY_0: safe.directory
+  GIT_CONFIG_VALUE_0: "*"
+
 jobs:
   build:
     runs-on: ubuntu-24.04
@@ -22,14 +28,12 @@ jobs:
     timeout-minutes: 240
     env:
       OTTLA_REGISTRY: ${{ vars.OTTLA_REGISTRY }}
-      # The checkout belongs to the runner's user, and the container runs as root.
-      GIT_CONFIG_COUNT: "1"
-      GIT_CONFIG_KEY_0: safe.directory
-      GIT_CONFIG_VALUE_0: "*"
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The long runs are checked against the history.
+          fetch-depth: 0
       # Go compiles Helm, cosign and ORAS.
       - uses: actions/setup-go@v6
         with:
@@ -58,6 +62,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The long runs are checked against the history.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version: stable

@@ -27,7 +27,7 @@ use self::layout::Layout;
 use self::sign::Signer;
 use crate::build::{self, Binary, Target};
 use crate::images::{self, Image, Repository};
-use crate::{kubernetes, packages, place, program, progress};
+use crate::{kubernetes, long, packages, place, program, progress};
 
 /// The version of the release.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -56,7 +56,7 @@ pub struct Arguments {
     /// Sign with this key of cosign: a file, env://VARIABLE or the URI of a KMS. COSIGN_PASSWORD has its password.
     #[arg(long)]
     key: Option<String>,
-    /// Fail unless this git tag names the project's version, and is checked out without changes.
+    /// Fail unless this git tag names the project's version, is checked out without changes, and has fresh long runs.
     #[arg(long)]
     tag: Option<String>,
 }
@@ -344,7 +344,8 @@ fn inspect_tag(tag: &str) -> Result<()> {
     ensure!(tags.lines().any(|found| found == tag), "--tag: {tag} must be checked out; this commit has {tags:?}");
     let changed = git(&["status", "--porcelain"])?;
     ensure!(changed.is_empty(), "--tag: the checkout must have no changes; got\n{changed}");
-    Ok(())
+    // `release` checks this too, but only after hours of compiling.
+    long::ensure_releasable("HEAD")
 }
 
 fn git(arguments: &[&str]) -> Result<String> {

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
 use super::{git, read_json, sha256};
@@ -67,6 +67,13 @@ pub fn shortcomings(folder: &Path) -> Result<Vec<&'static str>> {
     Ok(reasons.into_iter().filter_map(|(applies, reason)| applies.then_some(reason)).collect())
 }
 
+/// Returns the commit that the release in `folder` was built from.
+pub fn commit(folder: &Path) -> Result<String> {
+    let statement = read_json(&folder.join(FILE))?;
+    let commit = &statement["predicate"]["buildDefinition"]["resolvedDependencies"][0]["digest"]["gitCommit"];
+    commit.as_str().map(str::to_owned).with_context(|| format!("{FILE} must name a commit"))
+}
+
 /// Returns the registry that the release in `folder` was built for.
 pub fn registry(folder: &Path) -> Result<Repository> {
     let statement = read_json(&folder.join(FILE))?;
@@ -99,5 +106,6 @@ mod tests {
             assert_eq!(before, after + 1, "{path}");
         }
         assert_eq!(count(&predicate), 0);
+        assert_eq!(commit(folder.path()).unwrap(), git(&["rev-parse", "HEAD"]).unwrap());
     }
 }

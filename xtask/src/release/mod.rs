@@ -17,7 +17,7 @@ use serde_json::json;
 use crate::dist::layout::Layout;
 use crate::dist::{self, SUMS, VERSION, provenance, sign};
 use crate::images::Repository;
-use crate::{packages, place, program, progress};
+use crate::{long, packages, place, program, progress};
 
 /// The repository of the chart. Helm demands that it ends in the chart's name.
 const CHART: &str = "charts/ottla";
@@ -35,7 +35,7 @@ pub struct Arguments {
     /// Publish a release that was built for another registry. Its chart and installer keep that one as their default.
     #[arg(long)]
     mirror: bool,
-    /// Publish even a build that is unoptimized, has uncommitted changes or lacks an architecture.
+    /// Publish even a build that is unoptimized, has uncommitted changes, or lacks an architecture or fresh long runs.
     #[arg(long)]
     test_build: bool,
     /// Use plain HTTP.
@@ -78,6 +78,9 @@ fn publish(folder: &Path, arguments: &Arguments, login: Option<[&str; 2]>) -> Re
         arguments.test_build || shortcomings.is_empty(),
         "a published version cannot be replaced, and this build has {shortcomings}. Build it again, or pass --test-build"
     );
+    if !arguments.test_build {
+        long::ensure_releasable(&provenance::commit(folder)?)?;
+    }
     let (to, built_for) = (&arguments.registry, provenance::registry(folder)?);
     ensure!(
         arguments.mirror || *to == built_for,
