@@ -8,7 +8,6 @@
 //! and reports it to the next sync, so closing does not hide a failure.
 
 use std::collections::VecDeque;
-use std::fs::File;
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
@@ -17,7 +16,7 @@ use parking_lot::Mutex;
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::fault::is_out_of_descriptors;
-use crate::handle::Slot;
+use crate::handle::{Handle, OpenFile};
 
 /// Log files get a third of the process's descriptors, and connections get the rest: reopening a file takes
 /// microseconds, but a client without a descriptor must wait until another one disconnects.
@@ -35,7 +34,7 @@ const GONE_MAX: usize = 64;
 pub(crate) struct Descriptors {
     budget: usize,
     open: AtomicUsize,
-    clock: Mutex<VecDeque<Weak<Slot>>>,
+    clock: Mutex<VecDeque<Weak<Handle>>>,
 }
 
 impl Descriptors {
@@ -77,13 +76,13 @@ impl Descriptors {
     }
 
     /// Registers a handle whose file was just opened.
-    pub(crate) fn opened(&self, slot: &Arc<Slot>) {
+    pub(crate) fn opened(&self, handle: Weak<Handle>) {
         let open = self.open.fetch_add(1, Ordering::Relaxed) + 1;
         let mut clock = self.clock.lock();
         if GONE_MAX + 2 * open < clock.len() {
             clock.retain(|weak| 0 < weak.strong_count());
         }
-        clock.push_back(Arc::downgrade(slot));
+        clock.push_back(handle);
     }
 
     /// Records that a file was closed.
@@ -96,8 +95,8 @@ impl Descriptors {
         let mut clock = self.clock.lock();
         for _ in 0..clock.len() * 2 {
             let Some(weak) = clock.pop_front() else { return false };
-            let Some(slot) = weak.upgrade() else { continue };
-            match slot.close_if_unused() {
+            let Some(handle) = weak.upgrade() else { continue };
+            match handle.close_if_unused() {
                 Closing::Closed(file) => {
                     drop(clock);
                     self.closed();
@@ -114,7 +113,7 @@ impl Descriptors {
 
 /// The outcome of an attempt to close a handle's file.
 pub(crate) enum Closing {
-    Closed(Arc<File>),
+    Closed(Arc<OpenFile>),
     WasUsed,
     WasClosed,
 }
@@ -139,7 +138,6 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::handle::Handle;
 
     #[test]
     fn dropped_handles_are_purged() {

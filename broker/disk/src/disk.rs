@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use ottla_commit_log::{Entry, FileError, FileMetadata, FileOperation, Files};
+use ottla_commit_log::{Entry, FileError, FileMetadata, FileOperation, Files, HeldLock, LogFile};
 use ottla_vocabulary::Timestamp;
 use ottla_waiting::blocking;
 
@@ -42,6 +42,10 @@ impl Disk {
         self.descriptors.open()
     }
 
+    fn handle(&self, path: &Path) -> Arc<Handle> {
+        Handle::new(path, &self.descriptors, self.reserve.as_ref().filter(|reserve| reserve.covers(path)).cloned())
+    }
+
     fn entries(&self, folder: &Path) -> io::Result<Vec<Entry>> {
         let mut entries = Vec::new();
         for entry in self.descriptors.open_with_room(|| fs::read_dir(folder))? {
@@ -58,15 +62,12 @@ impl Disk {
 }
 
 impl Files for Disk {
-    type File = Handle;
-    type Lock = DirectoryLock;
-
-    fn file(&self, path: &Path) -> Handle {
-        Handle::new(path, &self.descriptors, self.reserve.as_ref().filter(|reserve| reserve.covers(path)).cloned())
+    fn file(&self, path: &Path) -> Arc<dyn LogFile> {
+        self.handle(path)
     }
 
-    fn create(&self, path: &Path) -> Result<Handle, FileError> {
-        self.file(path).create()
+    fn create(&self, path: &Path) -> Result<Arc<dyn LogFile>, FileError> {
+        Ok(self.handle(path).create()?)
     }
 
     fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {
@@ -111,16 +112,18 @@ impl Files for Disk {
         blocking(|| opened.sync_all()).map_err(|error| refuse(FileOperation::Sync, folder, &error))
     }
 
-    fn sync_together(&self, lock: &DirectoryLock, folders: &[&Path]) -> Result<bool, FileError> {
-        blocking(|| file_system::sync(lock, folders))
-    }
-
     fn memory(&self) -> Option<String> {
         self.memory.clone()
     }
 
-    fn lock(&self, path: &Path) -> Result<DirectoryLock, FileError> {
-        blocking(|| DirectoryLock::take(path))
+    fn lock(&self, path: &Path) -> Result<Box<dyn HeldLock>, FileError> {
+        Ok(Box::new(blocking(|| DirectoryLock::take(path))?))
+    }
+}
+
+impl HeldLock for DirectoryLock {
+    fn sync_together(&self, folders: &[&Path]) -> Result<bool, FileError> {
+        blocking(|| file_system::sync(self, folders))
     }
 }
 

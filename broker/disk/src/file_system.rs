@@ -18,7 +18,7 @@ const KERNEL_MIN: (u32, u32) = (5, 17);
 /// The magic numbers of ext4 and XFS. Others, such as FUSE, may not pass the call on to their storage.
 const TRUSTED: [u32; 2] = [0xef53, 0x5846_5342];
 
-/// Implements [`ottla_commit_log::Files::sync_together`].
+/// Implements [`ottla_commit_log::HeldLock::sync_together`].
 pub(crate) fn sync(lock: &DirectoryLock, folders: &[&Path]) -> Result<bool, FileError> {
     if folders.len() < FOLDERS_MIN || !covers(lock.file(), folders) {
         return Ok(false);

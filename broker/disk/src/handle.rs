@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 
 use ottla_commit_log::{Descriptor, FileError, FileOperation, LogFile};
 use ottla_waiting::blocking;
@@ -26,15 +26,21 @@ const SLICES_MAX: usize = 1024;
 const FOLIO_BYTES_MAX: u64 = if cfg!(target_arch = "x86_64") { 2 << 20 } else { 512 << 20 };
 
 /// A handle to a file by path. It opens the file on first use.
-#[derive(Clone, Debug)]
-pub struct Handle {
-    slot: Arc<Slot>,
+#[derive(Debug)]
+pub(crate) struct Handle {
+    /// The reference by which the budget closes the file.
+    this: Weak<Handle>,
+    known: Arc<SharedState>,
+    file: Mutex<Option<Arc<OpenFile>>>,
+    used: AtomicBool,
+    descriptors: Arc<Descriptors>,
+    reserve: Option<Arc<Reserve>>,
 }
 
 /// An open file. The shell sends from its descriptor.
-#[derive(Clone, Debug)]
-pub struct OpenFile {
-    file: Arc<File>,
+#[derive(Debug)]
+pub(crate) struct OpenFile {
+    file: File,
     known: Arc<SharedState>,
 }
 
@@ -46,17 +52,28 @@ struct SharedState {
     unreadable: Mutex<Option<Range<u64>>>,
 }
 
-/// Holds the open file of a handle.
-#[derive(Debug)]
-pub(crate) struct Slot {
-    known: Arc<SharedState>,
-    file: Mutex<Option<Arc<File>>>,
-    used: AtomicBool,
-    descriptors: Arc<Descriptors>,
-    reserve: Option<Arc<Reserve>>,
-}
+impl Handle {
+    /// Creates a handle without opening the file.
+    pub(crate) fn new(path: &Path, descriptors: &Arc<Descriptors>, reserve: Option<Arc<Reserve>>) -> Arc<Handle> {
+        let known = Arc::new(SharedState { path: path.to_owned(), unreadable: Mutex::new(None) });
+        Arc::new_cyclic(|this| Handle {
+            this: Weak::clone(this),
+            known,
+            file: Mutex::new(None),
+            used: AtomicBool::new(true),
+            descriptors: Arc::clone(descriptors),
+            reserve,
+        })
+    }
 
-impl Slot {
+    /// Creates or truncates the file of a new handle.
+    pub(crate) fn create(self: Arc<Self>) -> Result<Arc<Handle>, FileError> {
+        let mut options = OpenOptions::new();
+        options.read(true).write(true).create(true).truncate(true);
+        blocking(|| self.with_space(|| self.open_with(|path| options.open(path), FileOperation::Create)))?;
+        Ok(self)
+    }
+
     pub(crate) fn close_if_unused(&self) -> Closing {
         if self.used.swap(false, Ordering::Relaxed) {
             return Closing::WasUsed;
@@ -65,9 +82,48 @@ impl Slot {
         let Some(mut file) = self.file.try_lock() else { return Closing::WasUsed };
         file.take().map_or(Closing::WasClosed, Closing::Closed)
     }
+
+    fn with_space<T>(&self, operation: impl Fn() -> Result<T, FileError>) -> Result<T, FileError> {
+        match &self.reserve {
+            Some(reserve) => reserve.spend(self.path(), operation),
+            None => operation(),
+        }
+    }
+
+    fn open(&self, act: FileOperation) -> Result<Arc<OpenFile>, FileError> {
+        self.used.store(true, Ordering::Relaxed);
+        if let Some(file) = &*self.file.lock() {
+            return Ok(file.clone());
+        }
+        self.open_with(|path| cached::open(path).unwrap_or_else(|| blocking(|| open_existing(path))), act)
+    }
+
+    fn open_with(
+        &self,
+        open: impl Fn(&Path) -> io::Result<File>,
+        act: FileOperation,
+    ) -> Result<Arc<OpenFile>, FileError> {
+        let descriptors = &self.descriptors;
+        descriptors.make_room();
+        let opened = descriptors.open_with_room(|| open(self.path()));
+        let file = opened.map_err(|error| refuse(act, self.path(), &error))?;
+        let file = Arc::new(OpenFile { file, known: Arc::clone(&self.known) });
+        let mut slot = self.file.lock();
+        if let Some(file) = &*slot {
+            return Ok(file.clone()); // another thread was faster
+        }
+        *slot = Some(file.clone());
+        drop(slot);
+        descriptors.opened(Weak::clone(&self.this));
+        Ok(file)
+    }
+
+    fn path(&self) -> &Path {
+        &self.known.path
+    }
 }
 
-impl Drop for Slot {
+impl Drop for Handle {
     fn drop(&mut self) {
         if self.file.get_mut().take().is_some() {
             self.descriptors.closed();
@@ -75,100 +131,48 @@ impl Drop for Slot {
     }
 }
 
-impl Handle {
-    /// Creates a handle without opening the file.
-    pub(crate) fn new(path: &Path, descriptors: &Arc<Descriptors>, reserve: Option<Arc<Reserve>>) -> Handle {
-        let (file, used) = (Mutex::new(None), AtomicBool::new(true));
-        let known = Arc::new(SharedState { path: path.to_owned(), unreadable: Mutex::new(None) });
-        Handle { slot: Arc::new(Slot { known, file, used, descriptors: descriptors.clone(), reserve }) }
-    }
-
-    /// Creates or truncates the file of a new handle.
-    pub(crate) fn create(self) -> Result<Handle, FileError> {
-        let mut options = OpenOptions::new();
-        options.read(true).write(true).create(true).truncate(true);
-        blocking(|| self.with_space(|| self.open_with(|path| options.open(path), FileOperation::Create)))?;
-        Ok(self)
-    }
-
-    fn with_space<T>(&self, operation: impl Fn() -> Result<T, FileError>) -> Result<T, FileError> {
-        match &self.slot.reserve {
-            Some(reserve) => reserve.spend(self.path(), operation),
-            None => operation(),
-        }
-    }
-
-    fn file(&self, act: FileOperation) -> Result<Arc<File>, FileError> {
-        self.slot.used.store(true, Ordering::Relaxed);
-        if let Some(file) = &*self.slot.file.lock() {
-            return Ok(file.clone());
-        }
-        self.open_with(|path| cached::open(path).unwrap_or_else(|| blocking(|| open_existing(path))), act)
-    }
-
-    fn open_with(&self, open: impl Fn(&Path) -> io::Result<File>, act: FileOperation) -> Result<Arc<File>, FileError> {
-        let descriptors = &self.slot.descriptors;
-        descriptors.make_room();
-        let opened = descriptors.open_with_room(|| open(self.path()));
-        let file = Arc::new(opened.map_err(|error| refuse(act, self.path(), &error))?);
-        let mut slot = self.slot.file.lock();
-        if let Some(file) = &*slot {
-            return Ok(file.clone()); // another thread was faster
-        }
-        *slot = Some(file.clone());
-        drop(slot);
-        descriptors.opened(&self.slot);
-        Ok(file)
-    }
-
-    fn path(&self) -> &Path {
-        &self.slot.known.path
-    }
-}
-
 impl LogFile for Handle {
-    type Descriptor = OpenFile;
-
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        self.slot.known.read(&*self.file(FileOperation::Read)?, position, buffer)
+        self.open(FileOperation::Read)?.read_at(position, buffer)
     }
 
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
-        let file = self.file(FileOperation::Write)?;
+        let open = self.open(FileOperation::Write)?;
         self.with_space(|| {
-            write_all_at(&file, position, slices).map_err(|error| refuse(FileOperation::Write, self.path(), &error))
+            write_all_at(&open.file, position, slices)
+                .map_err(|error| refuse(FileOperation::Write, self.path(), &error))
         })
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        let file = self.file(FileOperation::Open)?; // a failed sync is permanent, but a failed open can be retried
-        blocking(|| file.sync_data()).map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
+        let open = self.open(FileOperation::Open)?; // a failed sync is permanent, but a failed open can be retried
+        blocking(|| open.file.sync_data()).map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
     }
 
     fn forget_cached(&self, from: u64) -> Result<(), FileError> {
-        let file = self.file(FileOperation::Open)?;
+        let open = self.open(FileOperation::Open)?;
         // Linux keeps a folio that lies only partly in the range.
         let from = from - from % FOLIO_BYTES_MAX;
-        let advised = blocking(|| rustix::fs::fadvise(&*file, from, None, rustix::fs::Advice::DontNeed));
+        let advised = blocking(|| rustix::fs::fadvise(&open.file, from, None, rustix::fs::Advice::DontNeed));
         advised.map_err(|error| refuse(FileOperation::Open, self.path(), &error.into()))
     }
 
     fn length(&self) -> Result<u64, FileError> {
-        let metadata = self.file(FileOperation::Measure)?.metadata();
+        let metadata = self.open(FileOperation::Measure)?.file.metadata();
         metadata.map(|metadata| metadata.len()).map_err(|error| refuse(FileOperation::Measure, self.path(), &error))
     }
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
-        let file = self.file(FileOperation::Truncate)?;
-        blocking(|| file.set_len(length)).map_err(|error| refuse(FileOperation::Truncate, self.path(), &error))
+        let open = self.open(FileOperation::Truncate)?;
+        blocking(|| open.file.set_len(length)).map_err(|error| refuse(FileOperation::Truncate, self.path(), &error))
     }
 
     fn unreadable(&self) -> Option<Range<u64>> {
-        self.slot.known.unreadable.lock().clone()
+        self.known.unreadable.lock().clone()
     }
 
-    fn descriptor(&self) -> Result<OpenFile, FileError> {
-        Ok(OpenFile { file: self.file(FileOperation::Open)?, known: Arc::clone(&self.slot.known) })
+    fn descriptor(&self) -> Result<Arc<dyn Descriptor>, FileError> {
+        Ok(self.open(FileOperation::Open)?)
     }
 }
 
@@ -184,11 +188,9 @@ impl Descriptor for OpenFile {
     fn sync(&self) -> Result<(), FileError> {
         blocking(|| self.file.sync_data()).map_err(|error| refuse(FileOperation::Sync, &self.known.path, &error))
     }
-}
 
-impl AsFd for OpenFile {
-    fn as_fd(&self) -> BorrowedFd<'_> {
-        self.file.as_fd()
+    fn fd(&self) -> Option<BorrowedFd<'_>> {
+        Some(self.file.as_fd())
     }
 }
 

@@ -27,7 +27,7 @@ fn take_all() -> Vec<File> {
     std::iter::from_fn(|| File::open("/dev/null").ok()).collect()
 }
 
-fn append(log: &mut Log<Disk>) {
+fn append(log: &mut Log) {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(1000), None, Some(b"a"), &[]);
     let bytes = builder.finish().unwrap();
@@ -68,7 +68,7 @@ fn idle_files_make_room(folder: &Path) {
 }
 
 fn a_log_is_flushed_later(folder: &Path) {
-    let mut directory = LogDirectory::open(Disk::new(1), &folder.join("data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(Disk::new(1)), &folder.join("data")).unwrap();
     let partition = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
     let settings = Arc::new(LogSettings::default());
     let mut log = directory.create_log(&partition, TopicId(Uuid::ONE), settings, Now::default()).unwrap();

@@ -18,7 +18,7 @@ fn partition(index: i32) -> TopicPartition {
     TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(index))
 }
 
-fn append(log: &mut Log<Disk>, timestamp: i64, values: &[&str]) -> Offset {
+fn append(log: &mut Log, timestamp: i64, values: &[&str]) -> Offset {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for value in values {
         builder.push(Timestamp(timestamp), None, Some(value.as_bytes()), &[]);
@@ -29,7 +29,7 @@ fn append(log: &mut Log<Disk>, timestamp: i64, values: &[&str]) -> Offset {
     log.append(batch, LeaderEpoch(3), Origin::Client, Now::default()).unwrap().base_offset
 }
 
-fn read(log: &mut Log<Disk>, from: i64, bytes_max: u32) -> Result<Vec<(i64, String)>, ReadError> {
+fn read(log: &mut Log, from: i64, bytes_max: u32) -> Result<Vec<(i64, String)>, ReadError> {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max, at_least_one: true };
     let Some(span) = log.read(Offset(from), limits)? else { return Ok(Vec::new()) };
     let bytes = span.read().unwrap();
@@ -47,8 +47,8 @@ fn read(log: &mut Log<Disk>, from: i64, bytes_max: u32) -> Result<Vec<(i64, Stri
     Ok(records)
 }
 
-fn open(path: &Path) -> LogDirectory<Disk> {
-    LogDirectory::open(Disk::new(16), path).unwrap()
+fn open(path: &Path) -> LogDirectory {
+    LogDirectory::open(Arc::new(Disk::new(16)), path).unwrap()
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn what_was_appended_is_read_before_and_after_a_clean_stop() {
         assert_eq!(base, Offset(round * 3));
     }
     assert!(log.segment_count() > 3);
-    let check = |log: &mut Log<Disk>| {
+    let check = |log: &mut Log| {
         assert_eq!(log.log_end(), Offset(60));
         let mut next = 0;
         while next < 60 {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use ottla_api::{Apis, Hooks, Listener, ListenerRole};
+use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_config::broker::tiered::TieredConfig;
 use ottla_disk::Disk;
@@ -179,7 +180,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     Ok(Running { shell, accepting, beside, health })
 }
 
-fn announce_service(options: &Serve, node: &Node<Disk>, startup: Duration) {
+fn announce_service(options: &Serve, node: &Node, startup: Duration) {
     let (identity, millis) = (node.identity(), startup.as_millis() as u64);
     tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id.0, millis, "serving");
     if settings::uses_variables(options) {
@@ -230,7 +231,7 @@ async fn serve_listeners(
 }
 
 /// Forwards each configuration change to the parts of the shell that are created before the node.
-async fn announce_configs(node: Arc<Node<Disk>>, configs: watch::Sender<Arc<BrokerConfig>>) {
+async fn announce_configs(node: Arc<Node>, configs: watch::Sender<Arc<BrokerConfig>>) {
     loop {
         let known = Arc::clone(&configs.borrow());
         configs.send_replace(node.next_config(&known).await);
@@ -309,9 +310,11 @@ async fn open(
     store: Option<Arc<Monitored>>,
     files_budget: usize,
     may_format: bool,
-) -> Result<Arc<Node<Disk>>> {
+) -> Result<Arc<Node>> {
     let (disk, seed) = (Disk::new(files_budget), seed()?);
-    let (files, formatted, now) = (disk.clone(), config.clone(), runtime.now());
+    let files: Arc<dyn Files> = Arc::new(disk.clone());
+    let formatted = config.clone();
+    let now = runtime.now();
     let format = move || format_if_new(&files, &formatted, seed, now);
     if may_format
         && let Some(cluster_id) = tokio::task::spawn_blocking(format).await.context("format the log directories")??
@@ -322,8 +325,8 @@ async fn open(
     let store = store.map(|store| store as _);
     let metadata_log =
         Path::new(&config.quorum.metadata_log_dir).join(ottla_controller::metadata_partition().to_string());
-    Ok(Node::open(Setup { files: disk.with_reserve_for(metadata_log), config, seed, volumes, store, runtime, network })
-        .await?)
+    let files = Arc::new(disk.with_reserve_for(metadata_log));
+    Ok(Node::open(Setup { files, config, seed, volumes, store, runtime, network }).await?)
 }
 
 /// Returns the total size of a directory's volume, and the bytes available to an unprivileged process.

@@ -24,7 +24,7 @@ use crate::login::Client;
 use crate::metrics::Started;
 use crate::responses::Responses;
 use crate::send::send;
-use crate::shell::{OpenFile, Shell};
+use crate::shell::Shell;
 use crate::stream::Stream;
 use crate::tls::explain;
 
@@ -138,7 +138,7 @@ async fn requests(
 /// The sending side of a connection.
 struct Output<'a> {
     shell: &'a Shell,
-    owed: Responses<'a, OpenFile>,
+    owed: Responses<'a>,
     idle_max: Duration,
     /// The last request has acks=0. Its peer may disconnect while further records are still in the socket.
     outlives_peer: bool,
@@ -163,7 +163,7 @@ impl Output<'_> {
     }
 
     /// Sends an answer, and then waits for its throttle time.
-    async fn deliver(&mut self, stream: &mut Stream, answer: Answer<OpenFile>) -> Result<(), End> {
+    async fn deliver(&mut self, stream: &mut Stream, answer: Answer) -> Result<(), End> {
         let reply = match answer {
             Answer::Reply(reply) => reply,
             Answer::Silent { mute_ms } => return hold_back(mute_ms, self.idle_max).await.ok_or(None),
@@ -196,14 +196,14 @@ fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()
 }
 
 /// Handles a request, and reports it if the request log or tracing asks for it.
-fn traced(shell: &Shell, peer: &Peer, frame: &[u8], started: Started) -> Result<Handled<OpenFile>, String> {
+fn traced(shell: &Shell, peer: &Peer, frame: &[u8], started: Started) -> Result<Handled, String> {
     let Some(traced) = shell.tracer.begin(peer, frame, started.at) else { return guarded(shell, peer, frame) };
     guarded(shell, peer, frame).map(|handled| Handled { answer: traced.until(handled.answer), ..handled })
 }
 
 /// Handles a request. A panic closes this connection instead of ending the process, except in builds that abort on
 /// panic.
-fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Handled<OpenFile>, String> {
+fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Handled, String> {
     catch_unwind(AssertUnwindSafe(|| shell.apis.handle_pipelined(shell.clocks.now(), peer, frame))).map_err(|_panic| {
         shell.traffic.panics.fetch_add(1, Ordering::Relaxed);
         let key = frame.first_chunk().map_or(-1, |key| i16::from_be_bytes(*key));

@@ -1,8 +1,10 @@
 //! `ottla-broker format`: prepares the directories of a new node, with the same flags as Kafka's storage tool.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{Result, anyhow, bail};
+use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_disk::Disk;
 use ottla_node::{InitialVoter, InitialVoters};
@@ -54,7 +56,8 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
         ignore_formatted: options.ignore_formatted,
     };
     let clocks = Clocks::start();
-    let formatted = ottla_node::format(&Disk::new(64), &config, &format, seed()?, clocks.now())?;
+    let files: Arc<dyn Files> = Arc::new(Disk::new(64));
+    let formatted = ottla_node::format(&files, &config, &format, seed()?, clocks.now())?;
     if formatted.is_empty() {
         return Ok(vec!["All of the log directories are already formatted.".to_owned()]);
     }

@@ -17,7 +17,7 @@ use crate::connection::{Limits, unsent, why};
 use crate::frames::{Frame, Frames};
 use crate::random::random_bytes;
 use crate::send::send;
-use crate::shell::{OpenFile, Shell};
+use crate::shell::Shell;
 use crate::stream::Stream;
 
 /// The time limit for a login. An unfinished login counts against the connection limits.
@@ -40,7 +40,7 @@ enum Outcome {
     /// The client disconnected, or is disconnected for this reason.
     Gone(Option<String>),
     /// The login failed. The client gets this response after a delay.
-    Refused(Option<Reply<OpenFile>>, String),
+    Refused(Option<Reply>, String),
 }
 
 /// Authenticates the client of a new connection. Returns `None` if the client disconnects first.
@@ -174,7 +174,7 @@ async fn validate(shell: &Shell, peer: &Peer, credentials: &Unvalidated) -> Resu
 }
 
 /// Passes a frame to the login. A panic closes this connection instead of ending the process.
-fn take_on(shell: &Shell, peer: &Peer, login: &mut PendingLogin, frame: &[u8]) -> Result<Step<OpenFile>> {
+fn take_on(shell: &Shell, peer: &Peer, login: &mut PendingLogin, frame: &[u8]) -> Result<Step> {
     let (now, random) = (shell.clocks.now(), random_bytes()?);
     let step = catch_unwind(AssertUnwindSafe(|| shell.apis.log_in(now, peer, login, frame, random)));
     step.map_err(|_panic| {

@@ -17,7 +17,7 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use crate::random::random_bytes;
-use crate::shell::{OpenFile, Shell};
+use crate::shell::Shell;
 
 /// Chooses the requests that are reported.
 #[derive(Debug, Default)]
@@ -100,7 +100,7 @@ fn parent_of(header: &[u8]) -> Option<Parent> {
 
 impl Traced {
     /// Returns the same answer, and reports the request once that is ready.
-    pub(crate) fn until(mut self: Box<Self>, answer: MaybeReady<Answer<OpenFile>>) -> MaybeReady<Answer<OpenFile>> {
+    pub(crate) fn until(mut self: Box<Self>, answer: MaybeReady<Answer>) -> MaybeReady<Answer> {
         self.handling = self.start.elapsed();
         match answer {
             MaybeReady::Now(answer) => MaybeReady::Now(self.finish(answer)),
@@ -108,7 +108,7 @@ impl Traced {
         }
     }
 
-    fn finish(mut self, answer: Answer<OpenFile>) -> Answer<OpenFile> {
+    fn finish(mut self, answer: Answer) -> Answer {
         self.outcome = match &answer {
             Answer::Reply(reply) => Ok(reply.length()),
             Answer::Silent { .. } => Ok(0),

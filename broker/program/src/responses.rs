@@ -12,16 +12,16 @@ use ottla_waiting::MaybeReady;
 use crate::metrics::{RequestTimes, Started};
 
 /// A queue of answers, each available or pending.
-pub(crate) struct Responses<'a, D> {
-    queue: VecDeque<(MaybeReady<Answer<D>>, Started, usize)>,
+pub(crate) struct Responses<'a> {
+    queue: VecDeque<(MaybeReady<Answer>, Started, usize)>,
     /// The sum of their weights.
     weight: usize,
     /// Counts each request when its answer leaves the queue.
     times: &'a RequestTimes,
 }
 
-impl<'a, D> Responses<'a, D> {
-    pub(crate) fn new(times: &'a RequestTimes) -> Responses<'a, D> {
+impl<'a> Responses<'a> {
+    pub(crate) fn new(times: &'a RequestTimes) -> Responses<'a> {
         Responses { queue: VecDeque::new(), weight: 0, times }
     }
 
@@ -33,18 +33,18 @@ impl<'a, D> Responses<'a, D> {
         WEIGHT_MAX <= self.weight
     }
 
-    pub(crate) fn push(&mut self, answer: MaybeReady<Answer<D>>, started: Started, weight: usize) {
+    pub(crate) fn push(&mut self, answer: MaybeReady<Answer>, started: Started, weight: usize) {
         self.weight += weight;
         self.queue.push_back((answer, started, weight));
     }
 
     /// Waits for the oldest answer, and joins it with the replies behind it that are ready too. Never completes if the
     /// queue is empty. Dropping the future loses nothing.
-    pub(crate) fn next(&mut self) -> impl Future<Output = Answer<D>> {
+    pub(crate) fn next(&mut self) -> impl Future<Output = Answer> {
         poll_fn(|task| {
             let Some(mut answer) = self.pop_ready(task, |_| true) else { return Poll::Pending };
             if let Answer::Reply(reply) = &mut answer {
-                let is_plain = |next: &Answer<D>| matches!(next, Answer::Reply(next) if next.splices.is_empty());
+                let is_plain = |next: &Answer| matches!(next, Answer::Reply(next) if next.splices.is_empty());
                 while let Some(Answer::Reply(next)) = self.pop_ready(task, is_plain) {
                     reply.bytes.extend_from_slice(&next.bytes);
                     reply.mute_ms = reply.mute_ms.max(next.mute_ms);
@@ -55,7 +55,7 @@ impl<'a, D> Responses<'a, D> {
     }
 
     /// Removes the oldest answer if it is available and wanted.
-    fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer<D>) -> bool) -> Option<Answer<D>> {
+    fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer) -> bool) -> Option<Answer> {
         let (oldest, ..) = self.queue.front_mut()?;
         if let MaybeReady::Later(pending) = oldest
             && let Poll::Ready(answer) = pending.as_mut().poll(task)
@@ -83,12 +83,12 @@ mod tests {
 
     use super::*;
 
-    fn reply(byte: u8) -> Answer<()> {
+    fn reply(byte: u8) -> Answer {
         Answer::Reply(Reply { bytes: vec![byte], splices: Vec::new(), mute_ms: 0 })
     }
 
     /// Polls once, and returns the bytes to send. They are empty for an answer that is no reply.
-    fn ready(responses: &mut Responses<'_, ()>) -> Option<Vec<u8>> {
+    fn ready(responses: &mut Responses<'_>) -> Option<Vec<u8>> {
         match pin!(responses.next()).poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(Answer::Reply(reply)) => Some(reply.bytes),
             Poll::Ready(_) => Some(Vec::new()),

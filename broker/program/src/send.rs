@@ -39,18 +39,14 @@ const STALL_MAX: Duration = Duration::from_secs(60);
 const ENCRYPTED_BYTES: usize = 64 << 10;
 
 /// Sends a whole reply.
-pub(crate) async fn send<D: Descriptor + AsFd>(stream: &mut Stream, disks: &Disks, reply: Reply<D>) -> io::Result<()> {
+pub(crate) async fn send(stream: &mut Stream, disks: &Disks, reply: Reply) -> io::Result<()> {
     match stream {
         Stream::Plain(socket) => send_copying(socket.tcp(), disks, &reply, COPIED_BYTES_MAX).await,
         Stream::Tls(stream) => send_encrypted(stream, disks, &reply).await,
     }
 }
 
-async fn send_encrypted<D: Descriptor>(
-    stream: &mut TlsStream<Socket>,
-    disks: &Disks,
-    reply: &Reply<D>,
-) -> io::Result<()> {
+async fn send_encrypted(stream: &mut TlsStream<Socket>, disks: &Disks, reply: &Reply) -> io::Result<()> {
     if reply.splices.is_empty() {
         encrypt(stream, &reply.bytes).await?;
         return in_time(stream.flush()).await;
@@ -79,11 +75,11 @@ async fn add_bytes(stream: &mut TlsStream<Socket>, piece: &mut Vec<u8>, mut byte
 }
 
 /// Appends a span to a chunk, and sends the chunk whenever it is full.
-async fn add_span<D: Descriptor>(
+async fn add_span(
     stream: &mut TlsStream<Socket>,
     disks: &Disks,
     piece: &mut Vec<u8>,
-    splice: &Splice<D>,
+    splice: &Splice,
 ) -> io::Result<()> {
     let (mut position, end) = (splice.position, splice.position + u64::from(splice.length));
     while position < end {
@@ -111,16 +107,11 @@ async fn encrypt(stream: &mut TlsStream<Socket>, mut bytes: &[u8]) -> io::Result
     Ok(())
 }
 
-async fn send_copying<D: Descriptor + AsFd>(
-    stream: &TcpStream,
-    disks: &Disks,
-    reply: &Reply<D>,
-    copied_max: u64,
-) -> io::Result<()> {
+async fn send_copying(stream: &TcpStream, disks: &Disks, reply: &Reply, copied_max: u64) -> io::Result<()> {
     if reply.splices.is_empty() {
         return send_bytes(stream, &reply.bytes, SendFlags::empty()).await;
     }
-    let is_copied = |splice: &&Splice<D>| u64::from(splice.length) <= copied_max;
+    let is_copied = |splice: &&Splice| u64::from(splice.length) <= copied_max;
     let copied: usize = reply.splices.iter().filter(is_copied).map(|splice| splice.length as usize).sum();
     let (mut gathered, mut taken) = (Vec::with_capacity((reply.bytes.len() + copied).min(GATHERED_BYTES)), 0);
     for splice in &reply.splices {
@@ -141,10 +132,10 @@ async fn send_copying<D: Descriptor + AsFd>(
 }
 
 /// Appends part of a span to the buffer.
-async fn read_onto<D: Descriptor>(
+async fn read_onto(
     buffer: &mut Vec<u8>,
     disks: &Disks,
-    splice: &Splice<D>,
+    splice: &Splice,
     position: u64,
     length: usize,
 ) -> io::Result<()> {
@@ -158,7 +149,7 @@ async fn read_onto<D: Descriptor>(
 }
 
 /// Reads bytes on a thread of their disk.
-async fn fetch<D: Descriptor>(disks: &Disks, splice: &Splice<D>, position: u64, length: usize) -> io::Result<Vec<u8>> {
+async fn fetch(disks: &Disks, splice: &Splice, position: u64, length: usize) -> io::Result<Vec<u8>> {
     let reading = on_disk(disks, splice, move |file| {
         let mut bytes = vec![0; length];
         file.read_at(position, &mut bytes).map(|read| (read, bytes))
@@ -167,20 +158,20 @@ async fn fetch<D: Descriptor>(disks: &Disks, splice: &Splice<D>, position: u64, 
     if read < length { Err(short(splice)) } else { Ok(bytes) }
 }
 
-async fn on_disk<D: Descriptor, T: Send + 'static>(
+async fn on_disk<T: Send + 'static>(
     disks: &Disks,
-    splice: &Splice<D>,
-    read: impl FnOnce(&D) -> Result<T, FileError> + Send + 'static,
+    splice: &Splice,
+    read: impl FnOnce(&dyn Descriptor) -> Result<T, FileError> + Send + 'static,
 ) -> io::Result<T> {
     let file = splice.descriptor.clone();
-    let reading = disks.run_cancellable(splice.disk, Work::Read, move || read(&file));
+    let reading = disks.run_cancellable(splice.disk, Work::Read, move || read(&*file));
     let hangs = |_elapsed| io::Error::new(io::ErrorKind::TimedOut, "the disk did not return the records for a minute");
     tokio::time::timeout(STALL_MAX, reading).await.map_err(hangs)?.map_err(io::Error::other)
 }
 
 /// Returns whether a range of a file is in the page cache, judging by samples. Its ends alone say little, because the
 /// lookup of a span has just read them.
-fn is_cached<D: Descriptor>(splice: &Splice<D>, position: u64, length: usize) -> io::Result<bool> {
+fn is_cached(splice: &Splice, position: u64, length: usize) -> io::Result<bool> {
     let last = position + length as u64 - 1;
     for place in (position..last).step_by(PROBED_BYTES.min(length.div_ceil(2))).chain([last]) {
         if splice.descriptor.read_cached(place, &mut [0]).map_err(io::Error::other)?.is_none() {
@@ -190,7 +181,7 @@ fn is_cached<D: Descriptor>(splice: &Splice<D>, position: u64, length: usize) ->
     Ok(true)
 }
 
-fn short<D>(splice: &Splice<D>) -> io::Error {
+fn short(splice: &Splice) -> io::Error {
     let Splice { position, length, .. } = splice;
     io::Error::new(
         io::ErrorKind::UnexpectedEof,
@@ -207,7 +198,8 @@ async fn send_bytes(stream: &TcpStream, mut bytes: &[u8], flags: SendFlags) -> i
     Ok(())
 }
 
-async fn send_file<D: Descriptor + AsFd>(stream: &TcpStream, disks: &Disks, splice: &Splice<D>) -> io::Result<()> {
+async fn send_file(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Result<()> {
+    let file = splice.descriptor.fd().expect("the program uses real files");
     let (mut position, mut cached_to) = (splice.position, splice.position);
     let end = splice.position + u64::from(splice.length);
     while position < end {
@@ -221,7 +213,7 @@ async fn send_file<D: Descriptor + AsFd>(stream: &TcpStream, disks: &Disks, spli
         let count = (cached_to - position) as usize;
         let attempt = || {
             let mut from = position;
-            Ok(rustix::fs::sendfile(stream.as_fd(), splice.descriptor.as_fd(), Some(&mut from), count)?)
+            Ok(rustix::fs::sendfile(stream.as_fd(), file, Some(&mut from), count)?)
         };
         match writing(stream, attempt).await? {
             0 => return Err(short(splice)),

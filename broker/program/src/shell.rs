@@ -5,9 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ottla_api::{Apis, DescriptorOf, Reports};
+use ottla_api::{Apis, Reports};
 use ottla_config::broker::tiered::STORE_FAILURES;
-use ottla_disk::Disk;
 use ottla_external::Services;
 use ottla_node::Node;
 use ottla_objects::Monitored;
@@ -19,9 +18,6 @@ use crate::frames::{BUDGET_BYTES, Pool};
 use crate::metrics::RequestTimes;
 use crate::request_trace::Tracer;
 use crate::tls::Stores;
-
-/// The open file of a span.
-pub(crate) type OpenFile = DescriptorOf<Disk>;
 
 /// Both clocks of this process.
 #[derive(Clone, Copy, Debug)]
@@ -49,8 +45,8 @@ impl Clocks {
 /// The state that all tasks share.
 #[derive(Debug)]
 pub(crate) struct Shell {
-    pub(crate) apis: Arc<Apis<Disk>>,
-    pub(crate) node: Arc<Node<Disk>>,
+    pub(crate) apis: Arc<Apis>,
+    pub(crate) node: Arc<Node>,
     pub(crate) disks: Disks,
     pub(crate) clocks: Clocks,
     pub(crate) pool: Arc<Pool>,
@@ -93,7 +89,7 @@ pub(crate) struct Traffic {
 
 impl Shell {
     pub(crate) fn new(
-        apis: Arc<Apis<Disk>>,
+        apis: Arc<Apis>,
         disks: Disks,
         clocks: Clocks,
         audit: AuditLog,

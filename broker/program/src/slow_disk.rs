@@ -2,14 +2,15 @@
 
 use std::io::IoSlice;
 use std::ops::Range;
+use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
-use ottla_commit_log::{Descriptor, Entry, FileError, FileMetadata, Files, LogFile};
+use ottla_commit_log::{Descriptor, Entry, FileError, FileMetadata, Files, HeldLock, LogFile};
 use ottla_config::{BrokerConfig, Properties};
-use ottla_disk::{DirectoryLock, Disk, Handle, OpenFile};
+use ottla_disk::Disk;
 use ottla_node::{Node, Setup, format_if_new};
 use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions};
@@ -46,7 +47,7 @@ struct SlowDisk {
     gate: Arc<(Mutex<Hangs>, Condvar)>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct SlowFile<T> {
     file: T,
     path: PathBuf,
@@ -75,16 +76,13 @@ impl SlowDisk {
 }
 
 impl Files for SlowDisk {
-    type File = SlowFile<Handle>;
-    type Lock = DirectoryLock;
-
-    fn file(&self, path: &Path) -> SlowFile<Handle> {
-        self.wrap(path, self.disk.file(path))
+    fn file(&self, path: &Path) -> Arc<dyn LogFile> {
+        Arc::new(self.wrap(path, self.disk.file(path)))
     }
 
-    fn create(&self, path: &Path) -> Result<SlowFile<Handle>, FileError> {
+    fn create(&self, path: &Path) -> Result<Arc<dyn LogFile>, FileError> {
         self.pass(path, false);
-        Ok(self.wrap(path, self.disk.create(path)?))
+        Ok(Arc::new(self.wrap(path, self.disk.create(path)?)))
     }
 
     fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {
@@ -122,23 +120,23 @@ impl Files for SlowDisk {
         self.disk.sync_folder(folder)
     }
 
-    fn sync_together(&self, lock: &DirectoryLock, folders: &[&Path]) -> Result<bool, FileError> {
-        folders.iter().for_each(|folder| self.pass(folder, true));
-        self.disk.sync_together(lock, folders)
-    }
-
     fn memory(&self) -> Option<String> {
         self.disk.memory()
     }
 
-    fn lock(&self, path: &Path) -> Result<DirectoryLock, FileError> {
-        self.disk.lock(path)
+    fn lock(&self, path: &Path) -> Result<Box<dyn HeldLock>, FileError> {
+        Ok(Box::new(self.wrap(path, self.disk.lock(path)?)))
     }
 }
 
-impl LogFile for SlowFile<Handle> {
-    type Descriptor = SlowFile<OpenFile>;
+impl HeldLock for SlowFile<Box<dyn HeldLock>> {
+    fn sync_together(&self, folders: &[&Path]) -> Result<bool, FileError> {
+        folders.iter().for_each(|folder| self.disk.pass(folder, true));
+        self.file.sync_together(folders)
+    }
+}
 
+impl LogFile for SlowFile<Arc<dyn LogFile>> {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
         self.disk.pass(&self.path, false);
         self.file.read_at(position, buffer)
@@ -172,13 +170,13 @@ impl LogFile for SlowFile<Handle> {
         self.file.unreadable()
     }
 
-    fn descriptor(&self) -> Result<SlowFile<OpenFile>, FileError> {
+    fn descriptor(&self) -> Result<Arc<dyn Descriptor>, FileError> {
         self.disk.pass(&self.path, false);
-        Ok(self.disk.wrap(&self.path, self.file.descriptor()?))
+        Ok(Arc::new(self.disk.wrap(&self.path, self.file.descriptor()?)))
     }
 }
 
-impl Descriptor for SlowFile<OpenFile> {
+impl Descriptor for SlowFile<Arc<dyn Descriptor>> {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
         self.disk.pass(&self.path, false);
         self.file.read_at(position, buffer)
@@ -192,10 +190,14 @@ impl Descriptor for SlowFile<OpenFile> {
         self.disk.pass(&self.path, true);
         self.file.sync()
     }
+
+    fn fd(&self) -> Option<BorrowedFd<'_>> {
+        self.file.fd()
+    }
 }
 
 struct Broker {
-    apis: Arc<Apis<SlowDisk>>,
+    apis: Arc<Apis>,
     disk: SlowDisk,
     threads: Arc<Threads>,
     peer: Peer,
@@ -218,10 +220,11 @@ impl Broker {
         let config = BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0;
         let disk = SlowDisk { disk: Disk::new(64), slow, gate: Arc::default() };
         let threads = Threads::new(Clocks::start(), 2).unwrap();
-        format_if_new(&disk, &config, 7, threads.now()).unwrap();
+        let files: Arc<dyn Files> = Arc::new(disk.clone());
+        format_if_new(&files, &config, 7, threads.now()).unwrap();
         let runtime = Arc::clone(&threads) as Arc<dyn Runtime>;
         let network = Arc::new(Alone);
-        let setup = Setup { files: disk.clone(), config, seed: 9, volumes: None, store: None, runtime, network };
+        let setup = Setup { files, config, seed: 9, volumes: None, store: None, runtime, network };
         let node = Node::start(setup).await.unwrap();
         let listener = Arc::new(Listener { name: "PLAINTEXT".to_owned(), role: ListenerRole::Broker });
         let peer = Peer::new(Principal::anonymous(), ([127, 0, 0, 1], 40_000).into(), listener);

@@ -1,6 +1,6 @@
 //! Encodes requests and decodes responses for the simulated clients, and builds and verifies their record batches.
 
-use ottla_api::{DescriptorOf, Reply};
+use ottla_api::Reply;
 use ottla_commit_log::Descriptor;
 use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression, Decompressor, batches};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
@@ -8,7 +8,6 @@ use ottla_wire::frame::request_frame;
 use ottla_wire::{ApiKey, Message, Reader, ResponseHeader};
 
 use crate::broken;
-use crate::disk::SimulatedDisk;
 use crate::model::{Found, Kept, Violation};
 
 /// Encodes a request frame without its length prefix.
@@ -28,7 +27,7 @@ pub(crate) fn frame_of<'a, M: Message<'a>>(client_id: &str, request: &M, version
 ///
 /// # Errors
 /// If the length prefix is wrong, or a span extends past the end of its file.
-pub(crate) fn whole(reply: &Reply<DescriptorOf<SimulatedDisk>>) -> Kept<Option<Vec<u8>>> {
+pub(crate) fn whole(reply: &Reply) -> Kept<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     let mut sent = 0;
     for splice in &reply.splices {

@@ -226,7 +226,7 @@ impl Cluster {
     /// Restarts the nodes that report a failure, as an administrator would, and those whose disk only a restart repairs.
     pub fn restart_refused(&mut self) {
         for place in 0..self.len() {
-            let is_unhealthy = |node: &Arc<Node<SimulatedDisk>>| {
+            let is_unhealthy = |node: &Arc<Node>| {
                 node.failure().is_some() || node.replicas.directories().iter().any(|one| one.failure().is_some())
             };
             if self.members[place].disk.is_broken() || self.node(place).is_some_and(is_unhealthy) {
@@ -331,7 +331,7 @@ impl Cluster {
     }
 
     /// Returns the node, if its process is running and has opened its directories.
-    pub fn node(&self, place: usize) -> Option<&Arc<Node<SimulatedDisk>>> {
+    pub fn node(&self, place: usize) -> Option<&Arc<Node>> {
         self.members[place].apis.as_ref().map(|apis| apis.node())
     }
 

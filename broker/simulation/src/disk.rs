@@ -12,4 +12,4 @@ pub mod files;
 pub mod image;
 
 pub use fault::{DishonestSyncs, Fault, Refusal};
-pub use files::{SimulatedDescriptor, SimulatedDisk, SimulatedFile};
+pub use files::SimulatedDisk;

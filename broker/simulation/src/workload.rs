@@ -3,12 +3,11 @@
 
 use std::fmt;
 
-use ottla_api::{Answer, DescriptorOf};
+use ottla_api::Answer;
 use ottla_vocabulary::Instant;
 use ottla_waiting::simulation::Outcome;
 
 use crate::asking;
-use crate::disk::SimulatedDisk;
 use crate::model::{Fate, Kept};
 pub use crate::question::Question;
 use crate::question::Write;
@@ -32,7 +31,7 @@ pub struct Waiting {
     /// Its correlation id.
     pub number: i32,
     /// The future response.
-    pub answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
+    pub answer: Outcome<Answer>,
     /// The request.
     pub question: Question,
     /// When it was sent.

@@ -11,7 +11,7 @@ mod process;
 
 use std::sync::Arc;
 
-use ottla_api::{Answer, Apis, DescriptorOf, Listener, ListenerRole, Peer, Reply};
+use ottla_api::{Answer, Apis, Listener, ListenerRole, Peer, Reply};
 use ottla_metadata::Image;
 use ottla_node::Node;
 use ottla_vocabulary::{Duration, Instant, Now, Principal, Timestamp};
@@ -62,7 +62,7 @@ pub struct World {
     pub(crate) random: Random,
     pub(crate) disk: SimulatedDisk,
     /// The node with its APIs, while its process lives.
-    pub(crate) apis: Option<Arc<Apis<SimulatedDisk>>>,
+    pub(crate) apis: Option<Arc<Apis>>,
     pub(crate) runtime: Simulated,
     pub(crate) now: Now,
     pub(crate) model: Model,
@@ -216,7 +216,7 @@ impl World {
     }
 
     /// Returns the node, if its process is running.
-    pub(crate) fn node(&self) -> Option<&Arc<Node<SimulatedDisk>>> {
+    pub(crate) fn node(&self) -> Option<&Arc<Node>> {
         self.apis.as_ref().map(|apis| apis.node())
     }
 
@@ -260,13 +260,7 @@ impl World {
         self.take_answer(client, number, &question, answer)
     }
 
-    fn take_answer(
-        &mut self,
-        client: usize,
-        number: i32,
-        question: &Question,
-        answer: Answer<DescriptorOf<SimulatedDisk>>,
-    ) -> Kept {
+    fn take_answer(&mut self, client: usize, number: i32, question: &Question, answer: Answer) -> Kept {
         match answer {
             Answer::Reply(reply) => self.reply(client, number, question, &reply),
             Answer::Silent { .. } => Ok(()),
@@ -281,7 +275,7 @@ impl World {
     ///
     /// # Errors
     /// When there is no answer.
-    pub(crate) fn handle_at_once(&mut self, question: &Question) -> Kept<Option<Reply<DescriptorOf<SimulatedDisk>>>> {
+    pub(crate) fn handle_at_once(&mut self, question: &Question) -> Kept<Option<Reply>> {
         let Some(apis) = self.apis.clone() else { return Ok(None) };
         self.known = Known::default(); // any disk failure since the start may explain an error
         let answer = self.runtime.start(apis.handle(self.now, &self.peer, &question.frame(0)).get());
@@ -298,13 +292,7 @@ impl World {
         broken!("{question} is not answered within 10 s")
     }
 
-    fn reply(
-        &mut self,
-        client: usize,
-        number: i32,
-        question: &Question,
-        reply: &Reply<DescriptorOf<SimulatedDisk>>,
-    ) -> Kept {
+    fn reply(&mut self, client: usize, number: i32, question: &Question, reply: &Reply) -> Kept {
         self.tally.answers += 1;
         match asking::whole(reply)? {
             Some(bytes) => self.answered(client, number, question, &bytes),

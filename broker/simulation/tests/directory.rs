@@ -23,15 +23,15 @@ fn flights(index: i32) -> TopicPartition {
     TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(index))
 }
 
-fn open(disk: &SimulatedDisk) -> LogDirectory<SimulatedDisk> {
-    LogDirectory::open(disk.clone(), Path::new("/data")).unwrap()
+fn open(disk: &SimulatedDisk) -> LogDirectory {
+    LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap()
 }
 
-fn create(directory: &mut LogDirectory<SimulatedDisk>, index: i32, topic: TopicId) -> Log<SimulatedDisk> {
+fn create(directory: &mut LogDirectory, index: i32, topic: TopicId) -> Log {
     directory.create_log(&flights(index), topic, settings(), Now::default()).unwrap()
 }
 
-fn find(directory: &mut LogDirectory<SimulatedDisk>, index: i32) -> Log<SimulatedDisk> {
+fn find(directory: &mut LogDirectory, index: i32) -> Log {
     directory.open_log(&flights(index), settings(), Now::default()).unwrap().0
 }
 
@@ -46,7 +46,7 @@ fn checkpointed(disk: &SimulatedDisk, file: &str) -> Vec<(i32, i64)> {
 }
 
 /// Appends `count` records, one per batch.
-fn append(log: &mut Log<SimulatedDisk>, count: usize) {
+fn append(log: &mut Log, count: usize) {
     for _ in 0..count {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.push(Timestamp(1000), None, Some(b"a flight"), &[]);
@@ -82,7 +82,7 @@ fn a_topic_created_again_inherits_no_checkpoint() {
 fn what_is_checkpointed_of_a_log_stays_while_it_is_not_opened_and_goes_with_its_folder() {
     let disk = SimulatedDisk::new(1);
     let mut directory = open(&disk);
-    let mut logs: Vec<Log<SimulatedDisk>> = (0..3).map(|index| create(&mut directory, index, FIRST)).collect();
+    let mut logs: Vec<Log> = (0..3).map(|index| create(&mut directory, index, FIRST)).collect();
     let partitions = [flights(0), flights(1), flights(2)];
     for log in &mut logs {
         append(log, 20);
@@ -182,7 +182,7 @@ fn only_what_a_creation_left_is_taken_for_unused() {
 fn a_large_topic_is_deleted_with_one_sync_before_the_first_file_goes() {
     let disk = SimulatedDisk::new(1);
     let mut directory = open(&disk);
-    let logs: Vec<Log<SimulatedDisk>> = (0..50).map(|index| create(&mut directory, index, FIRST)).collect();
+    let logs: Vec<Log> = (0..50).map(|index| create(&mut directory, index, FIRST)).collect();
     disk.story();
     let mut doomed = Vec::new();
     for (index, log) in (0..).zip(logs) {
@@ -257,7 +257,7 @@ fn removed_segments_leave_the_disk_while_the_log_goes_on() {
 #[test]
 fn a_life_is_remembered_until_something_that_was_written_in_it_may_be_lost() {
     let life = Uuid([9; 16]);
-    let lived = |end: &dyn Fn(&SimulatedDisk, Log<SimulatedDisk>) -> SimulatedDisk| {
+    let lived = |end: &dyn Fn(&SimulatedDisk, Log) -> SimulatedDisk| {
         let disk = SimulatedDisk::new(1);
         let mut directory = open(&disk);
         directory.begin_incarnation(life).unwrap();
@@ -269,7 +269,7 @@ fn a_life_is_remembered_until_something_that_was_written_in_it_may_be_lost() {
     assert!(lived(&|disk, _| disk.after_kill(2)));
     assert!(!lived(&|disk, _| disk.after_power_loss(2)));
     for close in [false, true] {
-        let fail = |disk: &SimulatedDisk, mut log: Log<SimulatedDisk>| {
+        let fail = |disk: &SimulatedDisk, mut log: Log| {
             disk.set_syncs_fail(true);
             let refused = if close { log.close(Now::default()).map(drop) } else { log.flush() };
             refused.unwrap_err();
@@ -339,7 +339,7 @@ fn only_garbled_log_starts_keep_a_directory_closed() {
         let disk = SimulatedDisk::new(1);
         drop(open(&disk));
         replace_whole(&disk, &Path::new("/data").join(name), b"0\n2\nflights 0 7\n", Durability::Synced).unwrap();
-        LogDirectory::open(disk.after_kill(1), Path::new("/data")).err().map(|error| error.to_string())
+        LogDirectory::open(Arc::new(disk.after_kill(1)), Path::new("/data")).err().map(|error| error.to_string())
     };
     assert_eq!([RECOVERY_POINTS, HIGH_WATERMARKS, CLEANER_OFFSETS].map(refusal), [None, None, None]);
     assert!(refusal(LOG_STARTS).unwrap().contains("there are 1 entries; correct the file, or delete it"));

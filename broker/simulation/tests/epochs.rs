@@ -30,13 +30,13 @@ fn epochs_begin_where_they_began_after_a_full_disk_refused_the_next_ones() {
     let (disk, now) = (SimulatedDisk::new(1), Now::default());
     let flights = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
     let settings = Arc::new(LogSettings::default());
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&flights, TopicId(Uuid::ONE), Arc::clone(&settings), now).unwrap();
     log.append_replicated(&batches(0, &[1, 2, 2]), now).unwrap();
     let more = batches(3, &[2, 3, 4]);
     disk.set_capacity(Some(disk.used() + 60)); // enough for the file of epochs
     log.append_replicated(&more, now).unwrap_err();
-    let ends = |log: &ottla_commit_log::Log<SimulatedDisk>| {
+    let ends = |log: &ottla_commit_log::Log| {
         [1, 2, 3, 4].map(|epoch| log.epoch_end_offset(LeaderEpoch(epoch)).map(|(epoch, end)| (epoch.0, end.0)))
     };
     assert_eq!(ends(&log), [Some((1, 1)), Some((2, 3)), None, None]);
@@ -45,6 +45,6 @@ fn epochs_begin_where_they_began_after_a_full_disk_refused_the_next_ones() {
     let expected = [(1, 1), (2, 4), (3, 5), (4, 6)].map(Some);
     assert_eq!(ends(&log), expected);
     let disk = disk.after_kill(2);
-    let mut directory = LogDirectory::open(disk, Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk), Path::new("/data")).unwrap();
     assert_eq!(ends(&directory.open_log(&flights, settings, now).unwrap().0), expected);
 }

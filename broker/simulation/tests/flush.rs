@@ -13,11 +13,11 @@ use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
 
-fn append(log: &mut Log<SimulatedDisk>, epoch: i32) {
+fn append(log: &mut Log, epoch: i32) {
     append_value(log, epoch, b"a flight");
 }
 
-fn append_value(log: &mut Log<SimulatedDisk>, epoch: i32, value: &[u8]) {
+fn append_value(log: &mut Log, epoch: i32, value: &[u8]) {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(1000), None, Some(value), &[]);
     let bytes = builder.finish().unwrap();
@@ -27,9 +27,9 @@ fn append_value(log: &mut Log<SimulatedDisk>, epoch: i32, value: &[u8]) {
 }
 
 /// Creates a log with one unsynced record.
-fn unsynced() -> (SimulatedDisk, Log<SimulatedDisk>) {
+fn unsynced() -> (SimulatedDisk, Log) {
     let disk = SimulatedDisk::new(1);
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     let partition = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
     let settings = Arc::new(LogSettings::default());
     let mut log = directory.create_log(&partition, TopicId(Uuid::ONE), settings, Now::default()).unwrap();
@@ -38,7 +38,7 @@ fn unsynced() -> (SimulatedDisk, Log<SimulatedDisk>) {
 }
 
 /// Runs a flush whose syncs fail, and discards its outcome. As on Linux, later syncs succeed.
-fn fail_unnoticed(disk: &SimulatedDisk, work: FlushWork<SimulatedDisk>) {
+fn fail_unnoticed(disk: &SimulatedDisk, work: FlushWork) {
     disk.set_syncs_fail(true);
     drop(work.run());
     disk.set_syncs_fail(false);
@@ -93,7 +93,7 @@ fn what_was_replaced_during_a_flush_is_synced_by_the_next() {
 }
 
 /// Appends until a write-back is due. Returns the number of mebibytes appended, and the work.
-fn append_until_write_back(log: &mut Log<SimulatedDisk>) -> (usize, FlushWork<SimulatedDisk>) {
+fn append_until_write_back(log: &mut Log) -> (usize, FlushWork) {
     let mebibyte = vec![7; 1 << 20];
     for count in 1..100 {
         append_value(log, 0, &mebibyte);
@@ -128,7 +128,7 @@ fn a_flush_that_a_move_overtook_says_nothing_of_the_new_log() {
     let (disk, mut log) = unsynced();
     let work = log.begin_flush().unwrap().unwrap();
     let partition = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
-    let other = LogDirectory::open(disk, Path::new("/other")).unwrap();
+    let other = LogDirectory::open(Arc::new(disk), Path::new("/other")).unwrap();
     let settings = Arc::new(LogSettings::default());
     let mut copy = other.begin_copy(&partition, TopicId(Uuid::ONE), settings, Uuid([2; 16]), Now::default()).unwrap();
     append(&mut copy.log, 0);

@@ -29,7 +29,7 @@ fn batch(offset: i64) -> Vec<u8> {
 /// Creates an unsynced log with these records, two per segment.
 fn log_of(offsets: impl IntoIterator<Item = i64>) -> SimulatedDisk {
     let disk = SimulatedDisk::new(1);
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&flights(), TopicId(Uuid::ONE), settings(), Now::default()).unwrap();
     for offset in offsets {
         log.append_replicated(&batch(offset), Now::default()).unwrap();
@@ -41,8 +41,8 @@ fn settings() -> Arc<LogSettings> {
     Arc::new(LogSettings { segment_bytes: 2 * batch(0).len() as u32, ..LogSettings::default() })
 }
 
-fn open(disk: &SimulatedDisk) -> Log<SimulatedDisk> {
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+fn open(disk: &SimulatedDisk) -> Log {
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     directory.open_log(&flights(), settings(), Now::default()).unwrap().0
 }
 
@@ -89,7 +89,7 @@ fn a_log_goes_on_behind_a_leap_of_its_offsets() {
 #[test]
 fn batches_that_came_together_are_divided_among_small_segments() {
     let disk = SimulatedDisk::new(1);
-    let mut directory = LogDirectory::open(disk, Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&flights(), TopicId(Uuid::ONE), settings(), Now::default()).unwrap();
     let together = (0..7).flat_map(batch).collect::<Vec<u8>>();
     log.append_replicated(&together, Now::default()).unwrap();

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ottla_api::served::is_served;
 use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
+use ottla_commit_log::Files;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::Disk;
 use ottla_node::{Node, Setup, format_if_new};
@@ -31,7 +32,7 @@ transaction.state.log.num.partitions=1";
 
 /// A running node with the topic [`TARGET`] and a group coordinator.
 pub(crate) struct TestNode {
-    pub(crate) apis: Arc<Apis<Disk>>,
+    pub(crate) apis: Arc<Apis>,
     pub(crate) runtime: Simulated,
     _folder: TempDir,
 }
@@ -42,7 +43,8 @@ impl TestNode {
         let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a temporary folder");
         let properties = Properties::parse(&format!("{PROPERTIES}\n{LOGINS}\nlog.dirs={}", folder.path().display()));
         let config = BrokerConfig::load(&properties.expect("valid syntax")).expect("a valid configuration").0;
-        let (files, runtime) = (Disk::new(64), Simulated::new(1));
+        let files: Arc<dyn Files> = Arc::new(Disk::new(64));
+        let runtime = Simulated::new(1);
         runtime.set_wall(Timestamp(1_700_000_000_000));
         format_if_new(&files, &config, 7, runtime.now()).expect("an empty folder can be formatted");
         let setup = Setup {

@@ -25,8 +25,8 @@ const LASTING: Duration = Duration::from_secs(2);
 /// A request's buffer. The actor must own what it appends.
 type Frame = Arc<Vec<u8>>;
 
-fn log(folder: &Path) -> Result<Log<Disk>> {
-    let mut directory = LogDirectory::open(Disk::new(16), folder)?;
+fn log(folder: &Path) -> Result<Log> {
+    let mut directory = LogDirectory::open(Arc::new(Disk::new(16)), folder)?;
     let partition = TopicPartition::new(TopicName::new("flights")?, PartitionIndex(0));
     Ok(directory.create_log(&partition, TopicId(Uuid::ONE), Arc::new(LogSettings::default()), Now::default())?)
 }
@@ -44,7 +44,7 @@ fn check(frame: &[u8]) -> BatchView<'_> {
     batch
 }
 
-fn append(log: &mut Log<Disk>, batch: &BatchView<'_>) -> Offset {
+fn append(log: &mut Log, batch: &BatchView<'_>) -> Offset {
     let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
     log.append(new, LeaderEpoch(0), Origin::Client, Now::default()).expect("the disk takes it").base_offset
 }
@@ -74,7 +74,7 @@ where
     f64::from(count) / began.elapsed().as_secs_f64()
 }
 
-fn by_lock(runtime: &Runtime, log: Log<Disk>, frame: Frame) -> f64 {
+fn by_lock(runtime: &Runtime, log: Log, frame: Frame) -> f64 {
     let log = Arc::new(Mutex::new(log));
     rate(runtime, move || {
         let (log, frame) = (Arc::clone(&log), Arc::clone(&frame));
@@ -85,7 +85,7 @@ fn by_lock(runtime: &Runtime, log: Log<Disk>, frame: Frame) -> f64 {
     })
 }
 
-fn by_mailbox(runtime: &Runtime, mut log: Log<Disk>, frame: Frame) -> f64 {
+fn by_mailbox(runtime: &Runtime, mut log: Log, frame: Frame) -> f64 {
     let (mailbox, mut letters) = mpsc::channel::<(Frame, oneshot::Sender<Offset>)>(1024);
     runtime.spawn(async move {
         while let Some((frame, answer)) = letters.recv().await {

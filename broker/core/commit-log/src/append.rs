@@ -11,7 +11,7 @@ use ottla_records::{BatchError, BatchHeader, BatchView, stored_batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::epoch_history::EpochHistory;
-use crate::files::{FileError, FileFault, Files, LogFile};
+use crate::files::{FileError, FileFault};
 use crate::log::Log;
 use crate::producer_state::{Marker, Origin, ProducerRefusal, Verdict};
 use crate::segment::{AppendFault, BatchSummary};
@@ -83,7 +83,7 @@ pub enum AppendError {
     },
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Appends a batch as the leader of `epoch`.
     ///
     /// # Errors
@@ -221,7 +221,7 @@ impl<F: Files> Log<F> {
             return active.append(place, slices, summaries);
         }
         let (index, length) = active.open_transaction_index(place)?;
-        let written = match transaction_index::append_all(&index, length, aborted) {
+        let written = match transaction_index::append_all(&*index, length, aborted) {
             Ok(()) => active.append(place, slices, summaries),
             // The file could not be opened, so there is nothing to truncate.
             Err(error) if error.fault == FileFault::Descriptors => return Err(error.into()),

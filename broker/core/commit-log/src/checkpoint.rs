@@ -79,7 +79,7 @@ pub(crate) fn parse<T>(path: &Path, text: &[u8], entry: impl Fn(&str) -> Option<
 ///
 /// # Errors
 /// If the file cannot be read or is malformed.
-pub fn read_offsets<F: Files>(files: &F, path: &Path) -> Result<BTreeMap<TopicPartition, Offset>, CheckpointError> {
+pub fn read_offsets(files: &dyn Files, path: &Path) -> Result<BTreeMap<TopicPartition, Offset>, CheckpointError> {
     let Some(text) = read_whole(files, path, BYTES_MAX)? else { return Ok(BTreeMap::new()) };
     if !text.is_empty() && text.iter().all(|byte| *byte == 0) {
         return Err(CheckpointError::Zeroed { path: path.display().to_string() });
@@ -99,8 +99,8 @@ pub fn read_offsets<F: Files>(files: &F, path: &Path) -> Result<BTreeMap<TopicPa
 ///
 /// # Errors
 /// On an I/O error. The file then has either its old or its new content.
-pub fn write_offsets<F: Files>(
-    files: &F,
+pub fn write_offsets(
+    files: &dyn Files,
     path: &Path,
     offsets: &BTreeMap<TopicPartition, Offset>,
 ) -> Result<(), FileError> {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ottla_vocabulary::BrokerEpoch;
 
-use crate::files::{FileError, Files, LogFile, read_whole};
+use crate::files::{FileError, Files, read_whole};
 use crate::layout::CLEAN_SHUTDOWN;
 
 /// One short line.
@@ -23,7 +23,7 @@ pub struct CleanShutdown {
 ///
 /// # Errors
 /// On an I/O error.
-pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<CleanShutdown>, FileError> {
+pub fn read(files: &dyn Files, directory: &Path) -> Result<Option<CleanShutdown>, FileError> {
     let text = read_whole(files, &directory.join(CLEAN_SHUTDOWN), BYTES_MAX)?;
     Ok(text.map(|text| CleanShutdown { broker_epoch: str::from_utf8(&text).ok().and_then(parse) }))
 }
@@ -32,7 +32,7 @@ pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<CleanShutdow
 ///
 /// # Errors
 /// On an I/O error.
-pub fn remove<F: Files>(files: &F, directory: &Path) -> Result<(), FileError> {
+pub fn remove(files: &dyn Files, directory: &Path) -> Result<(), FileError> {
     files.remove(&directory.join(CLEAN_SHUTDOWN))?;
     files.sync_folder(directory)
 }
@@ -41,7 +41,7 @@ pub fn remove<F: Files>(files: &F, directory: &Path) -> Result<(), FileError> {
 ///
 /// # Errors
 /// On an I/O error.
-pub fn write<F: Files>(files: &F, directory: &Path, broker_epoch: BrokerEpoch) -> Result<(), FileError> {
+pub fn write(files: &dyn Files, directory: &Path, broker_epoch: BrokerEpoch) -> Result<(), FileError> {
     let file = files.create(&directory.join(CLEAN_SHUTDOWN))?;
     file.write_at(0, &[IoSlice::new(render(broker_epoch).as_bytes())])?;
     file.sync()?;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset};
 
-use crate::files::{Descriptor, FileError, Files};
+use crate::files::FileError;
 use crate::log::Log;
 use crate::log_directory::LogDirectory;
 use crate::positions::LogPositions;
@@ -17,12 +17,12 @@ use crate::segment::{INDEXES, Segment};
 
 /// A log whose files are complete, but may not be durable yet.
 #[derive(Debug)]
-pub struct ClosingLog<F: Files> {
-    log: Box<Log<F>>,
+pub struct ClosingLog {
+    log: Box<Log>,
     is_synced: bool,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Closes the log, and returns its end offset.
     ///
     /// # Errors
@@ -35,7 +35,7 @@ impl<F: Files> Log<F> {
     ///
     /// # Errors
     /// As [`Log::close`].
-    pub fn begin_close(mut self) -> Result<ClosingLog<F>, FileError> {
+    pub fn begin_close(mut self) -> Result<ClosingLog, FileError> {
         self.check_writable()?;
         self.write_last_files().map_err(|error| self.noted(error))?;
         self.segments.iter_mut().for_each(Segment::release);
@@ -62,19 +62,19 @@ impl<F: Files> Log<F> {
     }
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Syncs closing logs of this directory with one call, if its disk can. A failure fails them all.
-    pub fn sync_closing<'l>(&self, logs: impl IntoIterator<Item = &'l mut ClosingLog<F>>) {
+    pub fn sync_closing<'l>(&self, logs: impl IntoIterator<Item = &'l mut ClosingLog>) {
         let logs: Vec<_> = logs.into_iter().filter(|closing| !closing.is_synced).collect();
         let folders: Vec<&Path> = logs.iter().map(|closing| closing.log.folder()).collect();
-        match self.files().sync_together(&self.lock, &folders) {
+        match self.lock.sync_together(&folders) {
             Ok(is_synced) => logs.into_iter().for_each(|closing| closing.is_synced = is_synced),
             Err(error) => logs.iter().for_each(|closing| closing.log.fail(&error)),
         }
     }
 }
 
-impl<F: Files> ClosingLog<F> {
+impl ClosingLog {
     /// Syncs the log unless it is durable already, and returns the offsets to checkpoint.
     ///
     /// # Errors

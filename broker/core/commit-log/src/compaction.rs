@@ -94,8 +94,8 @@ pub enum CompactionError {
 }
 
 /// A running compaction pass.
-pub struct Compaction<F: Files> {
-    files: F,
+pub struct Compaction {
+    files: Arc<dyn Files>,
     /// The lineage of the log when the pass began.
     lineage: Arc<()>,
     buffer_bytes: usize,
@@ -104,22 +104,22 @@ pub struct Compaction<F: Files> {
     is_mapping: bool,
     /// Where the next segment or group begins.
     next: Offset,
-    source: Option<Source<F>>,
-    group: Option<Group<F>>,
-    swapped: Option<Swapped<F>>,
+    source: Option<Source>,
+    group: Option<Group>,
+    swapped: Option<Swapped>,
     flushed: Option<FlushOutcome>,
     progress: CompactionProgress,
 }
 
 /// The work after a swap that does not need the log's lock.
-struct Swapped<F: Files> {
+struct Swapped {
     /// The sync that makes the swap durable, or why it could not be prepared.
-    flush: Result<Option<FlushWork<F>>, FileError>,
+    flush: Result<Option<FlushWork>, FileError>,
     /// The replaced files, which are removed even without that sync.
     obsolete: Vec<PathBuf>,
 }
 
-impl<F: Files> RecoveryPoints<F> {
+impl RecoveryPoints {
     /// Begins a pass if one is due. If `wall` is `None`, no tombstone or marker expires or gets a delete horizon.
     ///
     /// The pass never goes beyond the checkpointed recovery point. There, recovery would mistake the gaps that
@@ -131,10 +131,10 @@ impl<F: Files> RecoveryPoints<F> {
     pub fn begin_compaction(
         &self,
         partition: &TopicPartition,
-        log: &mut Log<F>,
+        log: &mut Log,
         limits: CompactionLimits,
         wall: Option<Timestamp>,
-    ) -> Result<Option<Compaction<F>>, FileError> {
+    ) -> Result<Option<Compaction>, FileError> {
         let backlog = log.backlog_before(self.checkpointed(partition).recovery_point, wall)?;
         let Some(settings) = log.settings.compaction.filter(|_| backlog.is_due) else { return Ok(None) };
         let (map, unpacker) = (OffsetMap::new(limits.map_bytes, limits.load_factor), Unpacker::new(&log.settings));
@@ -155,7 +155,7 @@ impl<F: Files> RecoveryPoints<F> {
     }
 }
 
-impl<F: Files> Compaction<F> {
+impl Compaction {
     /// Returns the progress of the pass.
     pub fn progress(&self) -> CompactionProgress {
         CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
@@ -210,13 +210,13 @@ impl<F: Files> Compaction<F> {
     }
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Prepares the next step of a pass, and swaps in its finished output. Returns whether [`Compaction::work`] has
     /// more to do.
     ///
     /// # Errors
     /// If the log changed during the pass, or on an I/O error. [`Log::abandon_compaction`] must follow.
-    pub fn advance_compaction(&mut self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
+    pub fn advance_compaction(&mut self, pass: &mut Compaction) -> Result<bool, CompactionError> {
         self.check_lineage(pass)?;
         self.check_writable()?;
         if let Some(outcome) = pass.flushed.take() {
@@ -258,7 +258,7 @@ impl<F: Files> Log<F> {
     /// [`CompactionError::Interrupted`] regardless of `error`.
     ///
     /// The files are only unlinked here. Freeing their space can take seconds, and happens when the pass is dropped.
-    pub fn abandon_compaction(&mut self, pass: &Compaction<F>, error: CompactionError) -> CompactionError {
+    pub fn abandon_compaction(&mut self, pass: &Compaction, error: CompactionError) -> CompactionError {
         // Files that cannot be removed now are removed by the next pass, or the next start.
         let _refused = self.discard_output();
         self.check_lineage(pass).err().unwrap_or(error)
@@ -269,13 +269,13 @@ impl<F: Files> Log<F> {
         self.lineage = Arc::default();
     }
 
-    fn check_lineage(&self, pass: &Compaction<F>) -> Result<(), CompactionError> {
+    fn check_lineage(&self, pass: &Compaction) -> Result<(), CompactionError> {
         let is_same = Arc::ptr_eq(&self.lineage, &pass.lineage) && self.settings.compaction.is_some();
         if is_same { Ok(()) } else { Err(CompactionError::Interrupted) }
     }
 
     /// Opens the next dirty segment. Returns false once the map is complete.
-    fn advance_mapping(&mut self, pass: &mut Compaction<F>) -> Result<bool, CompactionError> {
+    fn advance_mapping(&mut self, pass: &mut Compaction) -> Result<bool, CompactionError> {
         if pass.source.is_some() {
             return Ok(true);
         }
@@ -312,7 +312,7 @@ impl CompactionError {
     }
 }
 
-impl<F: Files> std::fmt::Debug for Compaction<F> {
+impl std::fmt::Debug for Compaction {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Compaction").field("next", &self.next).field("progress", &self.progress).finish_non_exhaustive()
     }

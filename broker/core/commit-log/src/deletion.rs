@@ -3,6 +3,7 @@
 //! [`LogDirectory::finish_removal`] records the outcome.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use ottla_vocabulary::{TopicId, TopicPartition, Uuid};
 
@@ -20,8 +21,8 @@ pub(crate) struct Deletions {
 
 /// The pending removal of the folders of deleted partitions.
 #[derive(Debug)]
-pub struct FolderRemoval<F: Files> {
-    files: F,
+pub struct FolderRemoval {
+    files: Arc<dyn Files>,
     directory: PathBuf,
     folders: Vec<String>,
     renamed: u64,
@@ -36,7 +37,7 @@ pub struct FolderRemovalOutcome {
     refused: Vec<(String, FileError)>,
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Renames a partition's folder for removal, and returns the new name for [`LogDirectory::begin_removal`]. The
     /// checkpoints keep the partition until they are rewritten or a partition with the same name is created.
     ///
@@ -45,7 +46,7 @@ impl<F: Files> LogDirectory<F> {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn delete_log(&mut self, partition: &TopicPartition, log: Log<F>, unique: Uuid) -> Result<String, FileError> {
+    pub fn delete_log(&mut self, partition: &TopicPartition, log: Log, unique: Uuid) -> Result<String, FileError> {
         drop(log);
         self.rename_for_removal(partition, unique)
     }
@@ -77,7 +78,7 @@ impl<F: Files> LogDirectory<F> {
     }
 
     /// Prepares the removal of folders that [`LogDirectory::delete_log`] renamed, in this run or an earlier one.
-    pub fn begin_removal(&self, folders: Vec<String>) -> FolderRemoval<F> {
+    pub fn begin_removal(&self, folders: Vec<String>) -> FolderRemoval {
         let Deletions { renamed, synced } = self.deletions;
         FolderRemoval {
             files: self.files().clone(),
@@ -95,7 +96,7 @@ impl<F: Files> LogDirectory<F> {
     }
 }
 
-impl<F: Files> FolderRemoval<F> {
+impl FolderRemoval {
     /// Removes the folders recursively. Blocks on the disk.
     pub fn run(self) -> FolderRemovalOutcome {
         if self.is_unsynced

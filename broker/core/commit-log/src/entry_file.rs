@@ -17,12 +17,12 @@ const WAITING_MAX: usize = 128;
 const SEARCH_AT_ONCE: u32 = 256;
 
 /// The file that a search reads entries from.
-pub trait Source {
+pub trait Source: Copy {
     /// Fills the buffer, as far as the file goes.
     fn fill(&self, position: u64, buffer: &mut [u8]) -> Result<(), FileError>;
 }
 
-impl<L: LogFile> Source for L {
+impl Source for &dyn LogFile {
     fn fill(&self, position: u64, buffer: &mut [u8]) -> Result<(), FileError> {
         self.read_at(position, buffer).map(drop)
     }
@@ -64,7 +64,7 @@ impl<const SIZE: usize> EntryFile<SIZE> {
 
     /// Writes all buffered entries. On failure they stay buffered, and the next attempt writes them at the same
     /// position.
-    pub(crate) fn write_out(&mut self, file: &impl LogFile) -> Result<(), FileError> {
+    pub(crate) fn write_out(&mut self, file: &dyn LogFile) -> Result<(), FileError> {
         if self.waiting.is_empty() {
             return Ok(());
         }
@@ -76,7 +76,7 @@ impl<const SIZE: usize> EntryFile<SIZE> {
     }
 
     /// Keeps only the first `count` entries.
-    pub(crate) fn truncate(&mut self, count: u32, file: &impl LogFile) -> Result<(), FileError> {
+    pub(crate) fn truncate(&mut self, count: u32, file: &dyn LogFile) -> Result<(), FileError> {
         if count >= self.on_disk {
             self.waiting.truncate((count - self.on_disk) as usize);
             return Ok(());
@@ -88,7 +88,7 @@ impl<const SIZE: usize> EntryFile<SIZE> {
     }
 
     /// Returns the entry at an index below [`EntryFile::count`].
-    pub(crate) fn get(&self, place: u32, file: &impl Source) -> Result<[u8; SIZE], FileError> {
+    pub(crate) fn get(&self, place: u32, file: impl Source) -> Result<[u8; SIZE], FileError> {
         if place >= self.on_disk {
             return Ok(self.waiting[(place - self.on_disk) as usize]);
         }
@@ -100,14 +100,14 @@ impl<const SIZE: usize> EntryFile<SIZE> {
     }
 
     /// Returns the last entry.
-    pub(crate) fn last(&self, file: &impl LogFile) -> Result<Option<[u8; SIZE]>, FileError> {
+    pub(crate) fn last(&self, file: &dyn LogFile) -> Result<Option<[u8; SIZE]>, FileError> {
         self.count().checked_sub(1).map(|place| self.get(place, file)).transpose()
     }
 
     /// Returns the number of leading entries that satisfy a predicate, like [`slice::partition_point`].
     pub(crate) fn partition_point(
         &self,
-        file: &impl Source,
+        file: impl Source,
         holds: impl Fn(&[u8; SIZE]) -> bool,
     ) -> Result<u32, FileError> {
         if let Some(first_waiting) = self.waiting.first()

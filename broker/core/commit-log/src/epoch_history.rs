@@ -33,7 +33,7 @@ impl EpochHistory {
     ///
     /// # Errors
     /// If the file cannot be read or is malformed.
-    pub fn read<F: Files>(files: &F, path: &Path) -> Result<EpochHistory, CheckpointError> {
+    pub fn read(files: &dyn Files, path: &Path) -> Result<EpochHistory, CheckpointError> {
         let Some(text) = read_whole(files, path, BYTES_MAX)? else { return Ok(EpochHistory::default()) };
         let entries = checkpoint::parse(path, &text, |line| {
             let mut words = line.split_whitespace();
@@ -52,7 +52,7 @@ impl EpochHistory {
     ///
     /// # Errors
     /// On an I/O error. The file then has either its old or its new content.
-    pub fn write<F: Files>(&self, files: &F, path: &Path, durability: Durability) -> Result<(), FileError> {
+    pub fn write(&self, files: &dyn Files, path: &Path, durability: Durability) -> Result<(), FileError> {
         let lines = self.entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start));
         replace_whole(files, path, checkpoint::render(lines).as_bytes(), durability)
     }

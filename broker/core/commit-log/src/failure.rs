@@ -32,7 +32,7 @@ impl Failure {
 
     /// Rejects all further writes. After a failed sync, a marker file warns the next process, which would otherwise
     /// find data in the page cache that never reached the disk, and sync it successfully.
-    pub(crate) fn set<F: Files>(&self, error: &FileError, files: &F, folder: &Path) {
+    pub(crate) fn set(&self, error: &FileError, files: &dyn Files, folder: &Path) {
         if error.act == FileOperation::Sync && self.get().is_none() {
             // Best effort: the disk may be unable to create a file, too.
             let _ = files.create(&folder.join(SYNC_FAILED));

@@ -8,29 +8,29 @@
 //! A [`LogFile`] refers to a file by path. The file is opened on first use, and the implementation may close and reopen
 //! it to stay within its descriptor budget. Anything that must survive a rename or removal, such as a span being sent
 //! to a socket, uses [`LogFile::descriptor`].
+//!
+//! The traits are used as objects. With a type parameter, most of the broker would be compiled again in every program
+//! and test that names a disk.
 
 use std::fmt;
 use std::io::IoSlice;
 use std::ops::Range;
+use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_vocabulary::Timestamp;
 
-/// The file system as the log sees it. Cheap to clone; all clones refer to the same disk.
-pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
-    /// A handle to a file.
-    type File: LogFile;
-    /// A guard that holds a folder's lock until it is dropped.
-    type Lock: fmt::Debug + Send + Sync + 'static;
-
+/// The file system as the log sees it.
+pub trait Files: fmt::Debug + Send + Sync + 'static {
     /// Returns a handle to a file. If the file does not exist, the error appears on first use.
-    fn file(&self, path: &Path) -> Self::File;
+    fn file(&self, path: &Path) -> Arc<dyn LogFile>;
 
     /// Creates an empty file, or truncates an existing one.
     ///
     /// # Errors
     /// On an I/O error.
-    fn create(&self, path: &Path) -> Result<Self::File, FileError>;
+    fn create(&self, path: &Path) -> Result<Arc<dyn LogFile>, FileError>;
 
     /// Returns the metadata of a file or folder, or `None` if it does not exist.
     ///
@@ -75,13 +75,6 @@ pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
     /// folder could not be opened: nothing was lost, and the call may be retried.
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError>;
 
-    /// Makes everything in these folders of a locked directory durable, and their names too, with one call. Returns
-    /// false, and does nothing, if that would be unsafe or slower than syncing each file.
-    ///
-    /// # Errors
-    /// If any write to the disk has failed since the lock was taken.
-    fn sync_together(&self, lock: &Self::Lock, folders: &[&Path]) -> Result<bool, FileError>;
-
     /// Returns an identifier of the page cache in front of the disk, or `None` if it is unknown. As long as the
     /// identifier stays the same, unsynced writes survive even if the process is killed.
     fn memory(&self) -> Option<String>;
@@ -90,15 +83,21 @@ pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
     ///
     /// # Errors
     /// [`FileFault::Locked`] when another process or another log of this process holds it.
-    fn lock(&self, path: &Path) -> Result<Self::Lock, FileError>;
+    fn lock(&self, path: &Path) -> Result<Box<dyn HeldLock>, FileError>;
+}
+
+/// The lock on a directory, which is held until it is dropped.
+pub trait HeldLock: fmt::Debug + Send + Sync + 'static {
+    /// Makes everything in these folders of the locked directory durable, and their names too, with one call. Returns
+    /// false, and does nothing, if that would be unsafe or slower than syncing each file.
+    ///
+    /// # Errors
+    /// If any write to the disk has failed since the lock was taken.
+    fn sync_together(&self, folders: &[&Path]) -> Result<bool, FileError>;
 }
 
 /// A handle to one file of a [`Files`].
-pub trait LogFile: Clone + fmt::Debug + Send + Sync + 'static {
-    /// An open file that stays usable after the handle is dropped or the file is renamed or removed. The shell sends
-    /// from it.
-    type Descriptor: Descriptor;
-
+pub trait LogFile: fmt::Debug + Send + Sync + 'static {
     /// Reads until the buffer is full or the file ends, and returns the number of bytes read.
     ///
     /// # Errors
@@ -144,11 +143,11 @@ pub trait LogFile: Clone + fmt::Debug + Send + Sync + 'static {
     ///
     /// # Errors
     /// If the file cannot be opened.
-    fn descriptor(&self) -> Result<Self::Descriptor, FileError>;
+    fn descriptor(&self) -> Result<Arc<dyn Descriptor>, FileError>;
 }
 
-/// An open file that stays readable after it is renamed or removed.
-pub trait Descriptor: Clone + fmt::Debug + Send + Sync + 'static {
+/// An open file that stays readable after it is renamed or removed, or its handle is dropped.
+pub trait Descriptor: fmt::Debug + Send + Sync + 'static {
     /// Reads until the buffer is full or the file ends, and returns the number of bytes read.
     ///
     /// # Errors
@@ -167,6 +166,9 @@ pub trait Descriptor: Clone + fmt::Debug + Send + Sync + 'static {
     /// # Errors
     /// As [`LogFile::sync`].
     fn sync(&self) -> Result<(), FileError>;
+
+    /// Returns the operating system's descriptor, from which the shell sends. A simulated file has none.
+    fn fd(&self) -> Option<BorrowedFd<'_>>;
 }
 
 /// The metadata of a file or folder.
@@ -286,7 +288,7 @@ pub enum Durability {
 ///
 /// # Errors
 /// On an I/O error, or if the file is longer than `length_max`, which bounds the allocation.
-pub fn read_whole<F: Files>(files: &F, path: &Path, length_max: u64) -> Result<Option<Vec<u8>>, FileError> {
+pub fn read_whole(files: &dyn Files, path: &Path, length_max: u64) -> Result<Option<Vec<u8>>, FileError> {
     let Some(metadata) = files.facts(path)? else { return Ok(None) };
     if metadata.length > length_max {
         let fault =
@@ -308,7 +310,7 @@ pub fn read_whole<F: Files>(files: &F, path: &Path, length_max: u64) -> Result<O
 ///
 /// # Errors
 /// On an I/O error. The file then has either its old or its new content.
-pub fn replace_whole<F: Files>(files: &F, path: &Path, bytes: &[u8], durability: Durability) -> Result<(), FileError> {
+pub fn replace_whole(files: &dyn Files, path: &Path, bytes: &[u8], durability: Durability) -> Result<(), FileError> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".tmp");
     let temporary = PathBuf::from(temporary);

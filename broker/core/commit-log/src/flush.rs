@@ -13,7 +13,7 @@ use std::sync::Arc;
 use ottla_vocabulary::Offset;
 
 use crate::failure::Failure;
-use crate::files::{Descriptor, FileError, FileOperation, Files, LogFile};
+use crate::files::{Descriptor, FileError, FileOperation, Files};
 use crate::log::Log;
 use crate::resume::ResumePoint;
 
@@ -24,12 +24,12 @@ pub(crate) const WRITE_BACK_BYTES: u64 = 64 << 20;
 
 /// The files and folders to sync in one flush.
 #[derive(Debug)]
-pub struct FlushWork<F: Files> {
-    files: F,
+pub struct FlushWork {
+    files: Arc<dyn Files>,
     folder: PathBuf,
     /// Shared with the log, which uses the reference count to detect a running flush.
     failure: Arc<Failure>,
-    descriptors: Vec<<F::File as LogFile>::Descriptor>,
+    descriptors: Vec<Arc<dyn Descriptor>>,
     folders: Vec<PathBuf>,
     /// The result of writing the epoch file. On a full disk the records are still synced, but the flush fails.
     epochs: Result<(), FileError>,
@@ -61,13 +61,13 @@ pub struct FlushOutcome {
     resume_point: Option<ResumePoint>,
 }
 
-impl<F: Files> FlushWork<F> {
+impl FlushWork {
     /// Returns the offset up to which this flush makes the log durable.
     pub fn up_to(&self) -> Offset {
         self.up_to
     }
 
-    pub(crate) fn with_resume_point(self, resume_point: Option<ResumePoint>) -> FlushWork<F> {
+    pub(crate) fn with_resume_point(self, resume_point: Option<ResumePoint>) -> FlushWork {
         FlushWork { resume_point, ..self }
     }
 
@@ -84,9 +84,9 @@ impl<F: Files> FlushWork<F> {
         if let Err(error) = &result
             && error.act == FileOperation::Sync
         {
-            self.failure.set(error, &self.files, &self.folder);
+            self.failure.set(error, &*self.files, &self.folder);
         }
-        let resume_point = self.resume_point.and_then(|point| point.seal(&self.files, &self.folder));
+        let resume_point = self.resume_point.and_then(|point| point.seal(&*self.files, &self.folder));
         let Self { failure, name_changes, up_to, truncations, cuts, .. } = self;
         FlushOutcome { failure, result, name_changes, up_to, truncations, cuts, resume_point }
     }
@@ -100,12 +100,12 @@ impl<F: Files> FlushWork<F> {
     }
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Prepares a flush up to the current log end. Returns `None` if everything is already durable.
     ///
     /// # Errors
     /// If the log has failed or its files cannot be opened.
-    pub fn begin_flush(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
+    pub fn begin_flush(&mut self) -> Result<Option<FlushWork>, FileError> {
         let end = self.log_end;
         self.flush_work(end).map_err(|error| self.noted(error))
     }
@@ -114,7 +114,7 @@ impl<F: Files> Log<F> {
     ///
     /// # Errors
     /// As [`Log::begin_flush`].
-    pub fn begin_flush_of_rolled(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
+    pub fn begin_flush_of_rolled(&mut self) -> Result<Option<FlushWork>, FileError> {
         let base = self.active().1.base();
         self.flush_work(base).map_err(|error| self.noted(error))
     }
@@ -186,7 +186,7 @@ impl<F: Files> Log<F> {
             && !self.are_epochs_unwritten
     }
 
-    fn flush_work(&mut self, up_to: Offset) -> Result<Option<FlushWork<F>>, FileError> {
+    fn flush_work(&mut self, up_to: Offset) -> Result<Option<FlushWork>, FileError> {
         self.check_writable()?;
         let epochs = match self.are_epochs_unwritten.then(|| self.write_epochs()) {
             Some(Err(error)) if !error.may_be_transient() => return Err(error),

@@ -12,10 +12,9 @@ use ottla_records::{BatchHeader, import};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset};
 
 use crate::append::{AppendError, Appended, NewBatch};
-use crate::files::Files;
 use crate::log::Log;
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Appends a validated import to a log that has reached `follows`. A batch below the log end is a duplicate.
     pub(crate) fn import(
         &mut self,

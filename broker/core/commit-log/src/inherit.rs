@@ -37,7 +37,7 @@ pub struct Inherited {
     part: Offloaded,
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Looks for traces of Kafka's tiered storage, without changing anything. Call it before any log is opened.
     ///
     /// # Errors
@@ -47,7 +47,8 @@ impl<F: Files> LogDirectory<F> {
         for found in self.partitions() {
             if let Some(start) = self.checkpoints.log_start(&found.partition) {
                 let folder = self.path().join(found.partition.to_string());
-                partitions.extend(find_part(self.files(), &folder, start)?.map(|part| Inherited { folder, part }));
+                partitions
+                    .extend(find_part(self.files().as_ref(), &folder, start)?.map(|part| Inherited { folder, part }));
             }
         }
         let has_cache = self.others().iter().any(|(name, _)| name == INDEX_CACHE);
@@ -61,12 +62,12 @@ impl Inherited {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn accept(&self, files: &impl Files) -> Result<(), FileError> {
+    pub fn accept(&self, files: &dyn Files) -> Result<(), FileError> {
         self.part.write(files, &self.folder)
     }
 }
 
-fn find_part(files: &impl Files, folder: &Path, start: Offset) -> Result<Option<Offloaded>, FileError> {
+fn find_part(files: &dyn Files, folder: &Path, start: Offset) -> Result<Option<Offloaded>, FileError> {
     let mut bases = Vec::new();
     for entry in files.list(folder)? {
         match PartitionFile::of(&entry.name) {

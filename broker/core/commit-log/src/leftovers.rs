@@ -22,7 +22,7 @@ pub(crate) struct Contents {
 }
 
 /// Cleans up a folder and returns its contents.
-pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileError> {
+pub(crate) fn tidy(files: &dyn Files, folder: &Path) -> Result<Contents, FileError> {
     let names = names(files, folder)?;
     let half_cleaned = names.iter().filter(|name| name.ends_with(CLEANED)).filter_map(|name| offset_of(name)).min();
     // Handle swaps first: if this start is interrupted too, only the `.cleaned` files show which swaps are incomplete.
@@ -61,8 +61,8 @@ pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileE
 
 /// Swaps in the segments that compaction finished. A swap file at or after the first `.cleaned` file is incomplete and
 /// is discarded; the original segments still exist in that case.
-fn finish_swaps<F: Files>(
-    files: &F,
+fn finish_swaps(
+    files: &dyn Files,
     folder: &Path,
     names: &[String],
     half_cleaned: Option<Offset>,
@@ -101,7 +101,7 @@ fn finish_swaps<F: Files>(
     Ok(())
 }
 
-fn next_offset<F: Files>(files: &F, path: &Path, base: Offset) -> Result<Offset, FileError> {
+fn next_offset(files: &dyn Files, path: &Path, base: Offset) -> Result<Offset, FileError> {
     let length = files.facts(path)?.map_or(0, |metadata| metadata.length);
     let mut walk = Walk::new(files.file(path), 0, length, SCAN_BYTES);
     let mut next = base;
@@ -111,7 +111,7 @@ fn next_offset<F: Files>(files: &F, path: &Path, base: Offset) -> Result<Offset,
     Ok(next)
 }
 
-fn names<F: Files>(files: &F, folder: &Path) -> Result<Vec<String>, FileError> {
+fn names(files: &dyn Files, folder: &Path) -> Result<Vec<String>, FileError> {
     let entries = files.list(folder)?.into_iter();
     let mut names: Vec<String> = entries.filter(|entry| !entry.is_folder).map(|entry| entry.name).collect();
     names.sort_unstable(); // listing order is arbitrary, and runs must be deterministic

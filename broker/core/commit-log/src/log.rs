@@ -24,17 +24,17 @@ use crate::producer_state::ProducerState;
 use crate::segment::{Place, Segment};
 use crate::settings::LogSettings;
 
-/// A partition's log over some [`Files`].
+/// A partition's log.
 ///
 /// A shared log needs an external lock. Slow work that can run without the lock is returned as a value: a span to send,
 /// a [`crate::FlushWork`] or a [`crate::SegmentRemoval`].
 #[derive(Debug)]
-pub struct Log<F: Files> {
-    pub(crate) files: F,
+pub struct Log {
+    pub(crate) files: Arc<dyn Files>,
     pub(crate) folder: PathBuf,
     pub(crate) settings: Arc<LogSettings>,
     /// Sorted by base offset and never empty. Only the last one, the active segment, is written.
-    pub(crate) segments: Vec<Segment<F>>,
+    pub(crate) segments: Vec<Segment>,
     /// The size of all segments except the active one. Cached because a log may have thousands, and every append
     /// reports the size.
     pub(crate) sealed_bytes: u64,
@@ -106,7 +106,7 @@ impl Reached {
     pub(crate) const NOWHERE: Reached = Reached { offset: Offset::NONE, base: Offset::NONE, position: 0 };
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns the partition's folder.
     pub fn folder(&self) -> &Path {
         &self.folder
@@ -220,20 +220,20 @@ impl<F: Files> Log<F> {
         self.trusted = self.recovery_point;
     }
 
-    pub(crate) fn place(&self) -> Place<'_, F> {
-        Place { files: &self.files, folder: &self.folder, index_interval_bytes: self.settings.index_interval_bytes }
+    pub(crate) fn place(&self) -> Place<'_> {
+        Place { files: &*self.files, folder: &self.folder, index_interval_bytes: self.settings.index_interval_bytes }
     }
 
     /// Returns the active segment and its location.
-    pub(crate) fn active(&mut self) -> (Place<'_, F>, &mut Segment<F>) {
+    pub(crate) fn active(&mut self) -> (Place<'_>, &mut Segment) {
         let last = self.segments.len() - 1;
         self.segment(last)
     }
 
     /// Returns a segment and its location.
-    pub(crate) fn segment(&mut self, index: usize) -> (Place<'_, F>, &mut Segment<F>) {
+    pub(crate) fn segment(&mut self, index: usize) -> (Place<'_>, &mut Segment) {
         let place = Place {
-            files: &self.files,
+            files: &*self.files,
             folder: &self.folder,
             index_interval_bytes: self.settings.index_interval_bytes,
         };
@@ -264,14 +264,14 @@ impl<F: Files> Log<F> {
 
     /// Rejects all further writes.
     pub(crate) fn fail(&self, error: &FileError) {
-        self.failure.set(error, &self.files, &self.folder);
+        self.failure.set(error, &*self.files, &self.folder);
     }
 
     /// Replaces the leader epoch file. It only has to become durable together with the epoch's records.
     pub(crate) fn write_epochs(&mut self) -> Result<(), FileError> {
         let path = self.folder.join(LEADER_EPOCHS);
         self.are_epochs_unwritten = true;
-        self.epochs.write(&self.files, &path, Durability::Unsynced)?;
+        self.epochs.write(&*self.files, &path, Durability::Unsynced)?;
         self.are_epochs_unwritten = false;
         self.note_unsynced(path);
         Ok(())
@@ -298,6 +298,6 @@ impl<F: Files> Log<F> {
     }
 }
 
-fn segment_of<F: Files>(segments: &[Segment<F>], offset: Offset) -> usize {
+fn segment_of(segments: &[Segment], offset: Offset) -> usize {
     segments.partition_point(|segment| segment.base() <= offset).saturating_sub(1)
 }

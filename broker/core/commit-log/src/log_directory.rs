@@ -12,7 +12,7 @@ use ottla_vocabulary::{BrokerEpoch, Now, Offset, TopicId, TopicPartition, Uuid};
 use crate::checkpoint::CheckpointError;
 use crate::clean_shutdown::{self, CleanShutdown};
 use crate::deletion::Deletions;
-use crate::files::{FileError, Files};
+use crate::files::{FileError, Files, HeldLock};
 use crate::layout::{LOCK, LOG, PARTITION_METADATA, PartitionFolder};
 use crate::log::Log;
 use crate::meta_properties::{self, MetaProperties, MetaPropertiesError};
@@ -24,8 +24,8 @@ use crate::settings::LogSettings;
 
 /// An open log directory. It stays locked until this value is dropped.
 #[derive(Debug)]
-pub struct LogDirectory<F: Files> {
-    files: F,
+pub struct LogDirectory {
+    files: Arc<dyn Files>,
     path: PathBuf,
     meta: Option<MetaProperties>,
     pub(crate) clean_stop: Option<CleanShutdown>,
@@ -33,9 +33,9 @@ pub struct LogDirectory<F: Files> {
     /// Sorted by partition.
     partitions: Vec<FoundPartition>,
     others: Vec<(String, PartitionFolder)>,
-    pub(crate) checkpoints: Arc<Checkpoints<F>>,
+    pub(crate) checkpoints: Arc<Checkpoints>,
     pub(crate) deletions: Deletions,
-    pub(crate) lock: F::Lock,
+    pub(crate) lock: Box<dyn HeldLock>,
 }
 
 /// A partition found in a directory.
@@ -49,11 +49,11 @@ pub struct FoundPartition {
 
 /// The log of a found partition. Opening it needs no access to its directory, so several can be opened at once.
 #[derive(Debug)]
-pub struct FoundLog<F: Files> {
-    files: F,
+pub struct FoundLog {
+    files: Arc<dyn Files>,
     partition: TopicPartition,
     clean_stop: bool,
-    checkpoints: Arc<Checkpoints<F>>,
+    checkpoints: Arc<Checkpoints>,
 }
 
 /// Why a directory cannot be used.
@@ -75,24 +75,24 @@ pub enum DirectoryError {
     Meta(#[from] MetaPropertiesError),
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Opens a directory, creating it if needed. Reads and removes the clean shutdown marker, so that a later crash is
     /// detected.
     ///
     /// # Errors
     /// On an I/O error, if another broker holds the lock, or if one of the directory's files is corrupt.
-    pub fn open(files: F, path: &Path) -> Result<LogDirectory<F>, DirectoryError> {
-        create_synced(&files, path)?;
+    pub fn open(files: Arc<dyn Files>, path: &Path) -> Result<LogDirectory, DirectoryError> {
+        create_synced(&*files, path)?;
         let lock = files.lock(&path.join(LOCK))?;
-        let meta = meta_properties::read_with_mark(&files, path)?;
-        let clean_stop = clean_shutdown::read(&files, path)?;
-        let mut past_incarnations = past_incarnations::read(&files, path)?;
+        let meta = meta_properties::read_with_mark(&*files, path)?;
+        let clean_stop = clean_shutdown::read(&*files, path)?;
+        let mut past_incarnations = past_incarnations::read(&*files, path)?;
         past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
         let checkpoints = Checkpoints::read(files.clone(), path).map_err(|error| match error {
             CheckpointError::Malformed { .. } => DirectoryError::LogStarts(error),
             error => error.into(),
         })?;
-        let (partitions, others) = find_partitions(&files, path)?;
+        let (partitions, others) = find_partitions(&*files, path)?;
         checkpoints.on_found(partitions.iter().map(|found| &found.partition));
         let is_local = |found: &FoundPartition| {
             matches!(files.facts(&path.join(found.partition.to_string()).join(crate::offload::FILE)), Ok(None))
@@ -101,10 +101,10 @@ impl<F: Files> LogDirectory<F> {
             && partitions.iter().all(is_local)
         {
             // This allows a rollback again. A full disk keeps the mark, and must still open.
-            let _refused = meta_properties::write(&files, path, meta);
+            let _refused = meta_properties::write(&*files, path, meta);
         }
         if clean_stop.is_some() {
-            clean_shutdown::remove(&files, path)?;
+            clean_shutdown::remove(&*files, path)?;
         }
         Ok(LogDirectory {
             files,
@@ -140,13 +140,13 @@ impl<F: Files> LogDirectory<F> {
     /// # Errors
     /// On an I/O error.
     pub fn begin_incarnation(&self, life: Uuid) -> Result<(), FileError> {
-        past_incarnations::write(&self.files, &self.path, &self.past_incarnations, life)
+        past_incarnations::write(&*self.files, &self.path, &self.past_incarnations, life)
     }
 
     /// Records that the directory has lost data, so that the next incarnation knows even if this one is killed.
     pub fn forget_incarnations(&self) {
         // The file may be gone already, and a disk that refuses this will refuse the next write too.
-        let _refused = past_incarnations::forget(&self.files, &self.path);
+        let _refused = past_incarnations::forget(&*self.files, &self.path);
     }
 
     /// Returns the partitions found when the directory was opened.
@@ -165,7 +165,7 @@ impl<F: Files> LogDirectory<F> {
     /// # Errors
     /// On an I/O error.
     pub fn write_meta(&mut self, meta: MetaProperties) -> Result<(), FileError> {
-        meta_properties::write(&self.files, &self.path, &meta)?;
+        meta_properties::write(&*self.files, &self.path, &meta)?;
         self.meta = Some(meta);
         Ok(())
     }
@@ -179,12 +179,12 @@ impl<F: Files> LogDirectory<F> {
         partition: &TopicPartition,
         settings: Arc<LogSettings>,
         now: Now,
-    ) -> Result<(Log<F>, Recovery), FileError> {
+    ) -> Result<(Log, Recovery), FileError> {
         self.found_log(partition).open(settings, now)
     }
 
     /// Returns the log of an existing partition, to be opened later.
-    pub fn found_log(&self, partition: &TopicPartition) -> FoundLog<F> {
+    pub fn found_log(&self, partition: &TopicPartition) -> FoundLog {
         let (files, checkpoints) = (self.files.clone(), Arc::clone(&self.checkpoints));
         FoundLog { files, partition: partition.clone(), clean_stop: self.clean_stop.is_some(), checkpoints }
     }
@@ -217,7 +217,7 @@ impl<F: Files> LogDirectory<F> {
         topic: TopicId,
         settings: Arc<LogSettings>,
         now: Now,
-    ) -> Result<Log<F>, FileError> {
+    ) -> Result<Log, FileError> {
         self.checkpoints.forget(partition)?;
         // Forget any folder found under this name, so that the new one is not deleted in its place.
         self.forget_found(partition);
@@ -239,9 +239,9 @@ impl<F: Files> LogDirectory<F> {
         topic: TopicId,
         settings: Arc<LogSettings>,
         now: Now,
-    ) -> Result<Log<F>, FileError> {
+    ) -> Result<Log, FileError> {
         self.files.create_folder(folder)?;
-        partition_metadata::write(&self.files, folder, topic)?;
+        partition_metadata::write(&*self.files, folder, topic)?;
         let (mut log, _) = Log::open(self.files.clone(), folder.to_owned(), settings, Checkpointed::default(), now)?;
         log.note_unsynced(folder.join(PARTITION_METADATA));
         log.is_parent_unsynced = true;
@@ -255,7 +255,7 @@ impl<F: Files> LogDirectory<F> {
     /// On an I/O error.
     pub fn remove_unused(&mut self, partition: &TopicPartition, topic: TopicId) -> Result<bool, FileError> {
         let folder = self.path.join(partition.to_string());
-        if partition_metadata::read(&self.files, &folder)?.is_some_and(|other| other != topic) {
+        if partition_metadata::read(&*self.files, &folder)?.is_some_and(|other| other != topic) {
             return Ok(false);
         }
         for entry in self.files.list(&folder)?.into_iter().filter(|entry| entry.name.contains(LOG)) {
@@ -277,7 +277,7 @@ impl<F: Files> LogDirectory<F> {
         let found =
             self.index_of(partition).map(|index| &mut self.partitions[index]).filter(|found| found.topic.is_none());
         let Some(found) = found else { return Ok(()) };
-        partition_metadata::write(&self.files, &self.path.join(partition.to_string()), topic)?;
+        partition_metadata::write(&*self.files, &self.path.join(partition.to_string()), topic)?;
         found.topic = Some(topic);
         Ok(())
     }
@@ -293,10 +293,10 @@ impl<F: Files> LogDirectory<F> {
         broker_epoch: BrokerEpoch,
     ) -> Result<(), FileError> {
         self.checkpoint(positions)?;
-        clean_shutdown::write(&self.files, &self.path, broker_epoch)
+        clean_shutdown::write(&*self.files, &self.path, broker_epoch)
     }
 
-    pub(crate) fn files(&self) -> &F {
+    pub(crate) fn files(&self) -> &Arc<dyn Files> {
         &self.files
     }
 
@@ -312,19 +312,19 @@ impl<F: Files> LogDirectory<F> {
     }
 }
 
-impl<F: Files> FoundLog<F> {
+impl FoundLog {
     /// Opens the log, and recovers it after an unclean shutdown.
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn open(self, settings: Arc<LogSettings>, now: Now) -> Result<(Log<F>, Recovery), FileError> {
+    pub fn open(self, settings: Arc<LogSettings>, now: Now) -> Result<(Log, Recovery), FileError> {
         let FoundLog { files, partition, clean_stop, checkpoints } = self;
         let (checkpointed, directory) = (checkpoints.of(&partition, clean_stop), checkpoints.directory());
         let folder = directory.join(partition.to_string());
         let (mut log, recovery) = Log::open(files.clone(), folder, settings, checkpointed, now)?;
         if recovery.lost_synced {
             // This comes first, because the checkpoint is the only other evidence of the loss.
-            let _refused = past_incarnations::forget(&files, directory);
+            let _refused = past_incarnations::forget(&*files, directory);
         }
         if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
             // The disk lost synced records. The records that replace them will not be synced yet.
@@ -335,7 +335,7 @@ impl<F: Files> FoundLog<F> {
 }
 
 /// Durably creates a folder and its parents.
-fn create_synced<F: Files>(files: &F, path: &Path) -> Result<(), FileError> {
+fn create_synced(files: &dyn Files, path: &Path) -> Result<(), FileError> {
     if files.facts(path)?.is_some() {
         return Ok(());
     }
@@ -348,7 +348,7 @@ fn create_synced<F: Files>(files: &F, path: &Path) -> Result<(), FileError> {
 
 type Folders = (Vec<FoundPartition>, Vec<(String, PartitionFolder)>);
 
-fn find_partitions<F: Files>(files: &F, path: &Path) -> Result<Folders, FileError> {
+fn find_partitions(files: &dyn Files, path: &Path) -> Result<Folders, FileError> {
     let (mut partitions, mut others) = (Vec::new(), Vec::new());
     let mut entries = files.list(path)?;
     entries.sort_unstable();

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use ottla_vocabulary::{NodeId, Uuid};
 
-use crate::files::{Durability, FileError, Files, LogFile, read_whole, replace_whole};
+use crate::files::{Durability, FileError, Files, read_whole, replace_whole};
 use crate::layout::META_PROPERTIES;
 use crate::offload;
 
@@ -50,13 +50,13 @@ pub enum MetaPropertiesError {
 ///
 /// # Errors
 /// On an I/O error, or if the file is malformed.
-pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<MetaProperties>, MetaPropertiesError> {
+pub fn read(files: &dyn Files, directory: &Path) -> Result<Option<MetaProperties>, MetaPropertiesError> {
     Ok(read_with_mark(files, directory)?.map(|(properties, _)| properties))
 }
 
 /// Like [`read`], and also returns whether the directory is marked as tiered.
 pub(crate) fn read_with_mark(
-    files: &impl Files,
+    files: &dyn Files,
     directory: &Path,
 ) -> Result<Option<(MetaProperties, bool)>, MetaPropertiesError> {
     let path = directory.join(META_PROPERTIES);
@@ -69,12 +69,12 @@ pub(crate) fn read_with_mark(
 ///
 /// # Errors
 /// On an I/O error.
-pub fn write<F: Files>(files: &F, directory: &Path, properties: &MetaProperties) -> Result<(), FileError> {
+pub fn write(files: &dyn Files, directory: &Path, properties: &MetaProperties) -> Result<(), FileError> {
     replace_whole(files, &directory.join(META_PROPERTIES), render(properties).as_bytes(), Durability::Synced)
 }
 
 /// Durably marks the directory of a partition's folder as tiered.
-pub(crate) fn mark_tiered(files: &impl Files, folder: &Path) -> Result<(), FileError> {
+pub(crate) fn mark_tiered(files: &dyn Files, folder: &Path) -> Result<(), FileError> {
     let directory = folder.parent().unwrap_or(folder);
     let properties = match read_with_mark(files, directory) {
         Ok(Some((properties, false))) => properties,

@@ -80,14 +80,14 @@ impl Offloaded {
         Some(Offloaded { epochs, end: Offset(i64::from_be_bytes(*end)), producers: rest.to_vec() })
     }
 
-    pub(crate) fn read(files: &impl Files, folder: &Path) -> Result<Box<Offloaded>, FileError> {
+    pub(crate) fn read(files: &dyn Files, folder: &Path) -> Result<Box<Offloaded>, FileError> {
         let path = folder.join(FILE);
         let bytes = read_whole(files, &path, 2 * producer_snapshot::BYTES_MAX)?.unwrap_or_default();
         let corrupt = || FileError::new(FileOperation::Read, &path, FileFault::Io("the file is corrupt".to_owned()));
         Offloaded::parse(&bytes).map(Box::new).ok_or_else(corrupt)
     }
 
-    pub(crate) fn write(&self, files: &impl Files, folder: &Path) -> Result<(), FileError> {
+    pub(crate) fn write(&self, files: &dyn Files, folder: &Path) -> Result<(), FileError> {
         meta_properties::mark_tiered(files, folder)?;
         replace_whole(files, &folder.join(FILE), &self.render(), Durability::Synced)
     }
@@ -102,7 +102,7 @@ pub fn crc(bytes: &[u8]) -> u32 {
     checksum(CrcAlgorithm::Crc32Iscsi, bytes) as u32
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns whether the partition has records before the log start.
     pub fn has_offloaded(&self) -> bool {
         self.offloaded.is_some()
@@ -168,7 +168,7 @@ impl<F: Files> Log<F> {
     /// # Errors
     /// On an I/O error.
     pub fn state_at(&self, end: Offset) -> Result<Offloaded, FileError> {
-        let snapshot = read_whole(&self.files, &self.snapshot_path(end), producer_snapshot::BYTES_MAX)?;
+        let snapshot = read_whole(&*self.files, &self.snapshot_path(end), producer_snapshot::BYTES_MAX)?;
         let producers = snapshot.filter(|bytes| producer_snapshot::parse(end, bytes).is_ok()).unwrap_or_default();
         Ok(Offloaded { epochs: self.epochs_before(end), end, producers })
     }
@@ -185,7 +185,7 @@ impl<F: Files> Log<F> {
             return Ok(0);
         }
         self.check_writable()?;
-        if let Err(error) = part.write(&self.files, &self.folder) {
+        if let Err(error) = part.write(&*self.files, &self.folder) {
             // This is how a full disk gets space again. The old file will do for one segment without a new epoch:
             // whether or not its removal survives a crash, the log has no hole.
             (count, part) = (1, self.state_at(self.segments[1].base().max(self.log_start))?);
@@ -213,7 +213,7 @@ impl<F: Files> Log<F> {
         assert!(self.log_end < part.end, "recovery empties only a log that ends before its start");
         self.check_writable()?;
         let end = part.end;
-        let continued = part.write(&self.files, &self.folder).and_then(|()| {
+        let continued = part.write(&*self.files, &self.folder).and_then(|()| {
             self.offloaded = Some(Box::new(part));
             self.try_reset_to(end, now)?;
             self.reload_producers(now)?;
@@ -235,7 +235,7 @@ impl<F: Files> Log<F> {
         if part.end < self.log_start {
             (part.end, part.producers) = (self.log_start, Vec::new());
         }
-        part.write(&self.files, &self.folder)?;
+        part.write(&*self.files, &self.folder)?;
         self.offloaded = Some(part);
         Ok(())
     }

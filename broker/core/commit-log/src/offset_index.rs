@@ -66,7 +66,7 @@ impl OffsetIndex {
     ///
     /// # Errors
     /// On an I/O error. The entries then stay buffered.
-    pub fn write_out(&mut self, file: &impl LogFile) -> Result<(), FileError> {
+    pub fn write_out(&mut self, file: &dyn LogFile) -> Result<(), FileError> {
         self.entries.write_out(file)
     }
 
@@ -74,13 +74,13 @@ impl OffsetIndex {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn at_or_before(&self, offset: Offset, file: &impl LogFile) -> Result<Option<OffsetPosition>, FileError> {
+    pub fn at_or_before(&self, offset: Offset, file: &dyn LogFile) -> Result<Option<OffsetPosition>, FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).offset <= offset)?;
         self.get_before(above, file)
     }
 
     /// Returns the positions of the entries on both sides of an offset. Its batch begins between them.
-    pub(crate) fn around(&self, offset: Offset, file: &impl Source) -> Result<[Option<u32>; 2], FileError> {
+    pub(crate) fn around(&self, offset: Offset, file: impl Source) -> Result<[Option<u32>; 2], FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).offset <= offset)?;
         let after = if above < self.count() { self.get_before(above + 1, file)? } else { None };
         Ok([self.get_before(above, file)?, after].map(|entry| entry.map(|entry| entry.position)))
@@ -90,11 +90,7 @@ impl OffsetIndex {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn at_or_before_position(
-        &self,
-        position: u32,
-        file: &impl Source,
-    ) -> Result<Option<OffsetPosition>, FileError> {
+    pub fn at_or_before_position(&self, position: u32, file: impl Source) -> Result<Option<OffsetPosition>, FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).position <= position)?;
         self.get_before(above, file)
     }
@@ -103,7 +99,7 @@ impl OffsetIndex {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn last(&self, file: &impl LogFile) -> Result<Option<OffsetPosition>, FileError> {
+    pub fn last(&self, file: &dyn LogFile) -> Result<Option<OffsetPosition>, FileError> {
         Ok(self.entries.last(file)?.map(|entry| self.parse(&entry)))
     }
 
@@ -111,12 +107,12 @@ impl OffsetIndex {
     ///
     /// # Errors
     /// On an I/O error. The entries count as removed even if the file could not be truncated.
-    pub fn truncate_to(&mut self, offset: Offset, file: &impl LogFile) -> Result<(), FileError> {
+    pub fn truncate_to(&mut self, offset: Offset, file: &dyn LogFile) -> Result<(), FileError> {
         let keep = self.entries.partition_point(file, |entry| self.parse(entry).offset < offset)?;
         self.entries.truncate(keep, file)
     }
 
-    fn get_before(&self, above: u32, file: &impl Source) -> Result<Option<OffsetPosition>, FileError> {
+    fn get_before(&self, above: u32, file: impl Source) -> Result<Option<OffsetPosition>, FileError> {
         above.checked_sub(1).map(|place| Ok(self.parse(&self.entries.get(place, file)?))).transpose()
     }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ottla_vocabulary::TopicId;
 
-use crate::files::{FileError, Files, LogFile, read_whole};
+use crate::files::{FileError, Files, read_whole};
 use crate::layout::PARTITION_METADATA;
 
 /// Two short lines.
@@ -17,7 +17,7 @@ const BYTES_MAX: u64 = 4 << 10;
 ///
 /// # Errors
 /// On an I/O error.
-pub fn read<F: Files>(files: &F, folder: &Path) -> Result<Option<TopicId>, FileError> {
+pub fn read(files: &dyn Files, folder: &Path) -> Result<Option<TopicId>, FileError> {
     Ok(read_whole(files, &folder.join(PARTITION_METADATA), BYTES_MAX)?.and_then(|text| parse(&text)))
 }
 
@@ -25,7 +25,7 @@ pub fn read<F: Files>(files: &F, folder: &Path) -> Result<Option<TopicId>, FileE
 ///
 /// # Errors
 /// On an I/O error.
-pub fn write<F: Files>(files: &F, folder: &Path, topic: TopicId) -> Result<(), FileError> {
+pub fn write(files: &dyn Files, folder: &Path, topic: TopicId) -> Result<(), FileError> {
     let file = files.create(&folder.join(PARTITION_METADATA))?;
     file.write_at(0, &[IoSlice::new(render(topic).as_bytes())])
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use ottla_vocabulary::{BrokerEpoch, Uuid};
 
-use crate::files::{FileError, Files, LogFile, read_whole};
+use crate::files::{FileError, Files, read_whole};
 use crate::layout::LIVES;
 
 /// The maximum number of remembered lives. A broker in a crash loop forgets the oldest ones.
@@ -39,7 +39,7 @@ impl PastIncarnations {
 ///
 /// # Errors
 /// On an I/O error.
-pub(crate) fn read<F: Files>(files: &F, directory: &Path) -> Result<PastIncarnations, FileError> {
+pub(crate) fn read(files: &dyn Files, directory: &Path) -> Result<PastIncarnations, FileError> {
     let Some(memory) = files.memory() else { return Ok(PastIncarnations::default()) };
     let text = read_whole(files, &directory.join(LIVES), BYTES_MAX)?;
     Ok(text.and_then(|text| parse(str::from_utf8(&text).ok()?, &memory)).unwrap_or_default())
@@ -49,12 +49,7 @@ pub(crate) fn read<F: Files>(files: &F, directory: &Path) -> Result<PastIncarnat
 ///
 /// # Errors
 /// On an I/O error.
-pub(crate) fn write<F: Files>(
-    files: &F,
-    directory: &Path,
-    past: &PastIncarnations,
-    life: Uuid,
-) -> Result<(), FileError> {
+pub(crate) fn write(files: &dyn Files, directory: &Path, past: &PastIncarnations, life: Uuid) -> Result<(), FileError> {
     let Some(memory) = files.memory() else { return Ok(()) };
     let path = directory.join(LIVES);
     let has_room = files.facts(&path)?.is_some_and(|metadata| metadata.length == BYTES_MAX);
@@ -68,7 +63,7 @@ pub(crate) fn write<F: Files>(
 ///
 /// # Errors
 /// On an I/O error.
-pub fn forget<F: Files>(files: &F, directory: &Path) -> Result<(), FileError> {
+pub fn forget(files: &dyn Files, directory: &Path) -> Result<(), FileError> {
     files.remove(&directory.join(LIVES))
 }
 

@@ -52,16 +52,16 @@ pub enum Checkpoint {
 
 /// A pending checkpoint.
 #[derive(Debug)]
-pub struct CheckpointWork<F: Files> {
-    checkpoints: Arc<Checkpoints<F>>,
+pub struct CheckpointWork {
+    checkpoints: Arc<Checkpoints>,
     number: u64,
     which: Checkpoint,
 }
 
 /// The checkpoint files of one directory.
 #[derive(Debug)]
-pub(crate) struct Checkpoints<F: Files> {
-    files: F,
+pub(crate) struct Checkpoints {
+    files: Arc<dyn Files>,
     directory: PathBuf,
     /// The number of writes begun so far.
     begun: AtomicU64,
@@ -88,7 +88,7 @@ struct Written {
     unrecovered: BTreeSet<TopicPartition>,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns the offsets to checkpoint.
     pub fn positions(&self) -> LogPositions {
         LogPositions {
@@ -102,10 +102,10 @@ impl<F: Files> Log<F> {
     }
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Begins a checkpoint. Collect the positions of the logs after this call, and pass them to
     /// [`CheckpointWork::run`].
-    pub fn begin_checkpoint(&self, which: Checkpoint) -> CheckpointWork<F> {
+    pub fn begin_checkpoint(&self, which: Checkpoint) -> CheckpointWork {
         let checkpoints = Arc::clone(&self.checkpoints);
         CheckpointWork { number: checkpoints.next_number(), checkpoints, which }
     }
@@ -128,12 +128,9 @@ impl<F: Files> LogDirectory<F> {
     /// On an I/O error.
     pub fn lower_recovery_points<'l>(
         &mut self,
-        logs: impl IntoIterator<Item = (&'l TopicPartition, &'l mut Log<F>)>,
-    ) -> Result<(), FileError>
-    where
-        F: 'l,
-    {
-        let logs: Vec<(&TopicPartition, &mut Log<F>)> = logs.into_iter().collect();
+        logs: impl IntoIterator<Item = (&'l TopicPartition, &'l mut Log)>,
+    ) -> Result<(), FileError> {
+        let logs: Vec<(&TopicPartition, &mut Log)> = logs.into_iter().collect();
         let lowered = logs.iter().map(|(partition, log)| (*partition, log.positions()));
         self.checkpoints.lower_recovery_points(&lowered.collect::<Vec<_>>())?;
         for (_, log) in logs {
@@ -146,9 +143,9 @@ impl<F: Files> LogDirectory<F> {
 /// Access to the checkpoints of a log directory for truncating and compacting its logs. It does not need the
 /// directory's lock, which may be held while another log is being created.
 #[derive(Clone, Debug)]
-pub struct RecoveryPoints<F: Files>(pub(crate) Arc<Checkpoints<F>>);
+pub struct RecoveryPoints(pub(crate) Arc<Checkpoints>);
 
-impl<F: Files> RecoveryPoints<F> {
+impl RecoveryPoints {
     /// Lowers the recovery point of a log on disk, and truncates the log as [`Log::truncate_to`] does.
     ///
     /// # Errors
@@ -156,7 +153,7 @@ impl<F: Files> RecoveryPoints<F> {
     pub fn truncate(
         &self,
         partition: &TopicPartition,
-        log: &mut Log<F>,
+        log: &mut Log,
         offset: Offset,
         now: Now,
     ) -> Result<(), FileError> {
@@ -176,7 +173,7 @@ impl<F: Files> RecoveryPoints<F> {
     pub fn reset_to(
         &self,
         partition: &TopicPartition,
-        log: &mut Log<F>,
+        log: &mut Log,
         offset: Offset,
         now: Now,
     ) -> Result<(), FileError> {
@@ -191,26 +188,26 @@ impl<F: Files> RecoveryPoints<F> {
         self.0.of(partition, false)
     }
 
-    pub(crate) fn lower(&self, partition: &TopicPartition, log: &mut Log<F>) -> Result<(), FileError> {
+    pub(crate) fn lower(&self, partition: &TopicPartition, log: &mut Log) -> Result<(), FileError> {
         self.0.lower_recovery_points(&[(partition, log.positions())])?;
         log.on_recovery_point_lowered();
         Ok(())
     }
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Returns why checkpoint files could not be used. Their offsets are recovered from the logs.
     pub fn damaged_checkpoints(&self) -> Vec<CheckpointError> {
         self.checkpoints.written.lock().damaged.iter().map(|(_, error)| error.clone()).collect()
     }
 
     /// Returns the recovery points of the directory's logs.
-    pub fn recovery_points(&self) -> RecoveryPoints<F> {
+    pub fn recovery_points(&self) -> RecoveryPoints {
         RecoveryPoints(Arc::clone(&self.checkpoints))
     }
 }
 
-impl<F: Files> CheckpointWork<F> {
+impl CheckpointWork {
     /// Writes the files whose content has changed. Blocks on the disk.
     ///
     /// A partition that is not in `positions` keeps its entries as long as its folder exists, because it may not have
@@ -234,11 +231,11 @@ impl<F: Files> CheckpointWork<F> {
     }
 }
 
-impl<F: Files> Checkpoints<F> {
+impl Checkpoints {
     /// Reads the files of a directory.
-    pub(crate) fn read(files: F, directory: &Path) -> Result<Checkpoints<F>, CheckpointError> {
+    pub(crate) fn read(files: Arc<dyn Files>, directory: &Path) -> Result<Checkpoints, CheckpointError> {
         let mut damaged = Vec::new();
-        let mut offsets = |name| match checkpoint::read_offsets(&files, &directory.join(name)) {
+        let mut offsets = |name| match checkpoint::read_offsets(&*files, &directory.join(name)) {
             // Only log starts cannot be derived from the logs. In a file of zeros, they are lost anyway.
             Err(error @ CheckpointError::Malformed { .. }) if name == LOG_STARTS => Err(error),
             Err(error @ (CheckpointError::Malformed { .. } | CheckpointError::Zeroed { .. })) => {
@@ -351,7 +348,7 @@ impl<F: Files> Checkpoints<F> {
         if which == Checkpoint::All && *must_rewrite && unrecovered.is_empty() {
             let all = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS];
             for (name, known) in all.into_iter().zip([recovery_points, high_watermarks, log_starts, cleaned]) {
-                checkpoint::write_offsets(&self.files, &self.directory.join(name), known)?;
+                checkpoint::write_offsets(&*self.files, &self.directory.join(name), known)?;
             }
             *must_rewrite = false;
         }
@@ -404,7 +401,7 @@ impl<F: Files> Checkpoints<F> {
     /// Replaces a file if its content changes.
     fn replace(&self, name: &str, known: &mut Offsets, updated: Offsets) -> Result<(), FileError> {
         if updated != *known {
-            checkpoint::write_offsets(&self.files, &self.directory.join(name), &updated)?;
+            checkpoint::write_offsets(&*self.files, &self.directory.join(name), &updated)?;
             *known = updated;
         }
         Ok(())

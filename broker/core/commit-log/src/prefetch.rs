@@ -5,11 +5,12 @@
 
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
 use ottla_vocabulary::Offset;
 
 use crate::entry_file::Source;
-use crate::files::{Descriptor, FileError, FileFault, FileOperation, Files, LogFile};
+use crate::files::{Descriptor, FileError, FileFault, FileOperation, LogFile};
 use crate::layout::{OFFSET_INDEX, TIME_INDEX, segment_path};
 use crate::log::Log;
 use crate::offset_index::OffsetIndex;
@@ -21,28 +22,28 @@ const LOADED_BYTES_MAX: u64 = 4 << 20;
 
 /// The files that one read will use.
 #[derive(Debug)]
-pub struct Prefetch<F: Files> {
-    log: F::File,
+pub struct Prefetch {
+    log: Arc<dyn LogFile>,
     base: Offset,
     size: u32,
-    index: Index<F::File>,
+    index: Index,
     offset: Offset,
     bytes_max: u32,
 }
 
 #[derive(Debug)]
-enum Index<L> {
-    Loaded(OffsetIndex, L),
+enum Index {
+    Loaded(OffsetIndex, Arc<dyn LogFile>),
     /// The read will load both indexes, and check their ends.
     Stored {
-        offsets: L,
-        times: L,
+        offsets: Arc<dyn LogFile>,
+        times: Arc<dyn LogFile>,
     },
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Prepares the prefetch for a read, without any I/O. Returns `None` for a read near the end of the log.
-    pub fn prefetch(&mut self, offset: Offset, bytes_max: u32) -> Option<Prefetch<F>> {
+    pub fn prefetch(&mut self, offset: Offset, bytes_max: u32) -> Option<Prefetch> {
         let index = self.segment_of(offset);
         let is_fresh = self.recovery_point <= offset || self.reached.iter().any(|reached| reached.offset == offset);
         if offset < self.log_start || (is_fresh && index + 1 == self.segments.len()) {
@@ -59,33 +60,36 @@ impl<F: Files> Log<F> {
     }
 }
 
-impl<F: Files> Prefetch<F> {
+impl Prefetch {
     /// Returns whether the index entries and the batch headers at both ends of the read are in the page cache.
     pub fn is_cached(&self) -> bool {
-        self.locate(|file| Cached(file.clone())).is_ok()
+        self.locate(Cached).is_ok()
     }
 
     /// Loads the index entries and the records. Blocks on the disk.
     pub fn load(&self) {
         if let Index::Stored { times, .. } = &self.index {
-            let _loaded =
-                times.length().and_then(|length| TimeIndex::of_length(self.base, length, times)?.first(times));
+            let _loaded = times
+                .length()
+                .and_then(|length| TimeIndex::of_length(self.base, length, times.as_ref())?.first(times.as_ref()));
         }
-        if let (Ok(range), Ok(file)) = (self.locate(Clone::clone), self.log.descriptor()) {
-            let _loaded = load(&file, range.start..range.end.min(range.start + LOADED_BYTES_MAX));
+        if let (Ok(range), Ok(file)) = (self.locate(|file| file), self.log.descriptor()) {
+            let _loaded = load(&*file, range.start..range.end.min(range.start + LOADED_BYTES_MAX));
         }
     }
 
     /// Makes the lookups of the read through `source`, and returns a range that contains its span.
-    fn locate<S: Source>(&self, source: impl Fn(&F::File) -> S) -> Result<Range<u64>, FileError> {
+    fn locate<'f, S: Source>(&'f self, source: impl Fn(&'f dyn LogFile) -> S) -> Result<Range<u64>, FileError> {
         let (index, file) = match &self.index {
-            Index::Loaded(index, file) => (index, source(file)),
-            Index::Stored { offsets, .. } => (&OffsetIndex::of_length(self.base, offsets.length()?), source(offsets)),
+            Index::Loaded(index, file) => (index, source(file.as_ref())),
+            Index::Stored { offsets, .. } => {
+                (&OffsetIndex::of_length(self.base, offsets.length()?), source(offsets.as_ref()))
+            }
         };
-        let [before, after] = index.around(self.offset, &file)?;
+        let [before, after] = index.around(self.offset, file)?;
         let end = after.unwrap_or(self.size).saturating_add(self.bytes_max).min(self.size);
-        let last = index.at_or_before_position(end, &file)?.map(|entry| entry.position);
-        let (start, log) = (before.unwrap_or(0), source(&self.log));
+        let last = index.at_or_before_position(end, file)?.map(|entry| entry.position);
+        let (start, log) = (before.unwrap_or(0), source(&*self.log));
         for position in [Some(start), after, last].into_iter().flatten().filter(|position| *position < self.size) {
             log.fill(position.into(), &mut [0])?;
         }
@@ -97,7 +101,7 @@ impl<F: Files> Prefetch<F> {
 ///
 /// # Errors
 /// On an I/O error.
-pub fn load(file: &impl Descriptor, range: Range<u64>) -> Result<(), FileError> {
+pub fn load(file: &dyn Descriptor, range: Range<u64>) -> Result<(), FileError> {
     let left = |position: u64| range.end.saturating_sub(position).min(SCAN_BYTES as u64) as usize;
     let mut buffer = vec![0; left(range.start)];
     range
@@ -107,9 +111,10 @@ pub fn load(file: &impl Descriptor, range: Range<u64>) -> Result<(), FileError> 
 }
 
 /// A file whose reads fail instead of waiting for the disk.
-struct Cached<L>(L);
+#[derive(Clone, Copy)]
+struct Cached<'f>(&'f dyn LogFile);
 
-impl<L: LogFile> Source for Cached<L> {
+impl Source for Cached<'_> {
     fn fill(&self, position: u64, buffer: &mut [u8]) -> Result<(), FileError> {
         let is_cached = self.0.descriptor()?.read_cached(position, buffer)? == Some(buffer.len());
         let missed = || FileError::new(FileOperation::Read, Path::new(""), FileFault::Io("not cached".to_owned()));

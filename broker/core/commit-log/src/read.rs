@@ -5,20 +5,21 @@
 //! the offset limit and, except for its first batch, the byte limit.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use ottla_records::{BatchError, BatchHeader, RecordError};
 use ottla_vocabulary::Offset;
 
-use crate::files::{Descriptor, FileError, FileFault, FileOperation, Files, LogFile};
+use crate::files::{Descriptor, FileError, FileFault, FileOperation};
 use crate::log::{Log, Reached};
 use crate::transaction_index::{AbortedTransaction, Walk};
 use crate::walk::{self, LOOKUP_BYTES, WalkError};
 
 /// A byte range of a segment's file.
 #[derive(Clone, Debug)]
-pub struct Span<D> {
+pub struct Span {
     /// The open file. It stays readable when the segment is removed meanwhile.
-    pub file: D,
+    pub file: Arc<dyn Descriptor>,
     /// The base offset of the segment.
     pub(crate) segment: Offset,
     /// Where the first batch begins.
@@ -29,9 +30,9 @@ pub struct Span<D> {
     pub has_more: bool,
 }
 
-impl<D: Descriptor> Span<D> {
+impl Span {
     /// Creates a span of a file that belongs to no log.
-    pub fn detached(file: D, position: u64, length: u32, has_more: bool) -> Span<D> {
+    pub fn detached(file: Arc<dyn Descriptor>, position: u64, length: u32, has_more: bool) -> Span {
         Span { file, segment: Offset::NONE, position, length, has_more }
     }
 
@@ -47,9 +48,6 @@ impl<D: Descriptor> Span<D> {
         Ok(bytes)
     }
 }
-
-/// The span type for an implementation of [`Files`].
-pub type SpanOf<F> = Span<<<F as Files>::File as LogFile>::Descriptor>;
 
 /// The limits of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,12 +97,12 @@ pub enum ReadError {
     },
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns a span of batches starting at an offset, or `None` if there are none within the limits.
     ///
     /// # Errors
     /// If the offset is out of range or the segment is corrupt, or on an I/O error.
-    pub fn read(&mut self, offset: Offset, limits: ReadLimits) -> Result<Option<SpanOf<F>>, ReadError> {
+    pub fn read(&mut self, offset: Offset, limits: ReadLimits) -> Result<Option<Span>, ReadError> {
         self.check_in_range(offset)?;
         let upper_bound = limits.upper_bound.min(self.log_end);
         if offset >= upper_bound || (limits.bytes_max == 0 && !limits.at_least_one) {
@@ -146,11 +144,7 @@ impl<F: Files> Log<F> {
     ///
     /// # Errors
     /// If the segment is corrupt, or on an I/O error.
-    pub fn visit_headers(
-        &mut self,
-        span: &SpanOf<F>,
-        mut visit: impl FnMut(&BatchHeader) -> bool,
-    ) -> Result<(), ReadError> {
+    pub fn visit_headers(&mut self, span: &Span, mut visit: impl FnMut(&BatchHeader) -> bool) -> Result<(), ReadError> {
         self.in_segment(self.segment_of(span.segment), |place, segment| {
             let end = span.position + u64::from(span.length);
             let mut walk = walk::Walk::new(segment.log(place), span.position, end, LOOKUP_BYTES);
@@ -186,7 +180,7 @@ impl<F: Files> Log<F> {
     /// On an I/O error.
     pub fn aborted_transactions_in(
         &mut self,
-        span: &SpanOf<F>,
+        span: &Span,
         from: Offset,
         upper_bound: Offset,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
@@ -260,7 +254,7 @@ impl<F: Files> Log<F> {
     pub(crate) fn in_segment<T>(
         &mut self,
         index: usize,
-        act: impl FnOnce(crate::segment::Place<'_, F>, &mut crate::segment::Segment<F>) -> Result<T, WalkError>,
+        act: impl FnOnce(crate::segment::Place<'_>, &mut crate::segment::Segment) -> Result<T, WalkError>,
     ) -> Result<T, ReadError> {
         if let Some(error) = &self.unreadable {
             return Err(error.clone().into());

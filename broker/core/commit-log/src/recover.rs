@@ -16,7 +16,7 @@ use ottla_records::BatchHeader;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset};
 
 use crate::epoch_history::EpochHistory;
-use crate::files::{FileError, FileFault, FileOperation, Files, LogFile};
+use crate::files::{FileError, FileFault, FileOperation, Files};
 use crate::layout::{LEADER_EPOCHS, LOG, PARTITION_METADATA, SYNC_FAILED, segment_path};
 use crate::leftovers::{self, Contents};
 use crate::log::{Log, Reached};
@@ -57,21 +57,21 @@ pub struct Recovery {
     pub lost_synced: bool,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Opens the log in an existing folder. Creates the first segment if there is none.
     ///
     /// # Errors
     /// On an I/O error.
     pub fn open(
-        files: F,
+        files: Arc<dyn Files>,
         folder: PathBuf,
         settings: Arc<LogSettings>,
         checkpointed: Checkpointed,
         now: Now,
-    ) -> Result<(Log<F>, Recovery), FileError> {
-        let contents = leftovers::tidy(&files, &folder)?;
-        let segments = find_segments(&files, &folder, &contents, now)?;
-        let offloaded = contents.has_offloaded.then(|| Offloaded::read(&files, &folder)).transpose()?;
+    ) -> Result<(Log, Recovery), FileError> {
+        let contents = leftovers::tidy(&*files, &folder)?;
+        let segments = find_segments(&*files, &folder, &contents, now)?;
+        let offloaded = contents.has_offloaded.then(|| Offloaded::read(&*files, &folder)).transpose()?;
         let mut log = Log {
             files,
             folder,
@@ -363,12 +363,7 @@ fn follows(header: &BatchHeader, base: Offset, log_end: Offset) -> bool {
     header.last_offset_delta >= 0 && log_end <= header.base_offset && relative <= i64::from(i32::MAX)
 }
 
-fn find_segments<F: Files>(
-    files: &F,
-    folder: &Path,
-    contents: &Contents,
-    now: Now,
-) -> Result<Vec<Segment<F>>, FileError> {
+fn find_segments(files: &dyn Files, folder: &Path, contents: &Contents, now: Now) -> Result<Vec<Segment>, FileError> {
     let mut segments = Vec::with_capacity(contents.segments.len());
     for base in &contents.segments {
         let path = segment_path(folder, *base, LOG);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_vocabulary::{Now, Offset, TopicId, TopicPartition, Uuid};
 
 use crate::append::AppendError;
-use crate::files::{FileError, Files};
+use crate::files::FileError;
 use crate::layout::{deleted_folder, future_folder};
 use crate::log::Log;
 use crate::log_directory::LogDirectory;
@@ -16,11 +16,11 @@ use crate::settings::LogSettings;
 
 /// A copy of a log in another log directory. The checkpoints do not mention it.
 #[derive(Debug)]
-pub struct LogCopy<F: Files> {
+pub struct LogCopy {
     /// The copy, which is written like the log of a follower.
-    pub log: Log<F>,
+    pub log: Log,
     partition: TopicPartition,
-    checkpoints: Arc<Checkpoints<F>>,
+    checkpoints: Arc<Checkpoints>,
 }
 
 /// The folder of the former log, after the copy has replaced it.
@@ -32,7 +32,7 @@ pub struct Replaced {
     pub synced: Result<(), FileError>,
 }
 
-impl<F: Files> LogDirectory<F> {
+impl LogDirectory {
     /// Creates an empty copy of a log that is in another directory.
     ///
     /// # Errors
@@ -44,13 +44,13 @@ impl<F: Files> LogDirectory<F> {
         settings: Arc<LogSettings>,
         unique: Uuid,
         now: Now,
-    ) -> Result<LogCopy<F>, FileError> {
+    ) -> Result<LogCopy, FileError> {
         let log = self.create_in(&self.path().join(future_folder(partition, unique)), topic, settings, now)?;
         Ok(LogCopy { log, partition: partition.clone(), checkpoints: Arc::clone(&self.checkpoints) })
     }
 }
 
-impl<F: Files> LogCopy<F> {
+impl LogCopy {
     /// Returns the name of the copy's folder.
     pub fn folder(&self) -> String {
         self.log.folder().file_name().unwrap_or_default().to_string_lossy().into_owned()
@@ -79,7 +79,7 @@ impl<F: Files> LogCopy<F> {
     ///
     /// # Errors
     /// On an I/O error on either disk. The log then stays where it is.
-    pub fn replace(self, log: &mut Log<F>, unique: Uuid, now: Now) -> Result<Replaced, FileError> {
+    pub fn replace(self, log: &mut Log, unique: Uuid, now: Now) -> Result<Replaced, FileError> {
         let LogCopy { log: mut copy, partition, checkpoints } = self;
         let (files, settings) = (copy.files.clone(), Arc::clone(&log.settings));
         let (growing, directory) = (copy.folder.clone(), checkpoints.directory().to_owned());
@@ -88,7 +88,7 @@ impl<F: Files> LogCopy<F> {
         copy.epochs = log.epochs.clone();
         copy.write_epochs()?;
         if let Some(offloaded) = &log.offloaded {
-            offloaded.write(&files, &growing)?;
+            offloaded.write(&*files, &growing)?;
             // Nor do the local batches show the producers of the offloaded ones.
             copy.producers = log.producers.clone();
         }

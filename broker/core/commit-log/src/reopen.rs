@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Now, TopicPartition};
 
-use crate::files::{FileError, FileOperation, Files, LogFile};
+use crate::files::{FileError, FileOperation};
 use crate::layout::DELETED;
 use crate::log::Log;
 use crate::positions::RecoveryPoints;
@@ -17,7 +17,7 @@ use crate::recover::Checkpointed;
 /// The free space that is required before recovery starts. It is enough for the small files that recovery writes.
 const ROOM_BYTES: usize = 16 << 10;
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns whether the log has failed only for lack of space or descriptors, so that recovery can repair it.
     pub fn can_reopen(&self) -> bool {
         self.failure().is_some_and(|error| error.may_be_transient() && error.act != FileOperation::Sync)
@@ -30,12 +30,12 @@ impl<F: Files> Log<F> {
     }
 }
 
-impl<F: Files> RecoveryPoints<F> {
+impl RecoveryPoints {
     /// Replaces a log that [can be reopened](Log::can_reopen) by the result of its recovery.
     ///
     /// # Errors
     /// On an I/O error. The log stays failed, and the call can be repeated.
-    pub fn reopen(&self, partition: &TopicPartition, log: &mut Log<F>, now: Now) -> Result<(), FileError> {
+    pub fn reopen(&self, partition: &TopicPartition, log: &mut Log, now: Now) -> Result<(), FileError> {
         // The log stays readable until there is room for recovery.
         log.check_room()?;
         let failure = Arc::clone(&log.failure);

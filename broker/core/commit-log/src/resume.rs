@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use ottla_records::crc::crc32c;
 use ottla_vocabulary::Offset;
 
-use crate::files::{FileError, Files, LogFile, read_whole};
+use crate::files::{FileError, Files, read_whole};
 use crate::flush::FlushWork;
 use crate::layout::{RESUME_POINT, segment_path};
 use crate::log::Log;
@@ -53,13 +53,13 @@ pub(crate) struct ResumePoint {
 
 impl ResumePoint {
     /// Completes a new point once its files are synced. Returns `None` if they cannot be read.
-    pub(crate) fn seal<F: Files>(mut self, files: &F, folder: &Path) -> Option<ResumePoint> {
+    pub(crate) fn seal(mut self, files: &dyn Files, folder: &Path) -> Option<ResumePoint> {
         self.tails = self.read_tails(files, folder)?;
         Some(self)
     }
 
     /// Returns `None` if a file is too short or cannot be read.
-    fn read_tails<F: Files>(&self, files: &F, folder: &Path) -> Option<[u32; 4]> {
+    fn read_tails(&self, files: &dyn Files, folder: &Path) -> Option<[u32; 4]> {
         let mut tails = [0; 4];
         for (index, length) in self.lengths.into_iter().enumerate().filter(|(_, length)| 0 < *length) {
             let bytes = &mut [0; TAIL_BYTES][..TAIL_BYTES.min(length as usize)];
@@ -71,13 +71,13 @@ impl ResumePoint {
     }
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Like [`Log::begin_flush`], and also takes a resume point if the log has grown enough. Call it once before each
     /// checkpoint of the recovery points.
     ///
     /// # Errors
     /// As [`Log::begin_flush`].
-    pub fn begin_resumable_flush(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
+    pub fn begin_resumable_flush(&mut self) -> Result<Option<FlushWork>, FileError> {
         self.check_writable()?;
         // The records must be synced even if a full disk has no room for the indexes.
         let point = self.is_resume_point_due().then(|| self.draft_resume_point().map_err(|error| self.noted(error)));
@@ -146,9 +146,9 @@ impl<F: Files> Log<F> {
     pub(crate) fn latest_resume_point(&self, after: Offset, up_to: Offset) -> Option<ResumePoint> {
         let mut candidates = self.resume_points.iter().rev().filter(|offset| after < **offset && **offset <= up_to);
         candidates.find_map(|offset| {
-            let bytes = read_whole(&self.files, &self.resume_path(*offset), format::BYTES_MAX).ok()??;
+            let bytes = read_whole(&*self.files, &self.resume_path(*offset), format::BYTES_MAX).ok()??;
             let point = format::parse(&bytes).filter(|point| point.producers.end() == *offset)?;
-            (point.read_tails(&self.files, &self.folder)? == point.tails).then_some(point)
+            (point.read_tails(&*self.files, &self.folder)? == point.tails).then_some(point)
         })
     }
 

@@ -6,6 +6,7 @@
 //! [`Log::finish_removal`] records the outcome. Records at or above the high watermark are never removed.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset, Timestamp};
 
@@ -51,8 +52,8 @@ pub enum DeleteRecordsError {
 
 /// The pending removal of `.deleted` files whose delay has passed.
 #[derive(Debug)]
-pub struct SegmentRemoval<F: Files> {
-    files: F,
+pub struct SegmentRemoval {
+    files: Arc<dyn Files>,
     to_delete: Vec<DeletedFile>,
 }
 
@@ -64,7 +65,7 @@ pub struct SegmentRemovalOutcome {
     result: Result<(), FileError>,
 }
 
-impl<F: Files> SegmentRemoval<F> {
+impl SegmentRemoval {
     /// Removes the files. Blocks on the disk.
     pub fn run(self) -> SegmentRemovalOutcome {
         let mut removed = Vec::with_capacity(self.to_delete.len());
@@ -78,7 +79,7 @@ impl<F: Files> SegmentRemoval<F> {
     }
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Chooses the segments to remove. If `wall` is `None`, their age is ignored.
     ///
     /// # Errors
@@ -145,7 +146,7 @@ impl<F: Files> Log<F> {
 
     /// Prepares the removal of the `.deleted` files whose delay has passed, if there are any. If the removal is dropped
     /// without running, the next one includes the same files.
-    pub fn begin_removal(&self, now: Now) -> Option<SegmentRemoval<F>> {
+    pub fn begin_removal(&self, now: Now) -> Option<SegmentRemoval> {
         let to_delete: Vec<DeletedFile> =
             self.to_delete.iter().take_while(|to_delete| to_delete.due <= now.instant).cloned().collect();
         (!to_delete.is_empty()).then(|| SegmentRemoval { files: self.files.clone(), to_delete })

@@ -8,7 +8,7 @@ use std::io::IoSlice;
 
 use ottla_vocabulary::{Now, Offset};
 
-use crate::files::{Descriptor, FileError, Files, LogFile};
+use crate::files::FileError;
 use crate::layout::TRANSACTION_INDEX;
 use crate::log::Log;
 use crate::producer_snapshot;
@@ -21,7 +21,7 @@ enum After {
     Removed,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Rolls a new segment unless the active one is empty. Returns whether it rolled.
     ///
     /// # Errors

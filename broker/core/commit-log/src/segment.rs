@@ -11,6 +11,7 @@ mod resume;
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_records::BatchHeader;
 use ottla_records::crc::crc32c_of_two;
@@ -31,24 +32,16 @@ pub(crate) const FILES: [&str; 4] = [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_
 pub(crate) const INDEXES: [&str; 3] = [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
 
 /// The location of a partition's files.
-#[derive(Debug)]
-pub(crate) struct Place<'p, F> {
-    pub(crate) files: &'p F,
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Place<'p> {
+    pub(crate) files: &'p dyn Files,
     pub(crate) folder: &'p Path,
     pub(crate) index_interval_bytes: u32,
 }
 
-impl<F> Clone for Place<'_, F> {
-    fn clone(&self) -> Self {
-        *self
-    }
-}
-
-impl<F> Copy for Place<'_, F> {}
-
 /// One segment.
 #[derive(Debug)]
-pub(crate) struct Segment<F: Files> {
+pub(crate) struct Segment {
     base: Offset,
     size: u32,
     /// The creation time, or the file's modification time for a segment found on disk.
@@ -59,8 +52,8 @@ pub(crate) struct Segment<F: Files> {
     first_timestamp: Option<Timestamp>,
     /// The maximum timestamp and the last offset of its batch. `None` until loaded.
     largest: Option<TimestampOffset>,
-    log: Option<F::File>,
-    indexes: Option<Box<Indexes<F::File>>>,
+    log: Option<Arc<dyn LogFile>>,
+    indexes: Option<Box<Indexes>>,
     /// Bytes since the last batch that has an index entry. It must outlive `indexes`, or a partition that is idle
     /// between small appends would never get an entry.
     bytes_since_entry: u32,
@@ -99,9 +92,9 @@ impl BatchSummary {
     }
 }
 
-impl<F: Files> Segment<F> {
+impl Segment {
     /// Creates an empty segment on disk. The index files are created when their first entries are written.
-    pub(crate) fn create(place: Place<'_, F>, base: Offset, now: Timestamp) -> Result<Segment<F>, FileError> {
+    pub(crate) fn create(place: Place<'_>, base: Offset, now: Timestamp) -> Result<Segment, FileError> {
         let log = place.files.create(&segment_path(place.folder, base, LOG))?;
         // Remove any indexes left by a segment of the same name that a truncation has just removed.
         for suffix in INDEXES {
@@ -113,7 +106,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Creates the state for a segment that exists on disk.
-    pub(crate) fn found(base: Offset, size: u32, touched: Timestamp) -> Segment<F> {
+    pub(crate) fn found(base: Offset, size: u32, touched: Timestamp) -> Segment {
         let (first_timestamp, largest, log, indexes) = (None, None, None, None);
         Segment {
             base,
@@ -144,7 +137,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Returns the `.log` file.
-    pub(crate) fn log(&mut self, place: Place<'_, F>) -> F::File {
+    pub(crate) fn log(&mut self, place: Place<'_>) -> Arc<dyn LogFile> {
         self.used = true;
         self.log.get_or_insert_with(|| place.files.file(&segment_path(place.folder, self.base, LOG))).clone()
     }
@@ -153,7 +146,7 @@ impl<F: Files> Segment<F> {
     /// [`AppendFault::Torn`], and the segment must not be written again.
     pub(crate) fn append(
         &mut self,
-        place: Place<'_, F>,
+        place: Place<'_>,
         slices: &[IoSlice<'_>],
         batches: &[BatchSummary],
     ) -> Result<(), AppendFault> {
@@ -194,7 +187,7 @@ impl<F: Files> Segment<F> {
     /// Returns whether a new segment must be rolled before this batch.
     pub(crate) fn must_roll(
         &mut self,
-        place: Place<'_, F>,
+        place: Place<'_>,
         batch: &BatchSummary,
         settings: &LogSettings,
         now: Timestamp,
@@ -228,7 +221,7 @@ impl<F: Files> Segment<F> {
     /// Truncates the segment at a batch boundary. `offset` is the first offset that is removed.
     pub(crate) fn cut(
         &mut self,
-        place: Place<'_, F>,
+        place: Place<'_>,
         position: u32,
         offset: Offset,
         now: Timestamp,
@@ -243,12 +236,12 @@ impl<F: Files> Segment<F> {
         self.aborted = None;
         let transactions = segment_path(place.folder, self.base, TRANSACTION_INDEX);
         let indexes = self.load_indexes(place)?;
-        indexes.offset.truncate_to(offset, &indexes.offset_file)?;
-        indexes.time.truncate_to(offset, &indexes.time_file)?;
+        indexes.offset.truncate_to(offset, &*indexes.offset_file)?;
+        indexes.time.truncate_to(offset, &*indexes.time_file)?;
         // Counting from zero can delay the next entry, which only lengthens a scan.
         self.bytes_since_entry = 0;
         if place.files.facts(&transactions)?.is_some() {
-            transaction_index::truncate_to(&place.files.file(&transactions), offset)?;
+            transaction_index::truncate_to(&*place.files.file(&transactions), offset)?;
         }
         self.largest = Some(self.largest_by_scanning(place)?);
         Ok(())
@@ -256,20 +249,20 @@ impl<F: Files> Segment<F> {
 
     /// Truncates the `.log` file and syncs it. If the recovery point is exactly here, recovery would not check data
     /// that a power failure restored after it.
-    pub(crate) fn cut_log(&mut self, place: Place<'_, F>, position: u32) -> Result<(), FileError> {
+    pub(crate) fn cut_log(&mut self, place: Place<'_>, position: u32) -> Result<(), FileError> {
         let log = self.log(place);
         log.truncate(position.into())?;
         log.sync()
     }
 
     /// Adds a transaction that a marker in this segment aborted to the transaction index.
-    pub(crate) fn note_aborted(&mut self, place: Place<'_, F>, aborted: &AbortedTransaction) -> Result<(), FileError> {
+    pub(crate) fn note_aborted(&mut self, place: Place<'_>, aborted: &AbortedTransaction) -> Result<(), FileError> {
         let (file, length) = self.open_transaction_index(place)?;
-        transaction_index::append_all(&file, length, &[*aborted])
+        transaction_index::append_all(&*file, length, &[*aborted])
     }
 
     /// Returns the transaction index for writing, with its length. Creates it if needed.
-    pub(crate) fn open_transaction_index(&mut self, place: Place<'_, F>) -> Result<(F::File, u64), FileError> {
+    pub(crate) fn open_transaction_index(&mut self, place: Place<'_>) -> Result<(Arc<dyn LogFile>, u64), FileError> {
         self.aborted = None;
         let path = segment_path(place.folder, self.base, TRANSACTION_INDEX);
         Ok(match place.files.facts(&path)? {
@@ -281,7 +274,7 @@ impl<F: Files> Segment<F> {
     /// Collects the transactions that were aborted by a marker in this segment and overlap these offsets.
     pub(crate) fn collect_aborted(
         &mut self,
-        place: Place<'_, F>,
+        place: Place<'_>,
         offsets: std::ops::Range<Offset>,
         found: &mut Vec<AbortedTransaction>,
     ) -> Result<transaction_index::Walk, FileError> {
@@ -293,7 +286,7 @@ impl<F: Files> Segment<F> {
         if !extent.reaches(offsets.start) {
             return Ok(transaction_index::Walk::On);
         }
-        extent.collect(&place.files.file(&path()), offsets, found)
+        extent.collect(&*place.files.file(&path()), offsets, found)
     }
 
     /// Assumes that the previous process truncated the file without syncing it.
@@ -312,7 +305,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Makes all truncations durable. Call it before recovery stops checking the end of this segment.
-    pub(crate) fn sync_cut(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    pub(crate) fn sync_cut(&mut self, place: Place<'_>) -> Result<(), FileError> {
         if self.synced_cuts < self.cuts {
             self.log(place).sync()?;
             self.synced_cuts = self.cuts;

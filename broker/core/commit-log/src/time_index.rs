@@ -34,7 +34,7 @@ impl TimeIndex {
     ///
     /// # Errors
     /// If the last entry cannot be read.
-    pub fn of_length(base: Offset, length: u64, file: &impl LogFile) -> Result<TimeIndex, FileError> {
+    pub fn of_length(base: Offset, length: u64, file: &dyn LogFile) -> Result<TimeIndex, FileError> {
         let mut index = TimeIndex { base, entries: EntryFile::of_length(length), last: None };
         index.last = index.entries.last(file)?.map(|entry| index.parse(&entry));
         Ok(index)
@@ -82,7 +82,7 @@ impl TimeIndex {
     ///
     /// # Errors
     /// On an I/O error. The entries then stay buffered.
-    pub fn write_out(&mut self, file: &impl LogFile) -> Result<(), FileError> {
+    pub fn write_out(&mut self, file: &dyn LogFile) -> Result<(), FileError> {
         self.entries.write_out(file)
     }
 
@@ -95,7 +95,7 @@ impl TimeIndex {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn first(&self, file: &impl LogFile) -> Result<Option<TimestampOffset>, FileError> {
+    pub fn first(&self, file: &dyn LogFile) -> Result<Option<TimestampOffset>, FileError> {
         if self.count() == 0 {
             return Ok(None);
         }
@@ -106,7 +106,7 @@ impl TimeIndex {
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn before(&self, timestamp: Timestamp, file: &impl LogFile) -> Result<Option<TimestampOffset>, FileError> {
+    pub fn before(&self, timestamp: Timestamp, file: &dyn LogFile) -> Result<Option<TimestampOffset>, FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).timestamp < timestamp)?;
         above.checked_sub(1).map(|place| Ok(self.parse(&self.entries.get(place, file)?))).transpose()
     }
@@ -115,7 +115,7 @@ impl TimeIndex {
     ///
     /// # Errors
     /// On an I/O error. The entries count as removed even if the file could not be truncated.
-    pub fn truncate_to(&mut self, offset: Offset, file: &impl LogFile) -> Result<(), FileError> {
+    pub fn truncate_to(&mut self, offset: Offset, file: &dyn LogFile) -> Result<(), FileError> {
         let keep = self.entries.partition_point(file, |entry| self.parse(entry).offset < offset)?;
         let last = keep.checked_sub(1).map(|place| Ok(self.parse(&self.entries.get(place, file)?))).transpose()?;
         self.last = last;

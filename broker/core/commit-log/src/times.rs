@@ -5,13 +5,12 @@ use std::cmp::Reverse;
 use ottla_records::{BatchError, BatchView, Decompressor, TimestampType};
 use ottla_vocabulary::{Offset, Timestamp};
 
-use crate::files::{Files, LogFile};
 use crate::log::Log;
 use crate::read::ReadError;
 use crate::time_index::TimestampOffset;
 use crate::walk::{FoundBatch, WalkError};
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Finds the first record with this or a later timestamp.
     ///
     /// # Errors
@@ -149,7 +148,7 @@ pub fn first_in(
     Ok(found.map(|(offset, timestamp)| TimestampOffset { timestamp, offset }))
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns the leader epoch of a record, which ListOffsets reports with its offset.
     pub fn epoch_of(&self, offset: Offset) -> Option<ottla_vocabulary::LeaderEpoch> {
         self.epochs.epoch_of(offset).or_else(|| self.offloaded.as_ref()?.epochs.epoch_of(offset))

@@ -34,7 +34,7 @@ pub struct AbortedTransaction {
 ///
 /// # Errors
 /// On an I/O error. The file may then end with a torn entry, which the next append overwrites.
-pub fn append_all(file: &impl LogFile, length: u64, aborted: &[AbortedTransaction]) -> Result<(), FileError> {
+pub fn append_all(file: &dyn LogFile, length: u64, aborted: &[AbortedTransaction]) -> Result<(), FileError> {
     let bytes: Vec<u8> = aborted.iter().flat_map(render).collect();
     file.write_at(whole(length), &[IoSlice::new(&bytes)])
 }
@@ -54,12 +54,12 @@ pub fn whole(length: u64) -> u64 {
 ///
 /// # Errors
 /// On an I/O error.
-pub fn walk(file: &impl LogFile, visit: impl FnMut(u64, AbortedTransaction) -> Walk) -> Result<Walk, FileError> {
+pub fn walk(file: &dyn LogFile, visit: impl FnMut(u64, AbortedTransaction) -> Walk) -> Result<Walk, FileError> {
     walk_from(file, 0, visit)
 }
 
 fn walk_from(
-    file: &impl LogFile,
+    file: &dyn LogFile,
     mut position: u64,
     mut visit: impl FnMut(u64, AbortedTransaction) -> Walk,
 ) -> Result<Walk, FileError> {
@@ -100,9 +100,10 @@ pub(crate) struct Extent {
 
 impl Extent {
     /// Reads the extent of an index, which need not exist.
-    pub(crate) fn read(files: &impl Files, path: &Path) -> Result<Extent, FileError> {
+    pub(crate) fn read(files: &dyn Files, path: &Path) -> Result<Extent, FileError> {
         let entries = files.facts(path)?.map_or(0, |metadata| metadata.length / ENTRY_BYTES as u64);
-        let last_marker = entries.checked_sub(1).map_or(Ok(Offset::NONE), |last| marker_of(&files.file(path), last))?;
+        let last_marker =
+            entries.checked_sub(1).map_or(Ok(Offset::NONE), |last| marker_of(&*files.file(path), last))?;
         Ok(Extent { entries, last_marker })
     }
 
@@ -115,7 +116,7 @@ impl Extent {
     /// have another.
     pub(crate) fn collect(
         self,
-        file: &impl LogFile,
+        file: &dyn LogFile,
         offsets: Range<Offset>,
         found: &mut Vec<AbortedTransaction>,
     ) -> Result<Walk, FileError> {
@@ -135,7 +136,7 @@ impl Extent {
 }
 
 /// Returns the offset of an entry's marker. An entry that cannot be read counts as later than all others.
-fn marker_of(file: &impl LogFile, entry: u64) -> Result<Offset, FileError> {
+fn marker_of(file: &dyn LogFile, entry: u64) -> Result<Offset, FileError> {
     let mut bytes = [0; ENTRY_BYTES];
     let read = file.read_at(entry * ENTRY_BYTES as u64, &mut bytes)?;
     Ok(parse(&bytes).filter(|_| read == ENTRY_BYTES).map_or(Offset(i64::MAX), |aborted| aborted.last_offset))
@@ -145,7 +146,7 @@ fn marker_of(file: &impl LogFile, entry: u64) -> Result<Offset, FileError> {
 ///
 /// # Errors
 /// On an I/O error.
-pub fn truncate_to(file: &impl LogFile, offset: Offset) -> Result<(), FileError> {
+pub fn truncate_to(file: &dyn LogFile, offset: Offset) -> Result<(), FileError> {
     let mut cut = None;
     walk(file, |position, aborted| {
         if aborted.last_offset < offset {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset};
 
-use crate::files::{FileError, Files};
+use crate::files::FileError;
 use crate::log::Log;
 use crate::producer_state::ProducerState;
 use crate::recover;
@@ -53,7 +53,7 @@ struct Cut {
     end: Offset,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Removes this and all later offsets, including the whole batch that contains the offset. Returns the new log end,
     /// which is the end of the last remaining batch. An offset before the log start empties the log and restarts it
     /// there.

@@ -4,6 +4,8 @@
 //! regardless of the lengths that the file claims. Only an intact message from before Kafka 0.11 is read whole, because
 //! it has no header that gives its offsets.
 
+use std::sync::Arc;
+
 use crc_fast::{CrcAlgorithm, Digest};
 use ottla_records::{
     BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker, HEADER_BYTES,
@@ -28,8 +30,8 @@ const SUMMED_FROM: u64 = 21;
 const LEGACY_SUMMED_FROM: u64 = 16;
 
 /// A cursor over the batch headers of a file.
-pub(crate) struct Walk<L> {
-    file: L,
+pub(crate) struct Walk {
+    file: Arc<dyn LogFile>,
     /// Where the next batch begins.
     position: u64,
     end: u64,
@@ -67,9 +69,9 @@ impl FoundBatch {
     }
 }
 
-impl<L: LogFile> Walk<L> {
+impl Walk {
     /// Starts at a batch boundary. `end` is the end of the file, which may be in the middle of a batch.
-    pub(crate) fn new(file: L, position: u64, end: u64, chunk_bytes: usize) -> Walk<L> {
+    pub(crate) fn new(file: Arc<dyn LogFile>, position: u64, end: u64, chunk_bytes: usize) -> Walk {
         Walk { file, position, end, buffer: Vec::new(), buffer_at: 0, chunk_bytes }
     }
 

@@ -3,7 +3,7 @@
 //! The records of a decision form one batch, which is replayed as soon as it is in the log. If the batch is too large
 //! or the disk is full, the request fails and nothing changes. Any other failure ends this node's leadership.
 
-use ottla_commit_log::{FileError, Files, FlushOutcome, FlushWork};
+use ottla_commit_log::{FileError, FlushOutcome, FlushWork};
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_metadata::decide::leadership::UNCLEAN_ELECTION;
@@ -22,7 +22,7 @@ const FLUSH_BACKOFF: Duration = Duration::from_millis(100);
 /// How long a leader may refuse decisions. Meanwhile no ISR shrinks and no broker is fenced.
 const REFUSING_MAX: Duration = Duration::from_secs(5);
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Appends the records of one decision as one batch and replays them. Returns the log position that the reply
     /// depends on.
     ///
@@ -143,7 +143,7 @@ impl<F: Files> Controller<F> {
     }
 
     /// Starts a flush of everything appended so far. The returned work runs outside the lock.
-    pub(crate) fn begin_flush(&mut self, now: Instant) -> Option<FlushWork<F>> {
+    pub(crate) fn begin_flush(&mut self, now: Instant) -> Option<FlushWork> {
         if !self.wants_flush() {
             return None;
         }

@@ -5,7 +5,6 @@
 
 use std::net::SocketAddr;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::alter_partition::{Altered, InSync, decide_alter_partition};
@@ -33,7 +32,7 @@ pub(crate) const GRACE: Duration = Duration::from_millis(500);
 /// The delay before fencing is retried after its records could not be written.
 const FENCING_BACKOFF: Duration = Duration::from_secs(1);
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Registers this node's own broker.
     pub fn register_own(
         &mut self,

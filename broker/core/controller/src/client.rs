@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_peers::{PeerAnswer, PeerError, Peers};
 use ottla_vocabulary::{Duration, Now};
@@ -14,7 +13,7 @@ use crate::{ActiveController, Controller, ControllerThread, Replied};
 /// How long a node's own requests wait for a commit before they are retried.
 pub const OWN_TIMEOUT: Duration = Duration::from_secs(30);
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Sends a request to the active controller and waits until the reply is committed. `decide` handles the request if
     /// this node's controller is active; `read` decodes the response of a remote one.
     ///
@@ -23,7 +22,7 @@ impl<F: Files> ControllerThread<F> {
     pub async fn call_active<Request: Message<'static> + Send + Sync + 'static, T: Send + 'static>(
         self: &Arc<Self>,
         request: Request,
-        decide: impl FnOnce(&mut Controller<F>, &BrokerConfig, &Request, Now) -> Replied<T> + Send + 'static,
+        decide: impl FnOnce(&mut Controller, &BrokerConfig, &Request, Now) -> Replied<T> + Send + 'static,
         read: impl FnOnce(&PeerAnswer) -> Result<Result<T, ErrorCode>, PeerError>,
     ) -> Result<T, ErrorCode> {
         self.call_active_over(&self.peers, request, decide, read).await
@@ -37,7 +36,7 @@ impl<F: Files> ControllerThread<F> {
         self: &Arc<Self>,
         peers: &Peers,
         request: Request,
-        decide: impl FnOnce(&mut Controller<F>, &BrokerConfig, &Request, Now) -> Replied<T> + Send + 'static,
+        decide: impl FnOnce(&mut Controller, &BrokerConfig, &Request, Now) -> Replied<T> + Send + 'static,
         read: impl FnOnce(&PeerAnswer) -> Result<Result<T, ErrorCode>, PeerError>,
     ) -> Result<T, ErrorCode> {
         match self.active() {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::decide_create_topics;
@@ -17,12 +16,12 @@ use crate::{Controller, ControllerThread, Replied};
 /// The timeout of the request to another controller.
 const TIMEOUT_MS: i32 = 30_000;
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Asks the active controller once to create topics. Failures are only logged, because callers look at the image.
     pub async fn create_topics(self: &Arc<Self>, topics: Vec<CreatableTopic<'static>>) {
         let request =
             CreateTopicsRequest { topics: topics.clone().into(), timeout_ms: TIMEOUT_MS, validate_only: false };
-        let decide = move |controller: &mut Controller<F>, config: &BrokerConfig, _: &_, now| {
+        let decide = move |controller: &mut Controller, config: &BrokerConfig, _: &_, now| {
             create(controller, config, &topics, now)
         };
         let read = |answer: &PeerAnswer| {
@@ -36,12 +35,7 @@ impl<F: Files> ControllerThread<F> {
     }
 }
 
-fn create<F: Files>(
-    controller: &mut Controller<F>,
-    config: &BrokerConfig,
-    topics: &[CreatableTopic<'_>],
-    now: Now,
-) -> Replied<()> {
+fn create(controller: &mut Controller, config: &BrokerConfig, topics: &[CreatableTopic<'_>], now: Now) -> Replied<()> {
     let decision = controller.decide(config, |cluster, random| {
         decide_create_topics(cluster, topics, false, &|_| false, random, &mut |_| Ok(()))
     });

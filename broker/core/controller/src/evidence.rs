@@ -3,6 +3,7 @@
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_commit_log::{FileError, Files, LogFile};
 use ottla_quorum::LogEnd;
@@ -20,22 +21,22 @@ const DIVERGED: &str = "ottla-diverged";
 
 /// The files of one metadata log.
 #[derive(Debug)]
-pub(crate) struct Evidence<F: Files> {
-    files: F,
+pub(crate) struct Evidence {
+    files: Arc<dyn Files>,
     folder: PathBuf,
-    committed: F::File,
+    committed: Arc<dyn LogFile>,
     /// The marks that exist.
     marks: Vec<&'static str>,
 }
 
 /// Returns whether the log in a folder is marked as diverged.
-pub(crate) fn has_diverged(files: &impl Files, folder: &Path) -> Result<bool, FileError> {
+pub(crate) fn has_diverged(files: &dyn Files, folder: &Path) -> Result<bool, FileError> {
     Ok(files.facts(&folder.join(DIVERGED))?.is_some())
 }
 
-impl<F: Files> Evidence<F> {
+impl Evidence {
     /// Finds the marks among the names of a folder's files.
-    pub(crate) fn open(files: &F, folder: &Path, has_file: impl Fn(&str) -> bool) -> Evidence<F> {
+    pub(crate) fn open(files: &Arc<dyn Files>, folder: &Path, has_file: impl Fn(&str) -> bool) -> Evidence {
         let marks = [NEW, DIVERGED].into_iter().filter(|name| has_file(name)).collect();
         let committed = files.file(&folder.join(COMMITTED));
         Evidence { files: files.clone(), folder: folder.to_owned(), committed, marks }

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::SnapshotId;
 use ottla_peers::network::Address;
@@ -63,7 +62,7 @@ pub(crate) enum Next {
     RetryAfter(Duration),
 }
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Fetches until the controller has stopped.
     pub async fn keep_fetching(self: Arc<Self>) {
         // The number of consecutive failures, and whether the last request was one.
@@ -138,7 +137,7 @@ impl<F: Files> ControllerThread<F> {
     }
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Returns the next fetch. After failures, an observer asks other nodes for the leader.
     pub(crate) fn next_fetch(&mut self, config: &BrokerConfig, failures: usize, now: Now) -> Wanted {
         let votes = self.quorum.is_voter();

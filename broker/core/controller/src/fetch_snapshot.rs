@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{FileError, Files};
+use ottla_commit_log::FileError;
 use ottla_metadata::SnapshotId;
 use ottla_peers::PeerError;
 use ottla_peers::network::Address;
@@ -50,7 +50,7 @@ struct Piece {
     bytes: Vec<u8>,
 }
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Fetches a snapshot from the leader of an epoch, and restarts the log at its end.
     pub(crate) async fn fetch_snapshot(
         self: &Arc<Self>,

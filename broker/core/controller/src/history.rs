@@ -9,7 +9,6 @@
 //! - The leader's snapshot ends before our committed records, or has nothing in common with them.
 //! - The leader stays in an epoch that is older than a committed record.
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::{Image, SnapshotId};
 use ottla_peers::network::Address;
@@ -60,7 +59,7 @@ pub(crate) fn compare(own: &BatchHeader, response: &PartitionData<'_>) -> Compar
     }
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Returns the batch that the next fetch must ask for, unless the leader was compared since the last interruption. A
     /// leader that lost its disk can return in the same epoch.
     pub(crate) fn batch_to_compare(&mut self, config: &BrokerConfig, now: Instant) -> Option<BatchHeader> {

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_peers::{PeerAnswer, accepted};
 use ottla_vocabulary::{Duration, Now};
@@ -23,7 +22,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// How long the leader may take to commit the change.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Returns whether this controller has yet to become a voter, as `controller.quorum.auto.join.enable` demands. Until
     /// then the quorum tolerates fewer failures.
     pub fn is_joining(&self) -> bool {
@@ -115,8 +114,8 @@ impl<F: Files> ControllerThread<F> {
 }
 
 /// Returns the function that makes the change locally if this node's controller is the leader.
-fn deciding<F: Files, Request>(
+fn deciding<Request>(
     change: VoterChange,
-) -> impl FnOnce(&mut Controller<F>, &BrokerConfig, &Request, Now) -> Replied<()> + Send + 'static {
+) -> impl FnOnce(&mut Controller, &BrokerConfig, &Request, Now) -> Replied<()> + Send + 'static {
     move |controller, config, _, now| controller.change_voters(config, &change, now)
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::activate::decide_activate;
 use ottla_metadata::decide::elect::{decide_balance_leaders, decide_elect_unclean};
@@ -18,7 +17,7 @@ use crate::brokers::GRACE;
 use crate::metrics::Uncommitted;
 use crate::{Controller, Leading, MetadataLogError, context_of, voters_record};
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Does the periodic work that is due.
     pub(crate) fn tick(&mut self, config: &BrokerConfig, now: Now) {
         if self.quorum.next_timeout().is_some_and(|at| at <= now.instant) {

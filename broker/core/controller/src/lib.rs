@@ -44,7 +44,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::place::Random;
 use ottla_metadata::decide::{self, Record};
@@ -84,10 +83,10 @@ pub struct CommitPoint {
 
 /// The controller of a node.
 #[derive(Debug)]
-pub struct Controller<F: Files> {
+pub struct Controller {
     cluster_id: String,
     quorum: Quorum,
-    log: MetadataLog<F>,
+    log: MetadataLog,
     voters: VoterHistory,
     /// When this node was last removed from the voters.
     removed_at: Option<Instant>,
@@ -159,20 +158,20 @@ struct Leading {
 }
 
 /// The arguments of [`Controller::open`].
-pub(crate) struct ControllerSetup<'a, F: Files> {
+pub(crate) struct ControllerSetup<'a> {
     pub(crate) config: &'a BrokerConfig,
     pub(crate) cluster_id: String,
     pub(crate) key: ReplicaKey,
-    pub(crate) log: MetadataLog<F>,
+    pub(crate) log: MetadataLog,
     pub(crate) view: Arc<ClusterView>,
     pub(crate) entropy: Arc<Entropy>,
     /// The records of `bootstrap.checkpoint`, if an older Kafka wrote that file.
     pub(crate) older_bootstrap: Option<Vec<Record>>,
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Reads the voter set from the log and joins the quorum. A sole voter is the leader when this returns.
-    pub(crate) fn open(setup: ControllerSetup<'_, F>, now: Now) -> Result<Controller<F>, MetadataLogError> {
+    pub(crate) fn open(setup: ControllerSetup<'_>, now: Now) -> Result<Controller, MetadataLogError> {
         let ControllerSetup { config, cluster_id, key, mut log, view, entropy, older_bootstrap } = setup;
         let own = own_voter(config, key);
         let mut bootstrap = older_bootstrap.unwrap_or_default();
@@ -376,8 +375,8 @@ fn context_of<'a>(
 
 /// Reads the voter set from the bootstrap snapshot, the latest snapshot and the log; later sources override earlier
 /// ones, and the configuration is the fallback. The records of the bootstrap snapshot, if any, replace `bootstrap`.
-fn open_voters<F: Files>(
-    log: &mut MetadataLog<F>,
+fn open_voters(
+    log: &mut MetadataLog,
     bootstrap: &mut Vec<Record>,
     configured: Voters,
 ) -> Result<VoterHistory, MetadataLogError> {

@@ -6,7 +6,6 @@
 
 use std::cmp::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_metadata::decide::Refusal;
@@ -31,7 +30,7 @@ pub enum VoterChange {
     Update(Voter, LeaderEpoch),
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Adds or removes a voter.
     pub fn change_voters(&mut self, config: &BrokerConfig, change: &VoterChange, now: Now) -> Replied<()> {
         let decided = self.decide_voters(config, change, now);

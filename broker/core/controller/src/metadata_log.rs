@@ -4,11 +4,12 @@
 //! leadership and commits, and `metadata` interprets the records.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_commit_log::files::{Durability, read_whole, replace_whole};
 use ottla_commit_log::{
-    AppendError, FileError, Files, FlushOutcome, FlushWork, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
-    ReadLimits, SpanOf,
+    AppendError, FileError, Files, FlushOutcome, FlushWork, Log, LogDirectory, LogSettings, NewBatch, Origin,
+    ReadLimits, Span,
 };
 use ottla_config::ottla::ACCEPT_METADATA_LOSS;
 pub use ottla_metadata::METADATA_TOPIC;
@@ -65,10 +66,10 @@ pub enum MetadataLogError {
 
 /// The metadata log and its snapshots.
 #[derive(Debug)]
-pub(crate) struct MetadataLog<F: Files> {
-    files: F,
+pub(crate) struct MetadataLog {
+    files: Arc<dyn Files>,
     folder: PathBuf,
-    log: Log<F>,
+    log: Log,
     /// Sorted by end offset, without the bootstrap snapshot.
     snapshots: Vec<SnapshotId>,
     /// The snapshot whose transfer began last. Its unfinished file may still exist.
@@ -77,17 +78,17 @@ pub(crate) struct MetadataLog<F: Files> {
     bytes_since_snapshot: u64,
     /// The highest known high watermark, also of earlier processes. The log's own starts low, until a leader confirms it.
     committed: LogEnd,
-    pub(crate) evidence: Evidence<F>,
+    pub(crate) evidence: Evidence,
 }
 
-impl<F: Files> MetadataLog<F> {
+impl MetadataLog {
     /// Opens the log in a directory, or creates it.
     pub(crate) fn open(
-        files: &F,
-        directory: &mut LogDirectory<F>,
+        files: &Arc<dyn Files>,
+        directory: &mut LogDirectory,
         settings: LogSettings,
         now: Now,
-    ) -> Result<MetadataLog<F>, FileError> {
+    ) -> Result<MetadataLog, FileError> {
         let partition = metadata_partition();
         let folder = directory.path().join(partition.to_string());
         let known = directory.partitions().iter().any(|found| found.partition == partition);
@@ -138,11 +139,11 @@ impl<F: Files> MetadataLog<F> {
 
     /// Reads a snapshot. Returns `None` if it does not exist.
     pub(crate) fn read_snapshot(&self, id: SnapshotId) -> Result<Option<Vec<u8>>, FileError> {
-        read_whole(&self.files, &self.folder.join(id.file_name()), SNAPSHOT_BYTES_MAX)
+        read_whole(&*self.files, &self.folder.join(id.file_name()), SNAPSHOT_BYTES_MAX)
     }
 
     /// Begins to write a snapshot that is fetched from the leader.
-    pub(crate) fn begin_snapshot(&mut self, id: SnapshotId) -> Result<SnapshotFile<F>, FileError> {
+    pub(crate) fn begin_snapshot(&mut self, id: SnapshotId) -> Result<SnapshotFile, FileError> {
         self.abandon_snapshot();
         self.fetched = Some(id);
         SnapshotFile::create(&self.files, self.folder.clone(), id)
@@ -151,7 +152,7 @@ impl<F: Files> MetadataLog<F> {
     /// Deletes what an unfinished transfer has written, which may be what has filled the disk.
     pub(crate) fn abandon_snapshot(&mut self) {
         if let Some(id) = self.fetched.take() {
-            remove_unfinished(&self.files, &self.folder, id);
+            remove_unfinished(&*self.files, &self.folder, id);
         }
     }
 
@@ -178,14 +179,14 @@ impl<F: Files> MetadataLog<F> {
     /// Reads the persisted election state.
     pub(crate) fn election_state(&self) -> Result<Option<ElectionState>, MetadataLogError> {
         let path = self.folder.join(QUORUM_STATE);
-        let Some(bytes) = read_whole(&self.files, &path, QUORUM_STATE_BYTES_MAX)? else { return Ok(None) };
+        let Some(bytes) = read_whole(&*self.files, &path, QUORUM_STATE_BYTES_MAX)? else { return Ok(None) };
         let text = String::from_utf8_lossy(&bytes);
         ElectionState::from_file(&text).map(Some).map_err(|error| MetadataLogError::Damaged(path, error.to_string()))
     }
 
     pub(crate) fn persist(&self, state: &ElectionState) -> Result<(), FileError> {
         let path = self.folder.join(QUORUM_STATE);
-        replace_whole(&self.files, &path, state.to_file().as_bytes(), Durability::Synced)
+        replace_whole(&*self.files, &path, state.to_file().as_bytes(), Durability::Synced)
     }
 
     pub(crate) fn start_offset(&self) -> Offset {
@@ -340,7 +341,7 @@ impl<F: Files> MetadataLog<F> {
         Ok(())
     }
 
-    pub(crate) fn begin_flush(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
+    pub(crate) fn begin_flush(&mut self) -> Result<Option<FlushWork>, FileError> {
         self.log.begin_flush()
     }
 
@@ -358,7 +359,7 @@ impl<F: Files> MetadataLog<F> {
         from: Offset,
         bound: Offset,
         bytes_max: u32,
-    ) -> Result<Option<SpanOf<F>>, MetadataLogError> {
+    ) -> Result<Option<Span>, MetadataLogError> {
         let limits = ReadLimits { upper_bound: bound, bytes_max, at_least_one: true };
         self.log.read(from, limits).map_err(|error| MetadataLogError::Damaged(self.folder.clone(), error.to_string()))
     }
@@ -377,7 +378,7 @@ impl<F: Files> MetadataLog<F> {
         Ok(())
     }
 
-    pub(crate) fn files(&self) -> &F {
+    pub(crate) fn files(&self) -> &Arc<dyn Files> {
         &self.files
     }
 
@@ -406,7 +407,7 @@ fn log_end(id: &SnapshotId) -> LogEnd {
     LogEnd::new(id.epoch, id.end)
 }
 
-impl<F: Files> LogView for MetadataLog<F> {
+impl LogView for MetadataLog {
     fn start(&self) -> Offset {
         self.log.log_start()
     }

@@ -18,26 +18,26 @@ use crate::evidence::has_diverged;
 use crate::metadata_log::{MetadataLog, metadata_partition};
 use crate::{Controller, ControllerSetup, ControllerThread, MetadataLogError};
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Opens the metadata log in a formatted directory, and joins the quorum. May block on the disk.
     ///
     /// # Errors
     /// When the log or a snapshot cannot be read.
     pub fn open(
-        files: &F,
-        directory: &mut LogDirectory<F>,
+        files: &Arc<dyn Files>,
+        directory: &mut LogDirectory,
         view: Arc<ClusterView>,
         peers: Arc<Peers>,
         entropy: Arc<Entropy>,
         disks: Disks,
-    ) -> Result<Arc<ControllerThread<F>>, MetadataLogError> {
+    ) -> Result<Arc<ControllerThread>, MetadataLogError> {
         let (config, now) = (view.config(), disks.runtime().now());
         let directory_id = directory.meta().and_then(|meta| meta.directory_id).unwrap_or(Uuid::ZERO);
         if config.ottla.accepts_metadata_loss {
             tracing::warn!(
                 "{ACCEPT_METADATA_LOSS} lets an emptied controller erase topics; remove it once this node runs"
             );
-            set_diverged_log_aside(files, directory.path(), entropy.uuid())?;
+            set_diverged_log_aside(files.as_ref(), directory.path(), entropy.uuid())?;
         }
         let setup = ControllerSetup {
             config: &config,
@@ -46,7 +46,7 @@ impl<F: Files> ControllerThread<F> {
             log: MetadataLog::open(files, directory, metadata_settings(&config), now)?,
             view: Arc::clone(&view),
             entropy,
-            older_bootstrap: older_bootstrap(files, directory.path())?,
+            older_bootstrap: older_bootstrap(files.as_ref(), directory.path())?,
         };
         Ok(ControllerThread::new(Controller::open(setup, now)?, view, peers, disks))
     }
@@ -54,7 +54,7 @@ impl<F: Files> ControllerThread<F> {
 
 /// Renames a log that has diverged from its leader's as a stray. The bootstrap snapshot goes with it: if that names
 /// only this node as a voter, the node would found a second quorum instead of finding the leader.
-fn set_diverged_log_aside<F: Files>(files: &F, directory: &Path, unique: Uuid) -> Result<(), FileError> {
+fn set_diverged_log_aside(files: &dyn Files, directory: &Path, unique: Uuid) -> Result<(), FileError> {
     let partition = metadata_partition();
     let (folder, stray) = (directory.join(partition.to_string()), directory.join(stray_folder(&partition, unique)));
     if !has_diverged(files, &folder)? {
@@ -70,7 +70,7 @@ fn set_diverged_log_aside<F: Files>(files: &F, directory: &Path, unique: Uuid) -
 const BOOTSTRAP: &str = "bootstrap.checkpoint";
 const BOOTSTRAP_BYTES_MAX: u64 = 16 << 20;
 
-fn older_bootstrap<F: Files>(files: &F, directory: &Path) -> Result<Option<Vec<Record>>, MetadataLogError> {
+fn older_bootstrap(files: &dyn Files, directory: &Path) -> Result<Option<Vec<Record>>, MetadataLogError> {
     let path = directory.join(BOOTSTRAP);
     let Some(bytes) = read_whole(files, &path, BOOTSTRAP_BYTES_MAX)? else { return Ok(None) };
     match ottla_metadata::bootstrap::read_bootstrap(&bytes) {

@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::network::Address;
 use ottla_peers::{PeerError, Peers};
 use ottla_quorum::{Action, EpochState, Event, LogEnd, Refusal, ReplicaKey, VoteAnswer};
@@ -42,7 +41,7 @@ enum Content {
     EndEpoch { epoch: LeaderEpoch, successors: Vec<ReplicaKey> },
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Queues the request that an action of the quorum asks for. Voters without a known address are skipped.
     pub(crate) fn queue_request(&mut self, action: Action) {
         let (to, content) = match action {
@@ -70,7 +69,7 @@ impl<F: Files> Controller<F> {
     }
 }
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Sends a request until it is answered or obsolete.
     pub(crate) async fn send(self: Arc<Self>, request: VoterRequest) {
         while self.term.read(|term| term.round == request.round) {

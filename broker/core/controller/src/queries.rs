@@ -1,6 +1,6 @@
 //! Read-only requests to the controller: the quorum's state, the metadata log and its snapshots.
 
-use ottla_commit_log::{Files, SpanOf};
+use ottla_commit_log::Span;
 use ottla_config::BrokerConfig;
 use ottla_metadata::SnapshotId;
 use ottla_peers::network::Address;
@@ -26,7 +26,7 @@ pub struct MetadataFetch {
 
 /// The result of a fetch of the metadata log.
 #[derive(Debug)]
-pub struct MetadataRead<F: Files> {
+pub struct MetadataRead {
     /// The high watermark; −1 until a new leader's first commit.
     pub high_watermark: Offset,
     /// The log start offset.
@@ -36,7 +36,7 @@ pub struct MetadataRead<F: Files> {
     /// A snapshot that the reader must fetch first.
     pub snapshot: Option<(LeaderEpoch, Offset)>,
     /// The records.
-    pub span: Option<SpanOf<F>>,
+    pub span: Option<Span>,
 }
 
 /// A chunk of a snapshot.
@@ -48,7 +48,7 @@ pub struct SnapshotPiece {
     pub size: u64,
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Returns the leader's view of the quorum, or `None` if this node is not the leader.
     pub fn describe_quorum(&self, now: Now) -> Option<Description> {
         self.quorum.describe(now.wall)
@@ -77,7 +77,7 @@ impl<F: Files> Controller<F> {
         asked: MetadataFetch,
         bytes_max: u32,
         now: Now,
-    ) -> Result<MetadataRead<F>, ErrorCode> {
+    ) -> Result<MetadataRead, ErrorCode> {
         // Only replicas are required to send epochs.
         let is_replica = 0 <= replica.id.0;
         let known = |epoch: LeaderEpoch, otherwise| match epoch {
@@ -166,7 +166,7 @@ impl<F: Files> Controller<F> {
     }
 
     /// Reads committed records from an offset, for this node's broker. Returns `None` if the read fails.
-    pub(crate) fn read_committed(&mut self, from: Offset, bytes_max: u32) -> Option<SpanOf<F>> {
+    pub(crate) fn read_committed(&mut self, from: Offset, bytes_max: u32) -> Option<Span> {
         let committed = self.log.high_watermark();
         self.log.read(from, committed, bytes_max).ok().flatten()
     }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_peers::{PeerAnswer, accepted};
@@ -15,7 +14,7 @@ use crate::{Controller, ControllerThread};
 /// The delay before a failed registration is retried.
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(200);
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Registers this node's controller, so that others learn what it supports and where it listens.
     pub async fn register(self: Arc<Self>) {
         loop {

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{Files, SpanOf};
+use ottla_commit_log::Span;
 use ottla_metadata::Metadata;
 use ottla_vocabulary::Offset;
 
@@ -14,7 +14,7 @@ use crate::{ControllerThread, MetadataLogError};
 /// The size of one read of the metadata log.
 const FETCH_BYTES: u32 = 1 << 20;
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Waits until there are committed records to replay from `end`.
     pub async fn committed_beyond(&self, end: Offset) {
         // The first image must be up to date: a snapshot alone may contain deleted topics and lack their successors
@@ -43,7 +43,7 @@ impl<F: Files> ControllerThread<F> {
     }
 
     /// Reads committed records from an offset. Returns `None` if there are none, and `Some(None)` if the read fails.
-    fn read_metadata(self: &Arc<Self>, from: Offset) -> Option<Option<SpanOf<F>>> {
+    fn read_metadata(self: &Arc<Self>, from: Offset) -> Option<Option<Span>> {
         let read = self.act(|controller, _, _| {
             let is_committed = from < controller.high_watermark();
             is_committed.then(|| controller.read_committed(from, FETCH_BYTES))

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{FileError, Files};
+use ottla_commit_log::FileError;
 use ottla_metadata::SnapshotId;
 use ottla_metadata::snapshot::{image_records, write_snapshot};
 use ottla_records::BuildError;
@@ -28,7 +28,7 @@ enum SnapshotFailure {
 /// How often to check whether a snapshot is due.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     /// Makes snapshots when they are due, until the task is dropped.
     pub async fn keep_snapshots(self: Arc<Self>) {
         let runtime = self.disks.runtime();

@@ -2,6 +2,7 @@
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_commit_log::files::read_whole;
 use ottla_commit_log::{FileError, Files, LogFile};
@@ -19,23 +20,23 @@ pub(crate) fn is_unfinished(name: &str) -> bool {
 }
 
 /// Deletes an unfinished snapshot, if it exists. After a failure, the next start deletes it.
-pub(crate) fn remove_unfinished(files: &impl Files, folder: &Path, id: SnapshotId) {
+pub(crate) fn remove_unfinished(files: &dyn Files, folder: &Path, id: SnapshotId) {
     if let Err(error) = files.remove(&folder.join(id.file_name() + UNFINISHED)) {
         tracing::debug!("remove an unfinished snapshot: {error}");
     }
 }
 
 #[derive(Debug)]
-pub(crate) struct SnapshotFile<F: Files> {
-    files: F,
+pub(crate) struct SnapshotFile {
+    files: Arc<dyn Files>,
     folder: PathBuf,
     id: SnapshotId,
-    file: F::File,
+    file: Arc<dyn LogFile>,
     length: u64,
 }
 
-impl<F: Files> SnapshotFile<F> {
-    pub(crate) fn create(files: &F, folder: PathBuf, id: SnapshotId) -> Result<SnapshotFile<F>, FileError> {
+impl SnapshotFile {
+    pub(crate) fn create(files: &Arc<dyn Files>, folder: PathBuf, id: SnapshotId) -> Result<SnapshotFile, FileError> {
         let file = files.create(&folder.join(id.file_name() + UNFINISHED))?;
         Ok(SnapshotFile { files: files.clone(), folder, id, file, length: 0 })
     }
@@ -55,7 +56,7 @@ impl<F: Files> SnapshotFile<F> {
     /// node cannot start from a corrupt one.
     pub(crate) fn verify(&self) -> Result<Vec<u8>, MetadataLogError> {
         let path = self.folder.join(self.id.file_name() + UNFINISHED);
-        let bytes = read_whole(&self.files, &path, SNAPSHOT_BYTES_MAX)?.unwrap_or_default();
+        let bytes = read_whole(&*self.files, &path, SNAPSHOT_BYTES_MAX)?.unwrap_or_default();
         verify_snapshot(&bytes).map_err(|error| MetadataLogError::Damaged(path, error.to_string()))?;
         Ok(bytes)
     }
@@ -70,6 +71,6 @@ impl<F: Files> SnapshotFile<F> {
 
     /// Deletes the unfinished snapshot.
     pub(crate) fn remove(self) {
-        remove_unfinished(&self.files, &self.folder, self.id);
+        remove_unfinished(&*self.files, &self.folder, self.id);
     }
 }

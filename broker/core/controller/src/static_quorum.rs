@@ -3,7 +3,6 @@
 //! The voters stay the same, and gain the directory ids that their fetches named. See
 //! docs/internals/design/replication.md#voters.
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType, decide_update_features};
@@ -14,7 +13,7 @@ use ottla_wire::ErrorCode;
 
 use crate::{Controller, Replied};
 
-impl<F: Files> Controller<F> {
+impl Controller {
     /// Changes feature levels, or only validates the changes. Returns `None` unless this node is the leader.
     pub fn update_features(
         &mut self,

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use ottla_commit_log::{FileError, Files};
+use ottla_commit_log::FileError;
 use ottla_config::BrokerConfig;
 use ottla_peers::network::Address;
 use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers};
@@ -71,9 +71,9 @@ pub(crate) struct Tail {
 
 /// The controller and its thread.
 #[derive(Debug)]
-pub struct ControllerThread<F: Files> {
+pub struct ControllerThread {
     /// `None` once the node has stopped.
-    controller: Lock<Option<Controller<F>>>,
+    controller: Lock<Option<Controller>>,
     /// The mark is the log's high watermark.
     pub(crate) term: Watched<Term>,
     pub(crate) tail: Watched<Tail>,
@@ -90,13 +90,13 @@ pub struct ControllerThread<F: Files> {
     pub(crate) disks: Disks,
 }
 
-impl<F: Files> ControllerThread<F> {
+impl ControllerThread {
     pub(crate) fn new(
-        controller: Controller<F>,
+        controller: Controller,
         view: Arc<ClusterView>,
         peers: Arc<Peers>,
         disks: Disks,
-    ) -> Arc<ControllerThread<F>> {
+    ) -> Arc<ControllerThread> {
         let term = Watched::new(ranks::PUBLISHED_STATE, controller.term(), controller.high_watermark());
         let tail = Watched::new(ranks::PUBLISHED_STATE, controller.tail(), Offset::ZERO);
         let due = Due::new(controller.next_deadline());
@@ -205,7 +205,7 @@ impl<F: Files> ControllerThread<F> {
     /// once the controller has stopped.
     pub fn submit<T: Send + 'static>(
         self: &Arc<Self>,
-        act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T + Send + 'static,
+        act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T + Send + 'static,
     ) -> BoxFuture<Option<T>> {
         let this = Arc::clone(self);
         self.disks.later(METADATA_DISK, Work::Arrange, move || this.act(act))
@@ -214,14 +214,14 @@ impl<F: Files> ControllerThread<F> {
     /// Like [`ControllerThread::submit`], unless the returned future is dropped before the function starts.
     pub fn submit_cancellable<T: Send + 'static>(
         self: &Arc<Self>,
-        act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T + Send + 'static,
+        act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T + Send + 'static,
     ) -> BoxFuture<Option<T>> {
         let this = Arc::clone(self);
         self.disks.run_cancellable(METADATA_DISK, Work::Arrange, move || this.act(act))
     }
 
     /// Runs a function on the controller from the current thread, which must be allowed to block on the disk.
-    pub(crate) fn act<T>(self: &Arc<Self>, act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T) -> Option<T> {
+    pub(crate) fn act<T>(self: &Arc<Self>, act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T) -> Option<T> {
         let (config, now) = (self.view.config(), self.disks.runtime().now());
         let (done, wants_flush, outbox, woken) = self.controller.with(|controller| {
             let controller = controller.as_mut()?;
@@ -240,7 +240,7 @@ impl<F: Files> ControllerThread<F> {
     }
 
     /// Publishes the controller's state to its waiters.
-    fn show(&self, controller: &Controller<F>) -> [Woken; 3] {
+    fn show(&self, controller: &Controller) -> [Woken; 3] {
         let due = self.due.set(controller.next_deadline());
         let tail = controller.tail();
         let tail = match self.tail.read(|known| *known == tail) {
@@ -341,7 +341,7 @@ fn state_of(quorum: &Quorum) -> &'static str {
     }
 }
 
-impl<F: Files> Controller<F> {
+impl Controller {
     fn tail(&self) -> Tail {
         let follows = matches!(self.quorum().role(), Role::Follower(_));
         let epoch_state = (self.leader(), self.quorum().epoch(), follows);

@@ -8,7 +8,6 @@ mod transactional;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::METADATA_DISK;
 use ottla_groups::meters::Meters;
@@ -49,16 +48,16 @@ pub(crate) struct Shared {
 
 /// The coordinators of this node, by partition of `__consumer_offsets`.
 #[derive(Debug)]
-pub struct GroupCoordinators<F: Files> {
-    host: Host<F, GroupShard>,
+pub struct GroupCoordinators {
+    host: Host<GroupShard>,
     disks: Disks,
     entropy: Arc<Entropy>,
     meters: Arc<Meters>,
 }
 
-impl<F: Files> GroupCoordinators<F> {
+impl GroupCoordinators {
     /// Creates an empty set of coordinators. `load_bytes` is `offsets.load.buffer.size`.
-    pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> GroupCoordinators<F> {
+    pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> GroupCoordinators {
         let limits = Limits { load_bytes, commit_timeout: shared.settings.commit_timeout };
         GroupCoordinators {
             meters: Arc::clone(&shared.meters),
@@ -94,7 +93,7 @@ impl<F: Files> GroupCoordinators<F> {
     }
 
     /// Coordinates the groups of a partition that this node leads.
-    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
         self.host.lead(partition);
     }
 
@@ -156,7 +155,7 @@ impl<F: Files> GroupCoordinators<F> {
     }
 }
 
-impl<F: Files> Coordinator<F, GroupShard> {
+impl Coordinator<GroupShard> {
     /// Submits a request to the shard, and completes when the reply is committed.
     async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
         self.submit(|shard, journal, to| {
@@ -168,7 +167,7 @@ impl<F: Files> Coordinator<F, GroupShard> {
     }
 }
 
-impl<F: Files> Hosted<F> for GroupShard {
+impl Hosted for GroupShard {
     type Context = Shared;
 
     fn empty(shared: &Shared) -> GroupShard {
@@ -193,7 +192,7 @@ impl<F: Files> Hosted<F> for GroupShard {
         Ok(Kind::Known)
     }
 
-    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+    fn start(&mut self, journal: &Journal<'_, Self>) {
         observe(self, journal);
         self.on_loaded(journal.now);
     }
@@ -202,7 +201,7 @@ impl<F: Files> Hosted<F> for GroupShard {
         self.next_due()
     }
 
-    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+    fn tick(&mut self, journal: &Journal<'_, Self>) {
         // A coordinator starts just before the image that elects it is published.
         let (coordinator, view) = (journal.coordinator, &journal.coordinator.context.view);
         let image = view.image();
@@ -216,7 +215,7 @@ impl<F: Files> Hosted<F> for GroupShard {
         execute(self, journal, actions);
     }
 
-    fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, topics: &[TopicName]) {
+    fn forget_topics(&mut self, journal: &Journal<'_, Self>, topics: &[TopicName]) {
         observe(self, journal);
         let actions = self.on_topics_deleted(topics);
         execute(self, journal, actions);
@@ -224,7 +223,7 @@ impl<F: Files> Hosted<F> for GroupShard {
 }
 
 /// Gives the shard the current metadata and configuration.
-fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>) {
+fn observe(shard: &mut GroupShard, journal: &Journal<'_, GroupShard>) {
     let shared = &journal.coordinator.context;
     shard.observe(&shared.view.image(), &shared.view.config().consumer_groups);
     shard.set_share_config(&shared.view.config().share_groups);
@@ -233,7 +232,7 @@ fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard
 }
 
 /// Carries out the shard's actions and their follow-up actions, in order.
-fn execute<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>, actions: Vec<Action<To<Reply>>>) {
+fn execute(shard: &mut GroupShard, journal: &Journal<'_, GroupShard>, actions: Vec<Action<To<Reply>>>) {
     let mut actions = VecDeque::from(actions);
     while let Some(action) = actions.pop_front() {
         match action {
@@ -252,7 +251,7 @@ fn execute<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard
     }
 }
 
-fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
+fn append(journal: &Journal<'_, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
     let encoded = records.iter().map(encode);
     if records
         .iter()

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::PartitionIndex;
 use ottla_waiting::{BoxFuture, Disks, Lock, all, ranks};
@@ -15,21 +14,21 @@ const CONCURRENCY_MAX: usize = 100;
 
 /// Starts and stops coordinators as leadership comes and goes.
 #[derive(Debug)]
-pub(crate) struct Host<F: Files, S: Hosted<F>> {
+pub(crate) struct Host<S: Hosted> {
     context: Arc<S::Context>,
     limits: Limits,
     disks: Disks,
-    table: Lock<BTreeMap<PartitionIndex, Arc<Coordinator<F, S>>>>,
+    table: Lock<BTreeMap<PartitionIndex, Arc<Coordinator<S>>>>,
 }
 
-impl<F: Files, S: Hosted<F>> Host<F, S> {
-    pub(crate) fn new(context: S::Context, limits: Limits, disks: Disks) -> Host<F, S> {
+impl<S: Hosted> Host<S> {
+    pub(crate) fn new(context: S::Context, limits: Limits, disks: Disks) -> Host<S> {
         Host { context: Arc::new(context), limits, disks, table: Lock::new(ranks::TABLE, BTreeMap::new()) }
     }
 
     /// Starts the coordinator of a partition that this node leads. A new leader epoch changes nothing unless another
     /// broker led in between.
-    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
         let (index, led_since) = (partition.index(), partition.led_since());
         if self.at(index).is_some_and(|coordinator| coordinator.is_of(partition, led_since)) {
             return;
@@ -49,11 +48,11 @@ impl<F: Files, S: Hosted<F>> Host<F, S> {
         }
     }
 
-    pub(crate) fn at(&self, index: PartitionIndex) -> Option<Arc<Coordinator<F, S>>> {
+    pub(crate) fn at(&self, index: PartitionIndex) -> Option<Arc<Coordinator<S>>> {
         self.table.with(|table| table.get(&index).cloned())
     }
 
-    pub(crate) fn every(&self) -> Vec<Arc<Coordinator<F, S>>> {
+    pub(crate) fn every(&self) -> Vec<Arc<Coordinator<S>>> {
         self.table.with(|table| table.values().cloned().collect())
     }
 }

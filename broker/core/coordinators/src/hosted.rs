@@ -8,7 +8,6 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use futures_channel::oneshot;
-use ottla_commit_log::Files;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
 use ottla_waiting::{Disks, Due, Lock, MaybeReady, Watched, Woken, Work, before, ranks};
@@ -25,7 +24,7 @@ const LOAD_RETRY: Duration = Duration::from_secs(10);
 const LOAD_WAIT: Duration = Duration::from_secs(1);
 
 /// The interface through which a coordinator drives its shard.
-pub(crate) trait Hosted<F: Files>: Debug + Send + Sized + 'static {
+pub(crate) trait Hosted: Debug + Send + Sized + 'static {
     /// The state shared by all shards of this kind.
     type Context: Debug + Send + Sync + 'static;
 
@@ -36,16 +35,16 @@ pub(crate) trait Hosted<F: Files>: Debug + Send + Sized + 'static {
     fn load(&mut self, entry: Entry<'_>) -> Replayed;
 
     /// Starts the shard after the last entry.
-    fn start(&mut self, journal: &Journal<'_, F, Self>);
+    fn start(&mut self, journal: &Journal<'_, Self>);
 
     /// Returns when [`Hosted::tick`] must be called next.
     fn due(&self) -> Option<Instant>;
 
     /// Does the work that is due.
-    fn tick(&mut self, journal: &Journal<'_, F, Self>);
+    fn tick(&mut self, journal: &Journal<'_, Self>);
 
     /// Removes the state that belongs to deleted topics.
-    fn forget_topics(&mut self, _journal: &Journal<'_, F, Self>, _topics: &[TopicName]) {}
+    fn forget_topics(&mut self, _journal: &Journal<'_, Self>, _topics: &[TopicName]) {}
 }
 
 /// The limits of a coordinator.
@@ -59,8 +58,8 @@ pub(crate) struct Limits {
 
 /// A coordinator of one partition.
 #[derive(Debug)]
-pub(crate) struct Coordinator<F: Files, S: Hosted<F>> {
-    pub(crate) partition: Arc<Partition<F>>,
+pub(crate) struct Coordinator<S: Hosted> {
+    pub(crate) partition: Arc<Partition>,
     /// The leader epoch since which this node has led the partition without interruption.
     pub(crate) led_since: LeaderEpoch,
     pub(crate) disks: Disks,
@@ -91,14 +90,14 @@ enum LoadState {
     Resigned,
 }
 
-impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
+impl<S: Hosted> Coordinator<S> {
     pub(crate) fn new(
         context: Arc<S::Context>,
         limits: Limits,
-        partition: Arc<Partition<F>>,
+        partition: Arc<Partition>,
         led_since: LeaderEpoch,
         disks: Disks,
-    ) -> Coordinator<F, S> {
+    ) -> Coordinator<S> {
         Coordinator {
             partition,
             led_since,
@@ -111,7 +110,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
         }
     }
 
-    pub(crate) fn is_of(&self, partition: &Arc<Partition<F>>, led_since: LeaderEpoch) -> bool {
+    pub(crate) fn is_of(&self, partition: &Arc<Partition>, led_since: LeaderEpoch) -> bool {
         Arc::ptr_eq(&self.partition, partition) && self.led_since == led_since
     }
 
@@ -190,7 +189,7 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
     /// Lets the shard handle a request, and returns its reply once that is committed.
     pub(crate) async fn submit<T: Send + 'static>(
         self: Arc<Self>,
-        handle: impl FnOnce(&mut S, &Journal<'_, F, S>, To<T>) + Send + 'static,
+        handle: impl FnOnce(&mut S, &Journal<'_, S>, To<T>) + Send + 'static,
     ) -> Result<T, ErrorCode> {
         self.wait_until_loaded().await?;
         let (to, answer) = oneshot::channel();
@@ -250,14 +249,14 @@ impl<F: Files, S: Hosted<F>> Coordinator<F, S> {
     /// Runs [`Coordinator::step`] on a thread that may block on the disk.
     pub(crate) fn step_soon<T: Send + 'static>(
         self: &Arc<Self>,
-        act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T + Send + 'static,
+        act: impl FnOnce(&mut S, &Journal<'_, S>) -> T + Send + 'static,
     ) -> MaybeReady<Option<T>> {
         let this = Arc::clone(self);
         self.disks.soon(self.partition.disk(), move || this.step(act))
     }
 
     /// Runs a function on the shard. Returns `None` if it is not loaded. May block on the disk.
-    pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Journal<'_, F, S>) -> T) -> Option<T> {
+    pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Journal<'_, S>) -> T) -> Option<T> {
         let (done, _woken) = self.slot.with(|slot| {
             let done = slot.shard.as_mut().map(|shard| act(shard, &Journal::new(self)));
             // Under the lock, so that an earlier step cannot overwrite the deadline of a later one.

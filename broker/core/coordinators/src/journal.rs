@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_channel::oneshot;
-use ottla_commit_log::{Files, NewBatch};
+use ottla_commit_log::NewBatch;
 use ottla_records::{BatchBuilder, BatchOptions, Header, batches};
 use ottla_replicas::partition::{Admission, Marker};
 use ottla_transactions::Producer;
@@ -35,14 +35,14 @@ pub(crate) struct Answered<T> {
 }
 
 /// A shard's access to its partition.
-pub(crate) struct Journal<'c, F: Files, S: Hosted<F>> {
-    pub(crate) coordinator: &'c Arc<Coordinator<F, S>>,
+pub(crate) struct Journal<'c, S: Hosted> {
+    pub(crate) coordinator: &'c Arc<Coordinator<S>>,
     /// The time of the step.
     pub(crate) now: Now,
 }
 
-impl<'c, F: Files, S: Hosted<F>> Journal<'c, F, S> {
-    pub(crate) fn new(coordinator: &'c Arc<Coordinator<F, S>>) -> Journal<'c, F, S> {
+impl<'c, S: Hosted> Journal<'c, S> {
+    pub(crate) fn new(coordinator: &'c Arc<Coordinator<S>>) -> Journal<'c, S> {
         Journal { coordinator, now: coordinator.disks.runtime().now() }
     }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::ControllerThread;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
@@ -20,31 +19,31 @@ use crate::{
 
 /// All coordinators of a node.
 #[derive(Debug)]
-pub struct Coordinators<F: Files> {
+pub struct Coordinators {
     /// The coordinators of groups.
-    pub groups: Arc<GroupCoordinators<F>>,
+    pub groups: Arc<GroupCoordinators>,
     /// The coordinators of transactions, and the writes that depend on them.
-    pub transactions: Transactions<F>,
+    pub transactions: Transactions,
     /// The members and offsets of share groups.
-    pub share_groups: Arc<ShareGroups<F>>,
+    pub share_groups: Arc<ShareGroups>,
     /// The state of share partitions.
-    pub share_states: ShareStates<F>,
+    pub share_states: ShareStates,
     /// The source of producer ids.
-    pub producer_ids: Arc<ProducerIds<F>>,
+    pub producer_ids: Arc<ProducerIds>,
     view: Arc<ClusterView>,
-    replicas: Arc<Replicas<F>>,
+    replicas: Arc<Replicas>,
 }
 
-impl<F: Files> Coordinators<F> {
+impl Coordinators {
     /// Creates the coordinators of a node that leads no partition yet.
     pub fn new(
         view: Arc<ClusterView>,
-        replicas: Arc<Replicas<F>>,
-        controller: Arc<ControllerThread<F>>,
+        replicas: Arc<Replicas>,
+        controller: Arc<ControllerThread>,
         peers: &Peers,
         entropy: Arc<Entropy>,
         disks: Disks,
-    ) -> Coordinators<F> {
+    ) -> Coordinators {
         let config = view.config();
         let share_states = ShareStates::new(Arc::clone(&view), Arc::clone(&replicas), peers, disks.clone());
         let shared = Shared {
@@ -78,7 +77,7 @@ impl<F: Files> Coordinators<F> {
     ///
     /// Until this process has registered, the image shows the leaderships of the previous one, whose logs may have lost their ends
     /// since. A coordinator would then write the markers of a transaction that is long complete, and so end the next one.
-    pub fn coordinate(&self, image: &Image, partition: &Arc<Partition<F>>) {
+    pub fn coordinate(&self, image: &Image, partition: &Arc<Partition>) {
         let leads = partition.is_leader() && self.view.is_registered(image);
         match partition.name.topic.as_str() {
             _ if !leads => self.resign(&partition.name.topic, partition.index()),

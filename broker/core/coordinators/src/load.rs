@@ -3,7 +3,7 @@
 //! An unreadable record fails the load, because a coordinator that skipped a generation, an offset or a transaction
 //! would give wrong answers. Like Kafka, it skips only unknown record types, which a newer release may have written.
 
-use ottla_commit_log::{FileError, Files, ReadError, ReadLimits};
+use ottla_commit_log::{FileError, ReadError, ReadLimits};
 use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, Headers, stored_batches};
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Offset, ProducerId};
@@ -72,8 +72,8 @@ pub(crate) struct Loaded {
 }
 
 /// Replays the partition in reads of `bytes_max`. A larger batch is read whole.
-pub(crate) fn load<F: Files>(
-    partition: &Partition<F>,
+pub(crate) fn load(
+    partition: &Partition,
     bytes_max: u32,
     mut replay: impl FnMut(Entry<'_>) -> Replayed,
 ) -> Result<Loaded, LoadError> {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, ControllerThread};
 use ottla_metadata::decide::producer_ids::ProducerIdBlock;
 use ottla_peers::{ClusterView, PeerAnswer, accepted};
@@ -12,10 +11,10 @@ use ottla_wire::{AllocateProducerIdsRequest, AllocateProducerIdsResponse, ErrorC
 
 /// The remaining ids of the current block.
 #[derive(Debug)]
-pub struct ProducerIds<F: Files> {
+pub struct ProducerIds {
     block: Watched<Block>,
     view: Arc<ClusterView>,
-    controller: Arc<ControllerThread<F>>,
+    controller: Arc<ControllerThread>,
     disks: Disks,
 }
 
@@ -40,8 +39,8 @@ impl Block {
     }
 }
 
-impl<F: Files> ProducerIds<F> {
-    pub(crate) fn new(view: Arc<ClusterView>, controller: Arc<ControllerThread<F>>, disks: Disks) -> ProducerIds<F> {
+impl ProducerIds {
+    pub(crate) fn new(view: Arc<ClusterView>, controller: Arc<ControllerThread>, disks: Disks) -> ProducerIds {
         ProducerIds { block: Watched::new(ranks::TABLE, Block::default(), Offset::ZERO), view, controller, disks }
     }
 

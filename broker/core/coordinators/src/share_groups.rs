@@ -7,7 +7,6 @@ mod progress;
 use std::sync::Arc;
 
 use futures_channel::oneshot;
-use ottla_commit_log::Files;
 use ottla_groups::Reply;
 use ottla_groups::consumer::change::PartitionId;
 use ottla_groups::consumer::request::Refusal;
@@ -26,16 +25,16 @@ use crate::{GroupCoordinators, OFFSETS_TOPIC, ShareStates};
 
 /// The part of a node that serves the members and administrators of share groups.
 #[derive(Debug)]
-pub struct ShareGroups<F: Files> {
-    pub(crate) groups: Arc<GroupCoordinators<F>>,
-    pub(crate) states: ShareStates<F>,
+pub struct ShareGroups {
+    pub(crate) groups: Arc<GroupCoordinators>,
+    pub(crate) states: ShareStates,
     pub(crate) view: Arc<ClusterView>,
-    pub(crate) replicas: Arc<Replicas<F>>,
+    pub(crate) replicas: Arc<Replicas>,
     pub(crate) peers: Peers,
     pub(crate) disks: Disks,
 }
 
-impl<F: Files> ShareGroups<F> {
+impl ShareGroups {
     /// Sends a request to a group's coordinator on this node, and runs its job. The answer has no job.
     ///
     /// # Errors

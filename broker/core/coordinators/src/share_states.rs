@@ -12,7 +12,6 @@ mod remote;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
@@ -39,9 +38,9 @@ const BACKOFF_MAX: Duration = Duration::from_millis(500);
 const LANES: i32 = 4;
 
 /// The part of a node that stores the state of share partitions, here or on another node. Cheap to clone.
-#[derive(Debug)]
-pub struct ShareStates<F: Files> {
-    shared: Arc<Shared<F>>,
+#[derive(Clone, Debug)]
+pub struct ShareStates {
+    shared: Arc<Shared>,
 }
 
 /// The metrics of the share coordinators of this node.
@@ -54,10 +53,10 @@ pub struct ShareStateMetrics {
 }
 
 #[derive(Debug)]
-struct Shared<F: Files> {
+struct Shared {
     view: Arc<ClusterView>,
     disks: Disks,
-    coordinators: Host<F, HostedShard>,
+    coordinators: Host<HostedShard>,
     lanes: Vec<Arc<Lane>>,
     gauges: Arc<Gauges>,
 }
@@ -68,14 +67,8 @@ struct Gauges {
     writes: AtomicU64,
 }
 
-impl<F: Files> Clone for ShareStates<F> {
-    fn clone(&self) -> Self {
-        ShareStates { shared: Arc::clone(&self.shared) }
-    }
-}
-
-impl<F: Files> ShareStates<F> {
-    pub(crate) fn new(view: Arc<ClusterView>, replicas: Arc<Replicas<F>>, peers: &Peers, disks: Disks) -> Self {
+impl ShareStates {
+    pub(crate) fn new(view: Arc<ClusterView>, replicas: Arc<Replicas>, peers: &Peers, disks: Disks) -> Self {
         let (config, gauges) = (view.config().share_state, Arc::<Gauges>::default());
         let limits = Limits { load_bytes: config.load_buffer_bytes, commit_timeout: config.write_timeout };
         let context = Context { config, view: Arc::clone(&view), replicas, gauges: Arc::clone(&gauges) };
@@ -145,7 +138,7 @@ impl<F: Files> ShareStates<F> {
     }
 
     /// Runs the coordinator of a partition that this node leads.
-    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
         self.shared.coordinators.lead(partition);
     }
 

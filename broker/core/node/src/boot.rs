@@ -15,7 +15,7 @@ use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_replicas::{Replicas, Volumes};
 use ottla_store::ObjectStore;
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
-use ottla_waiting::{Disks, Entropy, Lock, Runtime, Work, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Runtime, Work, before, ranks};
 
 use crate::broker::{Broker, Life, Stage};
 use crate::directories::open_directories;
@@ -88,9 +88,9 @@ impl From<MetadataLogError> for BootError {
 }
 
 /// The dependencies and configuration of a node.
-pub struct Setup<F: Files> {
+pub struct Setup {
     /// The file system.
-    pub files: F,
+    pub files: Arc<dyn Files>,
     /// The configuration.
     pub config: BrokerConfig,
     /// The seed for random ids and timeouts.
@@ -113,13 +113,18 @@ pub(crate) fn metadata_directory(config: &BrokerConfig) -> PathBuf {
     }
 }
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Opens a node on formatted directories. It can then answer other controllers, which may be necessary to elect a
     /// leader. Call [`Node::enter_service`] next.
     ///
     /// # Errors
     /// When a directory cannot be used.
-    pub async fn open(setup: Setup<F>) -> Result<Arc<Node<F>>, BootError> {
+    pub fn open(setup: Setup) -> BoxFuture<Result<Arc<Node>, BootError>> {
+        // A future is compiled in each crate that polls it, with all tasks that it spawns. Boxing keeps them in this crate.
+        Box::pin(Node::open_and_spawn(setup))
+    }
+
+    async fn open_and_spawn(setup: Setup) -> Result<Arc<Node>, BootError> {
         let disks = Disks::new(Arc::clone(&setup.runtime));
         let (directories, identity) = open_directories(&setup.files, &setup.config, &disks).await?;
         let assembling = disks.clone();
@@ -151,7 +156,7 @@ impl<F: Files> Node<F> {
     ///
     /// # Errors
     /// As [`Node::open`] and [`Node::enter_service`].
-    pub async fn start(setup: Setup<F>) -> Result<Arc<Node<F>>, BootError> {
+    pub async fn start(setup: Setup) -> Result<Arc<Node>, BootError> {
         let node = Node::open(setup).await?;
         node.enter_service().await?;
         Ok(node)
@@ -161,9 +166,12 @@ impl<F: Files> Node<F> {
     ///
     /// # Errors
     /// When the broker is not unfenced in time, or the metadata log fails.
-    pub async fn enter_service(self: &Arc<Self>) -> Result<(), BootError> {
-        let entered = before(async { drop(self.controller.fails().await) }, self.join_cluster()).await;
-        entered.unwrap_or_else(|| Err(BootError::MetadataLog(self.controller.failure().unwrap_or_default())))
+    pub fn enter_service(self: &Arc<Self>) -> BoxFuture<Result<(), BootError>> {
+        let node = Arc::clone(self);
+        Box::pin(async move {
+            let entered = before(async { drop(node.controller.fails().await) }, node.join_cluster()).await;
+            entered.unwrap_or_else(|| Err(BootError::MetadataLog(node.controller.failure().unwrap_or_default())))
+        })
     }
 
     async fn join_cluster(self: &Arc<Self>) -> Result<(), BootError> {
@@ -219,7 +227,11 @@ impl<F: Files> Node<F> {
     ///
     /// # Errors
     /// When something could not be written, which makes the stop unclean.
-    pub async fn stop(self: &Arc<Self>, leave_max: Duration) -> Result<(), FileError> {
+    pub fn stop(self: &Arc<Self>, leave_max: Duration) -> BoxFuture<Result<(), FileError>> {
+        Box::pin(Arc::clone(self).leave_and_close(leave_max))
+    }
+
+    async fn leave_and_close(self: Arc<Self>, leave_max: Duration) -> Result<(), FileError> {
         let config = self.config();
         if config.roles.broker && config.session.controlled_shutdown {
             if let Some(stand_ins) = &self.stand_ins {
@@ -263,18 +275,18 @@ impl<F: Files> Node<F> {
 }
 
 /// Opens the metadata log and assembles the node. May block on the disk.
-fn assemble<F: Files>(
-    setup: Setup<F>,
+fn assemble(
+    setup: Setup,
     disks: Disks,
-    mut directories: Vec<FoundDirectory<F>>,
+    mut directories: Vec<FoundDirectory>,
     identity: Identity,
-) -> Result<Arc<Node<F>>, BootError> {
+) -> Result<Arc<Node>, BootError> {
     let Setup { files, config, seed, volumes, store, network, .. } = setup;
 
     // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
     let incarnation = entropy.uuid();
-    let begin_incarnation = |directory: &FoundDirectory<F>| {
+    let begin_incarnation = |directory: &FoundDirectory| {
         let opened = directory.opened.as_ref().ok()?;
         if let Err(error) = opened.begin_incarnation(incarnation) {
             tracing::warn!("cannot record this process; a kill will be treated as a power failure: {error}");

@@ -7,7 +7,6 @@ mod session;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_commit_log::past_incarnations::PastIncarnations;
 use ottla_controller::ControllerThread;
 use ottla_coordinators::Coordinators;
@@ -68,7 +67,7 @@ impl Life {
 
 /// The broker of this node.
 #[derive(Debug)]
-pub(crate) struct Broker<F: Files> {
+pub(crate) struct Broker {
     pub(crate) view: Arc<ClusterView>,
     /// The replay state behind the image, including its position in the metadata log.
     pub(crate) replayed: Lock<Metadata>,
@@ -77,9 +76,9 @@ pub(crate) struct Broker<F: Files> {
 
     /// One entry per log directory; `None` if any directory could not be opened.
     pub(crate) past_incarnations: Option<Vec<PastIncarnations>>,
-    pub(crate) controller: Arc<ControllerThread<F>>,
-    pub(crate) replicas: Arc<Replicas<F>>,
-    pub(crate) coordinators: Coordinators<F>,
+    pub(crate) controller: Arc<ControllerThread>,
+    pub(crate) replicas: Arc<Replicas>,
+    pub(crate) coordinators: Coordinators,
     pub(crate) telemetry: Telemetry,
 
     /// The connection for registration and heartbeats. The controller treats its loss as a sign that the broker died,
@@ -88,7 +87,7 @@ pub(crate) struct Broker<F: Files> {
     pub(crate) disks: Disks,
 }
 
-impl<F: Files> Broker<F> {
+impl Broker {
     pub(crate) fn stage(&self) -> Stage {
         self.life.read(|life| life.stage)
     }

@@ -26,11 +26,11 @@ pub(crate) fn directory_paths(config: &BrokerConfig) -> Vec<PathBuf> {
 }
 
 /// Opens all log directories.
-pub(crate) async fn open_directories<F: Files>(
-    files: &F,
+pub(crate) async fn open_directories(
+    files: &Arc<dyn Files>,
     config: &BrokerConfig,
     disks: &Disks,
-) -> Result<(Vec<FoundDirectory<F>>, Identity), BootError> {
+) -> Result<(Vec<FoundDirectory>, Identity), BootError> {
     let (paths, metadata) = (directory_paths(config), metadata_directory(config));
     let open = |(place, path): (usize, &PathBuf)| {
         let (files, path) = (files.clone(), path.clone());
@@ -79,21 +79,17 @@ pub(crate) async fn open_directories<F: Files>(
 
 /// Starts to load the topic ids of a directory's partitions into the page cache. Opening the directory reads them one
 /// after the other, in the same order, and reports any error.
-fn read_ahead<F: Files>(team: &Arc<Team>, files: &F, directory: &Path) {
+fn read_ahead(team: &Arc<Team>, files: &Arc<dyn Files>, directory: &Path) {
     let mut entries = files.list(directory).unwrap_or_default();
     entries.sort_unstable();
     for entry in entries.into_iter().filter(|entry| entry.is_folder) {
         let (files, folder) = (files.clone(), directory.join(entry.name));
-        team.queue(Box::new(move || drop(partition_metadata::read(&files, &folder))));
+        team.queue(Box::new(move || drop(partition_metadata::read(&*files, &folder))));
     }
 }
 
 /// Returns the identity in a directory's `meta.properties`. It must match this node and the other directories.
-fn owner<F: Files>(
-    directory: &LogDirectory<F>,
-    config: &BrokerConfig,
-    of_others: Option<&Identity>,
-) -> Result<Identity, BootError> {
+fn owner(directory: &LogDirectory, config: &BrokerConfig, of_others: Option<&Identity>) -> Result<Identity, BootError> {
     let path = directory.path().to_owned();
     let Some(meta) = directory.meta() else { return Err(BootError::Unformatted(path)) };
     let found = Identity { cluster_id: meta.cluster_id.clone(), node_id: meta.node_id };

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::{METADATA_DISK, MetadataLogError};
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_metadata::{Delta, Image};
@@ -19,7 +18,7 @@ const FOLLOW_AGAIN: Duration = Duration::from_secs(1);
 /// outdated leaders and rights.
 const ERRORS_MAX: u32 = 60;
 
-impl<F: Files> Broker<F> {
+impl Broker {
     /// Replays new metadata until the task is dropped, or the node fails.
     pub(crate) async fn follow(self: Arc<Self>) {
         // The replay position. Records of an open transaction are published later.

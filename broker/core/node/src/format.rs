@@ -5,6 +5,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ottla_commit_log::files::{Durability, replace_whole};
 use ottla_commit_log::layout::{LOCK, META_PROPERTIES};
@@ -62,17 +63,17 @@ pub struct Format {
 }
 
 /// A log directory before formatting.
-enum Found<F: Files> {
+enum Found {
     Formatted(MetaProperties),
-    New(Box<LogDirectory<F>>),
+    New(Box<LogDirectory>),
 }
 
 /// Formats all log directories of a node. Returns those that it formatted.
 ///
 /// # Errors
 /// When a directory is already formatted or belongs to another node or cluster, or on an I/O error.
-pub fn format<F: Files>(
-    files: &F,
+pub fn format(
+    files: &Arc<dyn Files>,
     config: &BrokerConfig,
     format: &Format,
     seed: u64,
@@ -115,7 +116,7 @@ pub fn format<F: Files>(
                 .map_err(|error| BootError::Format(error.to_string()))?;
             let folder = path.join(metadata_partition().to_string());
             files.create_folder(&folder)?;
-            replace_whole(files, &folder.join(SnapshotId::BOOTSTRAP.file_name()), &bytes, Durability::Synced)?;
+            replace_whole(files.as_ref(), &folder.join(SnapshotId::BOOTSTRAP.file_name()), &bytes, Durability::Synced)?;
         }
         // Written last, because this file marks the directory as formatted.
         let meta =
@@ -128,8 +129,8 @@ pub fn format<F: Files>(
 
 /// Opens a directory unless it is formatted. Opening removes the clean shutdown marker, so the node would then start as
 /// after a crash, and its replicas would lose their eligibility to lead.
-fn open_if_new<F: Files>(files: &F, path: &Path) -> Result<Found<F>, DirectoryError> {
-    if let Some(meta) = meta_properties::read(files, path)? {
+fn open_if_new(files: &Arc<dyn Files>, path: &Path) -> Result<Found, DirectoryError> {
+    if let Some(meta) = meta_properties::read(files.as_ref(), path)? {
         return Ok(Found::Formatted(meta));
     }
     let directory = LogDirectory::open(files.clone(), path)?;
@@ -195,8 +196,8 @@ pub fn release_of(metadata_version: Option<i16>) -> Option<&'static str> {
 ///
 /// # Errors
 /// When the node is empty but not the only voter, which needs an administrator's decision, or on an I/O error.
-pub fn format_if_new<F: Files>(
-    files: &F,
+pub fn format_if_new(
+    files: &Arc<dyn Files>,
     config: &BrokerConfig,
     seed: u64,
     now: Now,
@@ -207,7 +208,7 @@ pub fn format_if_new<F: Files>(
     let metadata = metadata_directory(config);
     // The metadata directory comes first: if it has a log, the other disks, which may be broken, are not touched.
     for path in [metadata.as_path()].into_iter().chain(config.log.dirs.iter().map(Path::new)) {
-        if files.facts(path)?.is_some() && !was_never_formatted(files, path)? {
+        if files.facts(path)?.is_some() && !was_never_formatted(files.as_ref(), path)? {
             return Ok(None);
         }
     }
@@ -232,7 +233,7 @@ pub fn format_if_new<F: Files>(
 ///
 /// # Errors
 /// On an I/O error.
-pub fn was_never_formatted<F: Files>(files: &F, path: &Path) -> Result<bool, BootError> {
+pub fn was_never_formatted(files: &dyn Files, path: &Path) -> Result<bool, BootError> {
     let metadata = metadata_partition().to_string();
     let beginning = SnapshotId::BOOTSTRAP.file_name();
     for entry in files.list(path)? {

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::broker::shared_quotas::FreeSpaceConfig;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_vocabulary::{Duration, Instant, NodeId};
@@ -33,7 +32,7 @@ struct Checks {
     complete_at: Instant,
 }
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Checks the volumes until the broker shuts down.
     pub(crate) async fn watch_free_space(self: Arc<Self>, config: FreeSpaceConfig) {
         let mut checks = Checks { config, low: BTreeMap::new(), complete_at: self.runtime().now().instant };
@@ -76,7 +75,7 @@ impl<F: Files> Node<F> {
     }
 }
 
-impl<F: Files> Broker<F> {
+impl Broker {
     /// Returns a broker's volumes, without those that are offline.
     async fn volumes_of(&self, broker: NodeId, peers: &Peers) -> Result<Vec<Volume>, PeerError> {
         if broker == self.view.identity.node_id {

@@ -3,6 +3,8 @@
 //!
 //! The topics' settings are of no use here: a log may be opened with metadata from before tiering was enabled.
 
+use std::sync::Arc;
+
 use ottla_commit_log::Files;
 use ottla_commit_log::inherit::Inheritance;
 use ottla_config::BrokerConfig;
@@ -11,8 +13,8 @@ use ottla_waiting::{Disk, Disks, Work};
 use crate::boot::BootError;
 
 /// Records the offloaded parts that were found in the directories. `is_complete` says that all could be opened.
-pub(crate) async fn accept<F: Files>(
-    files: &F,
+pub(crate) async fn accept(
+    files: &Arc<dyn Files>,
     config: &BrokerConfig,
     disks: &Disks,
     found: Vec<(Disk, Inheritance)>,
@@ -26,7 +28,7 @@ pub(crate) async fn accept<F: Files>(
             if config.tiered.is_none() && cache.is_some() {
                 return Err(BootError::TieredByKafka(folder));
             }
-            disks.later(disk, Work::Arrange, move || partition.accept(&files)).await?;
+            disks.later(disk, Work::Arrange, move || partition.accept(&*files)).await?;
             tracing::info!("took over {folder}, whose oldest records Kafka has moved to tiered storage");
         }
     }

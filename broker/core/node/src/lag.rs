@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::lag::LagConfig;
 use ottla_controller::METADATA_DISK;
 use ottla_coordinators::OFFSETS_TOPIC;
@@ -33,7 +32,7 @@ const LATEST: i64 = -1;
 type Answers = Vec<(Lookup, Answer)>;
 type Probed = Vec<(Probe, Option<(Offset, bool)>)>;
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Measures lag until the future is dropped, and publishes the report of each round.
     pub async fn measure_lag(&self, config: LagConfig, mut publish: impl FnMut(Report)) {
         let peers = Arc::new(self.broker.heartbeat_peers.another());
@@ -82,7 +81,7 @@ impl<F: Files> Node<F> {
     }
 
     /// Returns the groups of a report that this node still coordinates.
-    pub fn still_coordinated<'r>(&self, report: &'r Report) -> impl Iterator<Item = &'r GroupLag> + use<'r, F> {
+    pub fn still_coordinated<'r>(&self, report: &'r Report) -> impl Iterator<Item = &'r GroupLag> + use<'r> {
         let (offsets, own) = (self.image().topics.by_text(OFFSETS_TOPIC).cloned(), self.identity().node_id);
         report.groups.iter().filter(move |group| {
             offsets
@@ -150,7 +149,7 @@ impl<F: Files> Node<F> {
     }
 }
 
-impl<F: Files> Broker<F> {
+impl Broker {
     /// Answers lookups on partitions that are led here. A broker may be unable to reach its own advertised address.
     async fn look_up_here(&self, lookups: &[Lookup]) -> Answers {
         let mut by_disk: BTreeMap<Disk, Vec<_>> = BTreeMap::new();

@@ -1,6 +1,5 @@
 //! The metrics of a node as plain values. The shell gives them the names that dashboards expect.
 
-use ottla_commit_log::Files;
 use ottla_controller::QuorumMetrics;
 use ottla_coordinators::TransactionMetrics;
 use ottla_replicas::cleaner::CleanerMetrics;
@@ -65,7 +64,7 @@ pub struct ClusterMetrics {
     pub metadata_end: Offset,
 }
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Collects all metrics.
     pub fn metrics(&self) -> NodeMetrics {
         let (topics, all) = self.replicas.traffic();

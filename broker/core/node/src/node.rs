@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::{CommitPoint, ControllerThread};
 use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareGroups, ShareStates, Transactions};
@@ -24,43 +23,43 @@ use crate::broker::{Broker, Life, Stage};
 use crate::client_usage::ClientUsage;
 use crate::telemetry::Telemetry;
 
-/// A node over some [`Files`].
-pub struct Node<F: Files> {
-    pub(crate) broker: Arc<Broker<F>>,
+/// A broker, a controller, or both.
+pub struct Node {
+    pub(crate) broker: Arc<Broker>,
     /// The controller.
-    pub controller: Arc<ControllerThread<F>>,
+    pub controller: Arc<ControllerThread>,
     /// The local partitions.
-    pub replicas: Arc<Replicas<F>>,
+    pub replicas: Arc<Replicas>,
     /// The coordinators of groups.
-    pub groups: Arc<GroupCoordinators<F>>,
+    pub groups: Arc<GroupCoordinators>,
     /// The coordinators of transactions, and the writes that depend on them.
-    pub transactions: Transactions<F>,
+    pub transactions: Transactions,
     /// The members and offsets of share groups.
-    pub share_groups: Arc<ShareGroups<F>>,
+    pub share_groups: Arc<ShareGroups>,
     /// The state of share partitions.
-    pub share_states: ShareStates<F>,
+    pub share_states: ShareStates,
     /// The source of producer ids.
-    pub producer_ids: Arc<ProducerIds<F>>,
+    pub producer_ids: Arc<ProducerIds>,
     /// The fetch sessions of clients.
-    pub fetch_sessions: Arc<FetchSessions<F>>,
+    pub fetch_sessions: Arc<FetchSessions>,
     /// The records that share groups have in flight.
-    pub queues: Arc<Queues<F>>,
+    pub queues: Arc<Queues>,
     /// The produces that travel from the zones of clients to leaders. Set if the broker has a store.
-    pub stand_ins: Option<Arc<StandIns<F>>>,
+    pub stand_ins: Option<Arc<StandIns>>,
     /// The quota usage of each client.
     pub usage: ClientUsage,
     pub(crate) requests: AtomicU64,
 }
 
-impl<F: Files> core::fmt::Debug for Node<F> {
+impl core::fmt::Debug for Node {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("Node").field("identity", &self.broker.view.identity).finish_non_exhaustive()
     }
 }
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Creates the node that hands out the components of a broker.
-    pub(crate) fn around(broker: Arc<Broker<F>>, fetch_sessions: FetchSessions<F>, peers: &Peers) -> Node<F> {
+    pub(crate) fn around(broker: Arc<Broker>, fetch_sessions: FetchSessions, peers: &Peers) -> Node {
         let queues = Queues::new(
             Arc::clone(&broker.view),
             Arc::clone(&broker.replicas),

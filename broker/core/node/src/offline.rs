@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{Duration, Offset};
 use ottla_waiting::{Work, before};
 
@@ -16,7 +15,7 @@ use crate::node::Node;
 /// How long a disk may make no progress before other brokers should lead its partitions.
 const HANGING: Duration = Duration::from_secs(10);
 
-impl<F: Files> Broker<F> {
+impl Broker {
     /// Waits until a log directory fails, and reports it to the controller.
     ///
     /// As in Kafka, the broker terminates if it cannot do so in time. It would otherwise remain the leader of
@@ -95,7 +94,7 @@ impl<F: Files> Broker<F> {
     }
 }
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Waits until disk failures make the node unusable, and returns the reason. The caller should then terminate the
     /// node.
     pub async fn fails(&self) -> String {

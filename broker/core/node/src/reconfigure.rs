@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::address_zones::AddressZones;
 use ottla_config::error::{ConfigErrors, Warnings};
 use ottla_config::{BrokerConfig, Properties};
@@ -60,7 +59,7 @@ pub(crate) fn in_force(now: &BrokerConfig, mut dynamic: Dynamic) -> Result<InFor
     }
 }
 
-impl<F: Files> Node<F> {
+impl Node {
     /// Replaces the zones of client addresses, which the shell reads from files.
     pub async fn set_address_zones(&self, addresses: Arc<AddressZones>) {
         let broker = Arc::clone(&self.broker);

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Files, ReadLimits};
+use ottla_commit_log::ReadLimits;
 use ottla_config::broker::delivery::DeliveryRules;
 use ottla_delivery::DeadLetters;
 use ottla_metadata::image::{Resource, Topic};
@@ -43,9 +43,9 @@ enum Failure {
 
 const ALL: Offset = Offset(i64::MAX);
 
-impl<F: Files> Queues<F> {
+impl Queues {
     /// Writes and archives the dead letters of a queue until there are none left.
-    pub(crate) async fn archive(self: Arc<Self>, queue: Arc<Queue<F>>) {
+    pub(crate) async fn archive(self: Arc<Self>, queue: Arc<Queue>) {
         let (mut pause, partition, group) = (PAUSE_MIN, &queue.partition.name, &*queue.group);
         while queue.check().is_ok() {
             let failed: Arc<[DeadLetters]> = queue.state.update(|state| {
@@ -87,7 +87,7 @@ impl<F: Files> Queues<F> {
     /// Writes one batch of letters, and returns the offset before which all are written.
     async fn write_letters(
         &self,
-        queue: &Arc<Queue<F>>,
+        queue: &Arc<Queue>,
         failed: &Arc<[DeadLetters]>,
         rules: &DeliveryRules,
     ) -> Result<Offset, Failure> {
@@ -117,7 +117,7 @@ impl<F: Files> Queues<F> {
     }
 
     /// Checks the group's topic, after creating it if that is allowed. Returns it with its `max.message.bytes`.
-    async fn dead_letter_topic(&self, queue: &Queue<F>, rules: &DeliveryRules) -> Result<(Arc<Topic>, usize), Failure> {
+    async fn dead_letter_topic(&self, queue: &Queue, rules: &DeliveryRules) -> Result<(Arc<Topic>, usize), Failure> {
         let (config, name) = (self.view.config(), rules.dead_letter_topic.as_deref().unwrap_or_default());
         let refuse = |rule: &str| {
             Err(Failure::Permanent(ALL, format!("errors.deadletterqueue.topic.name {rule} (got {name:?})")))
@@ -181,7 +181,7 @@ impl<F: Files> Queues<F> {
 }
 
 /// Adds at least one letter, with the keys and values that the log still has. Blocks on the disk.
-fn add_copies<F: Files>(queue: &Queue<F>, failed: &[DeadLetters], letters: &mut Letters<'_>) -> Result<(), ErrorCode> {
+fn add_copies(queue: &Queue, failed: &[DeadLetters], letters: &mut Letters<'_>) -> Result<(), ErrorCode> {
     let (first, readable) = (failed[0].offsets.start, queue.readable(Isolation::ReadUncommitted)?.offsets);
     let wanted = first.max(readable.start.0)..failed[failed.len() - 1].offsets.end;
     // These records were committed, even if a new leader's high watermark is still behind them.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_commit_log::{Files, ReadLimits, SpanOf};
+use ottla_commit_log::{ReadLimits, Span};
 use ottla_config::broker::delivery::DeliveryRules;
 use ottla_delivery::sessions::{Member, Place, Turn};
 use ottla_delivery::{Acquired, Batch, Demand};
@@ -42,39 +42,39 @@ pub struct Fetch {
 
 /// The records that a member has acquired from one partition.
 #[derive(Debug)]
-pub struct Delivered<F: Files> {
+pub struct Delivered {
     /// Their offsets.
     pub acquired: Vec<Acquired>,
     /// The batches that contain them, and possibly others in between.
-    pub span: (Disk, SpanOf<F>),
+    pub span: (Disk, Span),
 }
 
 /// The partitions that have records or an error.
-pub type Fetched<F> = BTreeMap<Place, Result<Delivered<F>, ErrorCode>>;
+pub type Fetched = BTreeMap<Place, Result<Delivered, ErrorCode>>;
 
 /// A queue that a fetch reads. Dropping it cancels its watches.
-struct Source<F: Files> {
-    queue: Arc<Queue<F>>,
+struct Source {
+    queue: Arc<Queue>,
     /// The watches on the queue and on its log.
     tickets: Option<(Ticket, Ticket)>,
 }
 
 /// A fetch in progress.
-struct Fetching<'a, F: Files> {
-    queues: &'a Queues<F>,
+struct Fetching<'a> {
+    queues: &'a Queues,
     /// Its limits shrink as records are acquired.
     fetch: Fetch,
     rules: DeliveryRules,
     read_deadline: Instant,
-    sources: Vec<Source<F>>,
+    sources: Vec<Source>,
     /// Receives the positions of the sources that may have changed.
     inbox: Arc<Inbox>,
-    fetched: Fetched<F>,
+    fetched: Fetched,
 }
 
-impl<F: Files> Queues<F> {
+impl Queues {
     /// Acquires records. `is_allowed` is asked before each attempt, because rights can end while the fetch waits.
-    pub async fn fetch(self: &Arc<Self>, fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched<F> {
+    pub async fn fetch(self: &Arc<Self>, fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched {
         let (mut sources, mut fetched) = (Vec::new(), Fetched::new());
         self.verify(&fetch.member.group, &fetch.turn.added).await;
         for place in &fetch.turn.places {
@@ -92,8 +92,8 @@ impl<F: Files> Queues<F> {
     }
 }
 
-impl<F: Files> Fetching<'_, F> {
-    async fn run(mut self, is_allowed: impl Fn() -> bool) -> Fetched<F> {
+impl Fetching<'_> {
+    async fn run(mut self, is_allowed: impl Fn() -> bool) -> Fetched {
         let (queues, mut fruitless) = (self.queues, 0);
         let mut changed: BTreeSet<usize> = (0..self.sources.len()).collect();
         // The sources with records, and their bytes, while these are too few.
@@ -161,7 +161,7 @@ impl<F: Files> Fetching<'_, F> {
     }
 
     /// Outlines the batches with the next available records of a source, and returns the offset of the first.
-    async fn read(&mut self, index: usize, records: i64) -> Option<(Offset, Outline<F>)> {
+    async fn read(&mut self, index: usize, records: i64) -> Option<(Offset, Outline)> {
         if records <= 0 || self.fetch.bytes_max == 0 {
             return None;
         }
@@ -178,7 +178,7 @@ impl<F: Files> Fetching<'_, F> {
         }
     }
 
-    async fn try_read(&mut self, index: usize, records: i64) -> Result<Option<(Offset, Outline<F>)>, ErrorCode> {
+    async fn try_read(&mut self, index: usize, records: i64) -> Result<Option<(Offset, Outline)>, ErrorCode> {
         let (source, rules, disks) = (&mut self.sources[index], &self.rules, &self.queues.disks);
         source.unwatch();
         let queue = &source.queue;
@@ -217,7 +217,7 @@ impl<F: Files> Fetching<'_, F> {
     }
 }
 
-impl<F: Files> Source<F> {
+impl Source {
     fn unwatch(&mut self) {
         if let Some((of_queue, of_log)) = self.tickets.take() {
             self.queue.state.unwatch(of_queue);
@@ -226,7 +226,7 @@ impl<F: Files> Source<F> {
     }
 }
 
-impl<F: Files> Drop for Source<F> {
+impl Drop for Source {
     fn drop(&mut self) {
         self.unwatch();
     }

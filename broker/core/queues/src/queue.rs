@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::broker::delivery::DeliveryRules;
 use ottla_delivery::sessions::Place;
 use ottla_delivery::{Revision, Window};
@@ -11,10 +10,10 @@ use ottla_vocabulary::{Instant, LeaderEpoch, Offset};
 use ottla_waiting::{Inbox, Watched, ranks};
 use ottla_wire::ErrorCode;
 
-pub(crate) struct Queue<F: Files> {
+pub(crate) struct Queue {
     pub(crate) group: Arc<str>,
     pub(crate) place: Place,
-    pub(crate) partition: Arc<Partition<F>>,
+    pub(crate) partition: Arc<Partition>,
     /// The leader epoch with which the share coordinator fences earlier leaders.
     pub(crate) epoch: LeaderEpoch,
     pub(crate) led_since: LeaderEpoch,
@@ -35,13 +34,13 @@ pub(crate) struct State {
     pub(crate) is_archiving: bool,
 }
 
-impl<F: Files> Queue<F> {
+impl Queue {
     pub(crate) fn new(
         group: Arc<str>,
         place: Place,
-        partition: Arc<Partition<F>>,
+        partition: Arc<Partition>,
         now: Instant,
-    ) -> Result<Queue<F>, ErrorCode> {
+    ) -> Result<Queue, ErrorCode> {
         let Readable { epoch, led_since, .. } = partition.readable(Isolation::ReadUncommitted)?;
         let state =
             State { window: Window::starting_at(Offset::ZERO), is_loaded: false, used_at: now, is_archiving: false };

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_config::broker::delivery::DeliveryRules;
 use ottla_controller::ControllerThread;
 use ottla_coordinators::ShareStates;
@@ -35,19 +34,19 @@ const LOADING_BYTES_MAX: usize = 64 << 20;
 const DEAD_LETTERS: i16 = 2;
 
 /// The queues of one group.
-type Group<F> = BTreeMap<Place, Arc<Queue<F>>>;
+type Group = BTreeMap<Place, Arc<Queue>>;
 
 /// The part of share groups that runs on the leaders of their partitions.
-pub struct Queues<F: Files> {
+pub struct Queues {
     pub(crate) view: Arc<ClusterView>,
-    pub(crate) replicas: Arc<Replicas<F>>,
-    pub(crate) controller: Arc<ControllerThread<F>>,
-    pub(crate) states: ShareStates<F>,
+    pub(crate) replicas: Arc<Replicas>,
+    pub(crate) controller: Arc<ControllerThread>,
+    pub(crate) states: ShareStates,
     pub(crate) peers: Peers,
     pub(crate) disks: Disks,
     /// The sessions of the members.
     pub sessions: Lock<Sessions>,
-    groups: Lock<BTreeMap<Arc<str>, Group<F>>>,
+    groups: Lock<BTreeMap<Arc<str>, Group>>,
     pub(crate) counts: Lock<QueueMetrics>,
     pub(crate) loading_bytes: AtomicUsize,
 }
@@ -73,22 +72,22 @@ pub struct QueueMetrics {
     pub dead_letter_retries: u64,
 }
 
-impl<F: Files> core::fmt::Debug for Queues<F> {
+impl core::fmt::Debug for Queues {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("Queues").finish_non_exhaustive()
     }
 }
 
-impl<F: Files> Queues<F> {
+impl Queues {
     /// Creates the queues of a node without sessions.
     pub fn new(
         view: Arc<ClusterView>,
-        replicas: Arc<Replicas<F>>,
-        controller: Arc<ControllerThread<F>>,
-        states: ShareStates<F>,
+        replicas: Arc<Replicas>,
+        controller: Arc<ControllerThread>,
+        states: ShareStates,
         peers: Peers,
         disks: Disks,
-    ) -> Queues<F> {
+    ) -> Queues {
         let sessions = Lock::new(ranks::TABLE, Sessions::default());
         let groups = Lock::new(ranks::TABLE, BTreeMap::new());
         let counts = Lock::new(ranks::TABLE, QueueMetrics::default());
@@ -183,14 +182,14 @@ impl<F: Files> Queues<F> {
         self.disks.runtime().now().instant
     }
 
-    fn find(&self, group: &str, place: Place) -> Option<Arc<Queue<F>>> {
+    fn find(&self, group: &str, place: Place) -> Option<Arc<Queue>> {
         self.groups.with(|groups| groups.get(group)?.get(&place).cloned())
     }
 
     /// Saves the queues of partitions that are new to a session, which closes those that are outdated. Nobody tells a
     /// leader that an empty group was reset or deleted.
     pub(crate) async fn verify(&self, group: &str, places: &[Place]) {
-        let touch = |queue: Arc<Queue<F>>| {
+        let touch = |queue: Arc<Queue>| {
             let revision = queue.state.update(|state| state.is_loaded.then(|| state.window.touch()))?;
             queue.work.put(0);
             Some(Box::pin(async move { queue.has_saved(revision).await }) as BoxFuture<_>)
@@ -202,7 +201,7 @@ impl<F: Files> Queues<F> {
     }
 
     /// Returns a queue, and starts loading it if there is no usable one.
-    pub(crate) fn open(self: &Arc<Self>, group: &Arc<str>, place: Place) -> Result<Arc<Queue<F>>, ErrorCode> {
+    pub(crate) fn open(self: &Arc<Self>, group: &Arc<str>, place: Place) -> Result<Arc<Queue>, ErrorCode> {
         let (partition, now) = (self.replicas.get(place.0, place.1)?, self.now());
         let (queue, is_new) = self.groups.with(|groups| {
             if let Some(known) = groups.get(group).and_then(|queues| queues.get(&place)) {
@@ -227,7 +226,7 @@ impl<F: Files> Queues<F> {
     }
 
     /// Removes a queue from the table if a condition holds, during which no request can find it. Returns the condition.
-    pub(crate) fn remove_if(&self, queue: &Arc<Queue<F>>, condition: impl FnOnce() -> bool) -> bool {
+    pub(crate) fn remove_if(&self, queue: &Arc<Queue>, condition: impl FnOnce() -> bool) -> bool {
         self.groups.with(|groups| {
             let holds = condition();
             if let Some(queues) = groups.get_mut(&queue.group)

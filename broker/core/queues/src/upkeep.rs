@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_config::broker::delivery::{DeliveryRules, OffsetReset};
 use ottla_delivery::{Changes, SavedRun};
 use ottla_replicas::partition::{Isolation, OffsetSpec};
@@ -22,15 +21,15 @@ const IDLE_MAX: Duration = Duration::from_secs(60);
 const REQUEST_MAX: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(100);
 
-struct Upkeep<F: Files> {
-    queues: Arc<Queues<F>>,
-    queue: Arc<Queue<F>>,
+struct Upkeep {
+    queues: Arc<Queues>,
+    queue: Arc<Queue>,
     key: ShareKey,
     /// The epoch of the saved state, once that is loaded.
     state_epoch: Option<i32>,
 }
 
-impl<F: Files> Drop for Upkeep<F> {
+impl Drop for Upkeep {
     fn drop(&mut self) {
         if self.state_epoch.is_none() {
             self.queues.loading_bytes.fetch_sub(self.queue.bytes(), Ordering::Relaxed);
@@ -38,9 +37,9 @@ impl<F: Files> Drop for Upkeep<F> {
     }
 }
 
-impl<F: Files> Queues<F> {
+impl Queues {
     /// Looks after a queue until it is idle, fenced, or no longer led here.
-    pub(crate) async fn keep(self: Arc<Self>, queue: Arc<Queue<F>>) {
+    pub(crate) async fn keep(self: Arc<Self>, queue: Arc<Queue>) {
         let key = ShareKey { group: GroupId::new(&queue.group), topic_id: queue.place.0, partition: queue.place.1 };
         let mut upkeep = Upkeep { queues: self, queue, key, state_epoch: None };
         while !upkeep.retire() {
@@ -75,7 +74,7 @@ impl<F: Files> Queues<F> {
     }
 }
 
-impl<F: Files> Upkeep<F> {
+impl Upkeep {
     /// Removes the queue if it is idle, and returns whether it did.
     fn retire(&self) -> bool {
         let (queue, now) = (&self.queue, self.queues.now());

@@ -6,7 +6,6 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::TopicId;
 use ottla_waiting::blocking;
 use parking_lot::Mutex;
@@ -33,34 +32,34 @@ const CHORES: [Chore; 5] = [Chore::InSync, Chore::Sync, Chore::HighWatermark, Ch
 /// Visiting this many partitions takes about 0.1 ms.
 const QUICK_VISIT_MAX: usize = 256;
 
-type Entry<F> = (TopicId, Weak<Partition<F>>);
+type Entry = (TopicId, Weak<Partition>);
 
 /// The lists of one log directory.
 #[derive(Debug)]
-pub(crate) struct Agenda<F: Files>([Mutex<Vec<Entry<F>>>; CHORES.len()]);
+pub(crate) struct Agenda([Mutex<Vec<Entry>>; CHORES.len()]);
 
 /// A partition's entries in the agenda.
 #[derive(Debug)]
-pub(crate) struct Entries<F: Files> {
-    partition: OnceLock<Entry<F>>,
+pub(crate) struct Entries {
+    partition: OnceLock<Entry>,
     is_listed: [AtomicBool; CHORES.len()],
 }
 
-impl<F: Files> Agenda<F> {
-    pub(crate) fn new() -> Agenda<F> {
+impl Agenda {
+    pub(crate) fn new() -> Agenda {
         Agenda(Default::default())
     }
 
     /// Takes the partitions of a chore. One that changes from now on is listed again.
-    pub(crate) fn take(&self, chore: Chore) -> Vec<(TopicId, Arc<Partition<F>>)> {
+    pub(crate) fn take(&self, chore: Chore) -> Vec<(TopicId, Arc<Partition>)> {
         let listed = std::mem::take(&mut *self.0[chore as usize].lock());
         let partitions = listed.iter().filter_map(|(topic, partition)| Some((*topic, partition.upgrade()?)));
         partitions.inspect(|(_, one)| one.entries.is_listed[chore as usize].store(false, Ordering::SeqCst)).collect()
     }
 }
 
-impl<F: Files> Entries<F> {
-    pub(crate) fn new() -> Entries<F> {
+impl Entries {
+    pub(crate) fn new() -> Entries {
         Entries { partition: OnceLock::new(), is_listed: Default::default() }
     }
 
@@ -70,7 +69,7 @@ impl<F: Files> Entries<F> {
     }
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Lets a new partition list itself.
     pub(crate) fn join_agenda(self: &Arc<Self>, topic: TopicId) {
         self.entries.partition.get_or_init(|| (topic, Arc::downgrade(self)));

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, ControllerThread};
 use ottla_metadata::Image;
 use ottla_metadata::image::{Partition as Described, directory};
@@ -41,9 +40,9 @@ impl Assignments {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Queues a report if a replica's directory differs from the one in the image.
-    pub(crate) fn check_assigned(&self, image: &Image, topic: TopicId, replica: &Partition<F>, described: &Described) {
+    pub(crate) fn check_assigned(&self, image: &Image, topic: TopicId, replica: &Partition, described: &Described) {
         let own = self.view.identity.node_id;
         let known = described.directory_of(own);
         let actual = match replica.directory().id {
@@ -76,7 +75,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Sends the queued reports to the controller until the task is dropped.
-    pub async fn keep_assigned(self: Arc<Self>, controller: Arc<ControllerThread<F>>) {
+    pub async fn keep_assigned(self: Arc<Self>, controller: Arc<ControllerThread>) {
         loop {
             let epoch = self.view.registered().await;
             let places = self.assignments.0.until(Offset::ZERO, |places, _| {
@@ -99,7 +98,7 @@ impl<F: Files> Replicas<F> {
 
     async fn assign(
         &self,
-        controller: &Arc<ControllerThread<F>>,
+        controller: &Arc<ControllerThread>,
         epoch: BrokerEpoch,
         places: &Places,
     ) -> Result<(), ErrorCode> {
@@ -119,11 +118,10 @@ impl<F: Files> Replicas<F> {
             broker_epoch: epoch.0,
             directories: directories.collect(),
         };
-        let decide =
-            |controller: &mut Controller<F>, config: &_, request: &AssignReplicasToDirsRequest<'static>, now| {
-                let (decided, commit_point) = controller.assign_directories(config, request, now);
-                (decided.map(drop), commit_point)
-            };
+        let decide = |controller: &mut Controller, config: &_, request: &AssignReplicasToDirsRequest<'static>, now| {
+            let (decided, commit_point) = controller.assign_directories(config, request, now);
+            (decided.map(drop), commit_point)
+        };
         let read = |answer: &PeerAnswer| {
             let response: AssignReplicasToDirsResponse<'_> = answer.read()?;
             Ok(accepted(response.error_code))

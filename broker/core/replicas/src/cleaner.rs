@@ -9,7 +9,7 @@ mod schedule;
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Checkpoint, Compaction, CompactionError, CompactionLimits, CompactionProgress, Files};
+use ottla_commit_log::{Checkpoint, Compaction, CompactionError, CompactionLimits, CompactionProgress};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Now, Timestamp};
 use ottla_waiting::Work;
@@ -27,7 +27,7 @@ const PARKED: Duration = Duration::from_secs(60 * 60);
 const THROTTLE_SLICE: Duration = Duration::from_secs(1);
 
 /// Finding the logs that are due.
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Measures the backlogs of a directory's logs and starts the passes that are due. May block on the disk.
     pub(crate) fn survey(self: &Arc<Self>, place: usize) {
         let mut surveyed = self.writable(place);
@@ -39,7 +39,7 @@ impl<F: Files> Replicas<F> {
         self.dispatch();
     }
 
-    fn survey_one(&self, partition: &Arc<Partition<F>>) {
+    fn survey_one(&self, partition: &Arc<Partition>) {
         let now = self.disks.runtime().now();
         match partition.compaction_backlog(self.trusted_wall(now), now) {
             Ok(backlog) => self.cleaner.with(|schedule| schedule.on_surveyed(partition, backlog)),
@@ -59,7 +59,7 @@ impl<F: Files> Replicas<F> {
         self.wall_clock.is_trusted(now).then_some(now.wall)
     }
 
-    fn park(&self, partition: &Arc<Partition<F>>, error: &CompactionError) {
+    fn park(&self, partition: &Arc<Partition>, error: &CompactionError) {
         let time = match error {
             CompactionError::Storage(error) => {
                 partition.directory().health.on_refusal(error);
@@ -75,9 +75,9 @@ impl<F: Files> Replicas<F> {
 }
 
 /// Running a pass.
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Runs one pass over a claimed log, then starts the next pass.
-    async fn compact(self: Arc<Self>, partition: Arc<Partition<F>>) {
+    async fn compact(self: Arc<Self>, partition: Arc<Partition>) {
         let began = self.disks.runtime().now().instant;
         let outcome = self.run_pass(&partition).await;
         self.disks.clone().queue(partition.disk(), Work::Upkeep, move || {
@@ -103,7 +103,7 @@ impl<F: Files> Replicas<F> {
         });
     }
 
-    async fn run_pass(self: &Arc<Self>, partition: &Arc<Partition<F>>) -> Result<CompactionProgress, CompactionError> {
+    async fn run_pass(self: &Arc<Self>, partition: &Arc<Partition>) -> Result<CompactionProgress, CompactionError> {
         let (this, of, limits) = (Arc::clone(self), Arc::clone(partition), limits(&self.view.config()));
         let mut pass = self.disks.later(partition.disk(), Work::Upkeep, move || this.begin_pass(&of, limits)).await?;
         let mut charged = 0;
@@ -124,11 +124,7 @@ impl<F: Files> Replicas<F> {
 
     /// Begins a pass. Runs on the maintenance thread like every checkpoint, so that no checkpoint with older recovery points
     /// follows.
-    fn begin_pass(
-        &self,
-        partition: &Partition<F>,
-        limits: CompactionLimits,
-    ) -> Result<Box<Compaction<F>>, CompactionError> {
+    fn begin_pass(&self, partition: &Partition, limits: CompactionLimits) -> Result<Box<Compaction>, CompactionError> {
         // A copy in another directory would miss tombstones that expire before it gets to them. A move that begins later
         // reads on this thread too, and interrupts the pass.
         let is_it = |key: &(_, _)| self.get(key.0, key.1).is_ok_and(|moving| moving.name == partition.name);
@@ -144,7 +140,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Waits until all passes together are within `log.cleaner.io.max.bytes.per.second`.
-    async fn throttle_pass(&self, partition: &Partition<F>, mut bytes: u64) {
+    async fn throttle_pass(&self, partition: &Partition, mut bytes: u64) {
         while partition.status().phase == Phase::Open {
             let (rate, now) = (self.view.config().log.cleaner_bytes_per_second_max, self.disks.runtime().now().instant);
             let wait = self.cleaner.with(|schedule| schedule.charge(std::mem::take(&mut bytes), rate, now));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Checkpoint, Files};
+use ottla_commit_log::Checkpoint;
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
 use ottla_waiting::{MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
@@ -14,7 +14,7 @@ use crate::replicas::Replicas;
 /// How often a checkpoint is attempted. One is skipped when another log of the directory is truncated or created at that moment.
 const CHECKPOINT_ATTEMPTS: usize = 3;
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Advances a partition's log start offset to `up_to`, or to the high watermark for −1. Completes with the new
     /// start once it is durable here and all in-sync replicas have followed. Until then, a restart or a new leader
     /// could bring the records back.
@@ -46,7 +46,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Makes a log start offset durable. One write covers all waiting partitions of the directory.
-    fn checkpoint_start(&self, partition: &Partition<F>, start: Offset) -> Result<(), ErrorCode> {
+    fn checkpoint_start(&self, partition: &Partition, start: Offset) -> Result<(), ErrorCode> {
         for _ in 0..CHECKPOINT_ATTEMPTS {
             let positions = partition.with_log(|log| log.positions()).ok_or(ErrorCode::NotLeaderOrFollower)?;
             let directory = partition.directory();

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use ottla_commit_log::{Checkpointed, Files, LogDirectory, RecoveryPoints};
+use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
 use ottla_waiting::{Disk, Lock, Team, ranks};
@@ -18,18 +18,18 @@ pub const SILENCE_MAX: Duration = Duration::from_secs(120);
 
 /// A configured log directory.
 #[derive(Debug)]
-pub struct FoundDirectory<F: Files> {
+pub struct FoundDirectory {
     /// Its path.
     pub path: PathBuf,
     /// Whether it is in `log.dirs`, as opposed to holding only the metadata log.
     pub keeps_partitions: bool,
     /// The directory, or why it could not be opened.
-    pub opened: Result<LogDirectory<F>, String>,
+    pub opened: Result<LogDirectory, String>,
 }
 
 /// A log directory.
 #[derive(Debug)]
-pub struct Directory<F: Files> {
+pub struct Directory {
     /// Its index among the node's directories.
     pub(crate) place: usize,
     /// Its path.
@@ -41,10 +41,10 @@ pub struct Directory<F: Files> {
     /// The disk whose threads work on it.
     pub disk: Disk,
     pub(crate) health: DirectoryHealth,
-    pub(crate) agenda: Agenda<F>,
+    pub(crate) agenda: Agenda,
     /// `None` if the directory could not be opened, and after the broker has stopped.
-    pub(crate) files: Lock<Option<LogDirectory<F>>>,
-    pub(crate) recovery_points: Option<RecoveryPoints<F>>,
+    pub(crate) files: Lock<Option<LogDirectory>>,
+    pub(crate) recovery_points: Option<RecoveryPoints>,
     /// The threads that open the logs found at startup.
     pub(crate) recovery: OnceLock<Arc<Team>>,
     /// A log has failed to open since the last retry.
@@ -55,8 +55,8 @@ pub struct Directory<F: Files> {
     pub(crate) replica_count: AtomicI64,
 }
 
-impl<F: Files> Directory<F> {
-    pub(crate) fn new(place: usize, found: FoundDirectory<F>) -> Directory<F> {
+impl Directory {
+    pub(crate) fn new(place: usize, found: FoundDirectory) -> Directory {
         let FoundDirectory { path, keeps_partitions, opened } = found;
         let (files, health) = match opened {
             Ok(files) => (Some(files), DirectoryHealth::new(&path)),
@@ -110,6 +110,6 @@ pub fn disk_of(place: usize) -> Disk {
     Disk(1 + place as u16)
 }
 
-fn directory_id<F: Files>(directory: &LogDirectory<F>) -> Uuid {
+fn directory_id(directory: &LogDirectory) -> Uuid {
     directory.meta().and_then(|meta| meta.directory_id).unwrap_or(Uuid::ZERO)
 }

@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_config::diskless::DisklessConfig;
 use ottla_parcels::{Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, Stock, is_abandoned};
 use ottla_peers::ClusterView;
@@ -50,7 +49,7 @@ pub struct DisklessMetrics {
 }
 
 /// A broker's access to parcels.
-pub struct Courier<F: Files> {
+pub struct Courier {
     store: Arc<dyn ObjectStore>,
     /// The cluster's folder.
     root: String,
@@ -58,7 +57,7 @@ pub struct Courier<F: Files> {
     view: Arc<ClusterView>,
     entropy: Arc<Entropy>,
     /// The partitions of the next packing. `None` while no task packs.
-    listed: Mutex<Option<Vec<Arc<Partition<F>>>>>,
+    listed: Mutex<Option<Vec<Arc<Partition>>>>,
     /// The bytes of the parcels that are being uploaded.
     uploading_bytes: AtomicU64,
     stock: Watched<Stock>,
@@ -69,9 +68,9 @@ pub struct Courier<F: Files> {
     counts: Mutex<DisklessMetrics>,
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns the access to parcels, if this broker has a store.
-    pub fn courier(&self) -> Option<&Arc<Courier<F>>> {
+    pub fn courier(&self) -> Option<&Arc<Courier>> {
         self.courier.as_ref()
     }
 
@@ -89,8 +88,8 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-impl<F: Files> Courier<F> {
-    pub(crate) fn new(replicas: &Replicas<F>, store: Arc<dyn ObjectStore>, root: String) -> Courier<F> {
+impl Courier {
+    pub(crate) fn new(replicas: &Replicas, store: Arc<dyn ObjectStore>, root: String) -> Courier {
         Courier {
             store,
             root,

@@ -10,7 +10,7 @@ mod throttled;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use ottla_commit_log::{Files, SpanOf};
+use ottla_commit_log::Span;
 use ottla_vocabulary::{Duration, NodeId, Offset, TopicName};
 use ottla_waiting::{Disk, Inbox};
 use ottla_wire::ErrorCode;
@@ -25,8 +25,8 @@ const SPANS_MAX: usize = 256;
 
 /// The partitions that one client reads.
 #[derive(Debug)]
-pub(crate) struct Session<F: Files> {
-    positions: BTreeMap<u32, Position<F>>,
+pub(crate) struct Session {
+    positions: BTreeMap<u32, Position>,
     keys: BTreeMap<Place, u32>,
     next_key: u32,
     weight: usize,
@@ -46,10 +46,10 @@ pub(crate) struct Session<F: Files> {
 
 /// One partition of a session.
 #[derive(Debug)]
-struct Position<F: Files> {
+struct Position {
     asked: PartitionRequest,
     /// The partition, or why it cannot be read. `None` until it is looked up.
-    partition: Option<Result<Arc<Partition<F>>, ErrorCode>>,
+    partition: Option<Result<Arc<Partition>, ErrorCode>>,
     is_queued: bool,
     /// The last read found records that wait for their parcel.
     is_held: bool,
@@ -58,11 +58,11 @@ struct Position<F: Files> {
     /// A follower's second watch, on the high watermark.
     watch_committed: Option<Watch>,
     /// The read that waits for a disk thread, or runs on one.
-    reading: Option<Arc<QueuedRead<F>>>,
+    reading: Option<Arc<QueuedRead>>,
     /// The time that the last such read took, until records are sent.
     waited: Duration,
     /// The read result since the last response.
-    found: Option<Found<F>>,
+    found: Option<Found>,
     /// The high watermark and log start offset last sent to the client.
     last_sent: Option<(Offset, Offset)>,
     /// The high watermark at the first read. If it is unknown what a follower was last sent, only later commits count
@@ -70,17 +70,17 @@ struct Position<F: Files> {
     first_high_watermark: Option<Offset>,
 }
 
-type Found<F> = (Read, Option<(Disk, SpanOf<F>)>);
+type Found = (Read, Option<(Disk, Span)>);
 
 /// The response for one partition.
 #[derive(Debug)]
-pub struct PartitionAnswer<F: Files> {
+pub struct PartitionAnswer {
     /// The partition as the request named it.
     pub place: Place,
     /// The result of the read.
     pub read: Read,
     /// The records, and the disk that holds them.
-    pub span: Option<(Disk, SpanOf<F>)>,
+    pub span: Option<(Disk, Span)>,
 }
 
 /// Limits of one fetch.
@@ -117,8 +117,8 @@ pub struct Progress {
     pub pause: Option<Duration>,
 }
 
-impl<F: Files> Session<F> {
-    pub(crate) fn new(asked: Vec<PartitionRequest>) -> Session<F> {
+impl Session {
+    pub(crate) fn new(asked: Vec<PartitionRequest>) -> Session {
         let mut session = Session {
             positions: BTreeMap::new(),
             keys: BTreeMap::new(),
@@ -201,7 +201,7 @@ impl<F: Files> Session<F> {
     }
 
     /// Completes when one of the partitions may have new data.
-    pub(crate) fn changed(&self) -> impl Future<Output = ()> + Send + use<F> {
+    pub(crate) fn changed(&self) -> impl Future<Output = ()> + Send + use<> {
         let inbox = Arc::clone(&self.inbox);
         async move { inbox.changed().await }
     }
@@ -215,11 +215,7 @@ impl<F: Files> Session<F> {
     }
 
     /// Looks all partitions up again if the metadata has changed since.
-    pub(crate) fn look_up(
-        &mut self,
-        metadata_end: Offset,
-        find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
-    ) {
+    pub(crate) fn look_up(&mut self, metadata_end: Offset, find: impl Fn(&Place) -> Result<Arc<Partition>, ErrorCode>) {
         if std::mem::replace(&mut self.looked_up_at, metadata_end) == metadata_end {
             return;
         }
@@ -245,10 +241,10 @@ impl<F: Files> Session<F> {
     /// that a consumer should prefer over the leader.
     pub(crate) fn read(
         &mut self,
-        replicas: &Replicas<F>,
+        replicas: &Replicas,
         limits: Limits,
         near: &[NodeId],
-        find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
+        find: impl Fn(&Place) -> Result<Arc<Partition>, ErrorCode>,
     ) -> Progress {
         if std::mem::replace(&mut self.follower, limits.follower) != limits.follower {
             // A different reader may be entitled to different data. And a follower with a new broker epoch can rejoin
@@ -310,7 +306,7 @@ impl<F: Files> Session<F> {
     }
 
     /// Builds the response, with all partitions or only the changed ones, and records it as sent.
-    pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
+    pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas) -> Vec<PartitionAnswer> {
         let (mut answers, mut waited) = (Vec::new(), None);
         if !is_incremental {
             self.was_read.extend(self.positions.keys());
@@ -358,7 +354,7 @@ fn weight(place: &Place) -> usize {
     }
 }
 
-impl<F: Files> Drop for Session<F> {
+impl Drop for Session {
     fn drop(&mut self) {
         self.positions.values_mut().for_each(Position::unwatch);
     }

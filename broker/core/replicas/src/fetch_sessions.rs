@@ -9,7 +9,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{Instant, Map, NodeId, Offset, Principal, TopicId};
 use ottla_waiting::{Lock, ranks};
 use ottla_wire::ErrorCode;
@@ -73,17 +72,17 @@ const INITIAL_EPOCH: i32 = 0;
 
 /// A session in use by a request. Dropping it returns it to the cache.
 #[derive(Debug)]
-pub struct BorrowedSession<F: Files> {
-    sessions: Arc<FetchSessions<F>>,
+pub struct BorrowedSession {
+    sessions: Arc<FetchSessions>,
     /// The session's id; 0 for one that ends with this request.
     pub id: i32,
     /// The response contains only changed partitions.
     is_incremental: bool,
     is_waiting: bool,
-    session: Session<F>,
+    session: Session,
 }
 
-impl<F: Files> BorrowedSession<F> {
+impl BorrowedSession {
     /// Returns whether the session has no partitions.
     pub fn is_empty(&self) -> bool {
         self.session.weight() == 0
@@ -98,7 +97,7 @@ impl<F: Files> BorrowedSession<F> {
     /// until `metadata_end` changes. `near` lists the nodes near a consumer, if replica selection applies.
     pub fn read(
         &mut self,
-        replicas: &Replicas<F>,
+        replicas: &Replicas,
         metadata_end: Offset,
         limits: Limits,
         near: &[NodeId],
@@ -110,7 +109,7 @@ impl<F: Files> BorrowedSession<F> {
     }
 
     /// Completes when one of the partitions may have new data. The request counts as waiting from now on.
-    pub fn changed(&mut self) -> impl Future<Output = ()> + Send + use<F> {
+    pub fn changed(&mut self) -> impl Future<Output = ()> + Send + use<> {
         if !std::mem::replace(&mut self.is_waiting, true) {
             self.sessions.waiting.fetch_add(1, Ordering::Relaxed);
         }
@@ -128,12 +127,12 @@ impl<F: Files> BorrowedSession<F> {
     }
 
     /// Builds the response, with all partitions or only the changed ones, and records it as sent.
-    pub fn answer(&mut self, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
+    pub fn answer(&mut self, replicas: &Replicas) -> Vec<PartitionAnswer> {
         self.session.answer(self.is_incremental, replicas)
     }
 }
 
-impl<F: Files> Drop for BorrowedSession<F> {
+impl Drop for BorrowedSession {
     fn drop(&mut self) {
         if self.is_waiting {
             self.sessions.waiting.fetch_sub(1, Ordering::Relaxed);
@@ -152,9 +151,9 @@ impl<F: Files> Drop for BorrowedSession<F> {
 
 /// All sessions of a broker.
 #[derive(Debug)]
-pub struct FetchSessions<F: Files> {
+pub struct FetchSessions {
     /// A session's id selects its shard. Their number is a power of two, so that this holds when ids wrap around.
-    shards: Vec<Lock<Table<F>>>,
+    shards: Vec<Lock<Table>>,
     /// The number of requests for a new session, which go to the shards in turn.
     requested: AtomicUsize,
     /// The number of waiting fetches. They are futures, which cannot be enumerated.
@@ -162,8 +161,8 @@ pub struct FetchSessions<F: Files> {
 }
 
 #[derive(Debug)]
-struct Table<F: Files> {
-    slots: Map<i32, Slot<F>>,
+struct Table {
+    slots: Map<i32, Slot>,
     slots_max: usize,
     places_max: usize,
     /// The partitions of all shards.
@@ -175,18 +174,18 @@ struct Table<F: Files> {
 }
 
 #[derive(Debug)]
-struct Slot<F: Files> {
+struct Slot {
     owner: Owner,
     kind: SessionKind,
     epoch: i32,
     /// `None` while a request is using it.
-    session: Option<Session<F>>,
+    session: Option<Session>,
 }
 
-impl<F: Files> FetchSessions<F> {
+impl FetchSessions {
     /// Creates an empty cache. `first_id` is random, so that a session from before a restart is not mistaken for a new
     /// one.
-    pub fn new(slots_max: usize, first_id: i32) -> FetchSessions<F> {
+    pub fn new(slots_max: usize, first_id: i32) -> FetchSessions {
         let (count, places) = (1 << (slots_max / SHARD_SLOTS_MIN).clamp(1, SHARDS_MAX).ilog2(), Arc::default());
         let table = |index: usize| Table {
             slots: Map::default(),
@@ -202,7 +201,7 @@ impl<F: Files> FetchSessions<F> {
         FetchSessions { shards, requested: AtomicUsize::new(0), waiting: AtomicUsize::new(0) }
     }
 
-    fn shard(&self, id: i32) -> &Lock<Table<F>> {
+    fn shard(&self, id: i32) -> &Lock<Table> {
         &self.shards[id as usize % self.shards.len()]
     }
 
@@ -236,7 +235,7 @@ impl<F: Files> FetchSessions<F> {
         kind: SessionKind,
         asked: Vec<PartitionRequest>,
         forgotten: &[Place],
-    ) -> Result<BorrowedSession<F>, ErrorCode> {
+    ) -> Result<BorrowedSession, ErrorCode> {
         let borrowed = |id, is_incremental, session| {
             let sessions = Arc::clone(self);
             BorrowedSession { sessions, id, is_incremental, is_waiting: false, session }
@@ -277,22 +276,16 @@ enum Resized {
     TooLarge,
 }
 
-impl<F: Files> Table<F> {
+impl Table {
     fn places(&self) -> usize {
         self.places.load(Ordering::Relaxed)
     }
 
-    fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot<F>> {
+    fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot> {
         self.slots.get_mut(&id).filter(|slot| slot.owner == *owner)
     }
 
-    fn take(
-        &mut self,
-        now: Instant,
-        owner: &Owner,
-        fields: SessionFields,
-        by_id: bool,
-    ) -> Result<Session<F>, ErrorCode> {
+    fn take(&mut self, now: Instant, owner: &Owner, fields: SessionFields, by_id: bool) -> Result<Session, ErrorCode> {
         let slot = self.slot(owner, fields.id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
         if slot.epoch != fields.epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
@@ -325,7 +318,7 @@ impl<F: Files> Table<F> {
     }
 
     /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.
-    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session<F>>, i32) {
+    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session>, i32) {
         let mut evicted = Vec::new();
         if places == 0 || self.slots_max == 0 || self.places_max < places {
             return (evicted, 0);
@@ -354,7 +347,7 @@ impl<F: Files> Table<F> {
         }
     }
 
-    fn end(&mut self, id: i32) -> Option<Session<F>> {
+    fn end(&mut self, id: i32) -> Option<Session> {
         let slot = self.slots.remove(&id)?;
         self.places.fetch_sub(self.candidates.remove(id), Ordering::Relaxed);
         slot.session

@@ -17,7 +17,6 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use ottla_commit_log::Files;
 use ottla_peers::network::Address;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, PartitionIndex, TopicId};
@@ -68,18 +67,18 @@ const LOADS_INTERVAL: Duration = Duration::from_secs(15);
 type Key = (TopicId, PartitionIndex);
 
 /// The task of one lane.
-struct Fetcher<F: Files> {
-    replicas: Arc<Replicas<F>>,
+struct Fetcher {
+    replicas: Arc<Replicas>,
     lane: Lane,
-    mailbox: Arc<Lock<Mailbox<F>>>,
+    mailbox: Arc<Lock<Mailbox>>,
     /// Holds the lane's own connection.
     peers: Peers,
     session: Session,
     size: FetchSize,
     /// The partitions that are fetched, with their positions. Only a response of the leader moves the end of a log.
-    wanted: BTreeMap<Key, (Arc<Partition<F>>, Wanted)>,
+    wanted: BTreeMap<Key, (Arc<Partition>, Wanted)>,
     /// The partitions that are checked before the next fetch: they have changed, or cannot be fetched now.
-    unsettled: BTreeMap<Key, Arc<Partition<F>>>,
+    unsettled: BTreeMap<Key, Arc<Partition>>,
     /// The responses that disk threads are applying. Each results in whether its partition is healthy.
     taking: BTreeMap<Key, BoxFuture<bool>>,
     /// The end and the length of each partition's recent pause after an error.
@@ -92,8 +91,8 @@ struct Fetcher<F: Files> {
     bytes_until: Instant,
 }
 
-impl<F: Files> Fetcher<F> {
-    fn new(replicas: Arc<Replicas<F>>, lane: Lane, mailbox: Arc<Lock<Mailbox<F>>>, session_id: i32) -> Fetcher<F> {
+impl Fetcher {
+    fn new(replicas: Arc<Replicas>, lane: Lane, mailbox: Arc<Lock<Mailbox>>, session_id: i32) -> Fetcher {
         Fetcher {
             peers: replicas.peers.another(),
             size: FetchSize::new(&replicas.fetchers.growth),

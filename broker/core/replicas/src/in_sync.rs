@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, ControllerThread};
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_metadata::image::{LeaderRecovery, Partition as Described};
@@ -20,9 +19,9 @@ use crate::replicas::Replicas;
 /// How often followers are checked. A follower that has caught up joins the ISR at most this much later.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Sends ISR changes to the controller until the task is dropped.
-    pub async fn keep_in_sync(self: Arc<Self>, controller: Arc<ControllerThread<F>>) {
+    pub async fn keep_in_sync(self: Arc<Self>, controller: Arc<ControllerThread>) {
         loop {
             self.disks.sleep(INTERVAL).await;
             let Some(epoch) = self.view.broker_epoch() else { continue };
@@ -34,7 +33,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    fn proposals(&self, listed: Vec<(TopicId, Arc<Partition<F>>)>) -> (Vec<Arc<Partition<F>>>, Vec<InSync>) {
+    fn proposals(&self, listed: Vec<(TopicId, Arc<Partition>)>) -> (Vec<Arc<Partition>>, Vec<InSync>) {
         let image = self.view.image();
         let lag_max = self.view.config().replication.lag_max;
         let proposed = listed.into_iter().filter_map(|(topic, partition)| {
@@ -56,14 +55,14 @@ impl<F: Files> Replicas<F> {
 
     async fn propose(
         &self,
-        controller: &Arc<ControllerThread<F>>,
+        controller: &Arc<ControllerThread>,
         epoch: BrokerEpoch,
-        partitions: Vec<Arc<Partition<F>>>,
+        partitions: Vec<Arc<Partition>>,
         asked: Vec<InSync>,
     ) {
         let own = self.view.identity.node_id;
         let (request, deciding) = (request(own, epoch, &asked), asked.clone());
-        let decide = move |controller: &mut Controller<F>, config: &_, _: &_, now| {
+        let decide = move |controller: &mut Controller, config: &_, _: &_, now| {
             controller.alter_partitions(config, (own, epoch), &deciding, now)
         };
         let altered = controller.call_active(request, decide, |answer| read(answer, &asked)).await;

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_records::{AbortedFilter, Decompressor, stored_batches};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
@@ -29,8 +28,8 @@ const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 
 /// The leader of a partition.
-pub struct Leader<'a, F: Files> {
-    replicas: &'a Replicas<F>,
+pub struct Leader<'a> {
+    replicas: &'a Replicas,
     peers: &'a Peers,
     topic: TopicName,
     topic_id: TopicId,
@@ -47,7 +46,7 @@ pub(crate) struct Chunk {
 }
 
 impl Chunk {
-    fn read<F: Files>(fetched: Fetched<F>) -> Result<Chunk, ErrorCode> {
+    fn read(fetched: Fetched) -> Result<Chunk, ErrorCode> {
         accepted(fetched.read.code.code())?;
         let bytes = fetched.span.map(|span| span.read()).transpose().map_err(|_| ErrorCode::KafkaStorageError)?;
         let aborted = fetched.read.aborted.into_iter().flatten().map(|(id, first)| (ProducerId(id), first));
@@ -55,9 +54,9 @@ impl Chunk {
     }
 }
 
-impl<'a, F: Files> Leader<'a, F> {
+impl<'a> Leader<'a> {
     /// Finds the leader of a partition, if it has one.
-    pub fn find(replicas: &'a Replicas<F>, peers: &'a Peers, topic_id: TopicId, index: PartitionIndex) -> Option<Self> {
+    pub fn find(replicas: &'a Replicas, peers: &'a Peers, topic_id: TopicId, index: PartitionIndex) -> Option<Self> {
         let image = replicas.view.image();
         let topic = image.topics.get(topic_id)?;
         let partition = topic.partition(index)?;
@@ -93,7 +92,7 @@ impl<'a, F: Files> Leader<'a, F> {
     pub(crate) async fn offsets(&self) -> Result<(Offset, Offset), String> {
         let epoch = self.epoch;
         let offsets = if self.is_local() {
-            let list = move |partition: &Partition<F>| {
+            let list = move |partition: &Partition| {
                 let offset = |spec| partition.list_offset(Isolation::ReadCommitted, epoch, spec).map(|at| at.offset);
                 Ok((offset(OffsetSpec::Earliest)?, offset(OffsetSpec::Latest)?))
             };
@@ -126,7 +125,7 @@ impl<'a, F: Files> Leader<'a, F> {
 
     async fn locally<T: Send + 'static>(
         &self,
-        act: impl FnOnce(&Partition<F>) -> Result<T, ErrorCode> + Send + 'static,
+        act: impl FnOnce(&Partition) -> Result<T, ErrorCode> + Send + 'static,
     ) -> Result<T, PeerError> {
         let done = self.replicas.with_partition(self.topic_id, self.index, act).get();
         before(self.replicas.disks.sleep(TIMEOUT), done)

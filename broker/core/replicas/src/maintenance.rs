@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Checkpoint, FileOperation, Files, FolderRemoval, Log, SegmentRemoval};
+use ottla_commit_log::{Checkpoint, FileOperation, FolderRemoval, Log, SegmentRemoval};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::{Team, Work, before};
@@ -89,7 +89,7 @@ impl Schedule {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Maintains one directory until the task is dropped.
     pub async fn maintain(self: Arc<Self>, place: usize) {
         before(Arc::clone(&self).keep_recovery_points(place), self.keep_up(place)).await;
@@ -109,7 +109,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Returns the partitions whose logs need a sync or a resume point.
-    fn unsettled(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+    fn unsettled(&self, place: usize) -> Vec<Arc<Partition>> {
         let mut partitions = self.writable(place);
         partitions.retain(|partition| partition.with_log(Log::is_settled) == Some(false));
         partitions
@@ -139,7 +139,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Returns the partitions of a directory, or none if it has failed. The failure was already logged.
-    pub(crate) fn writable(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+    pub(crate) fn writable(&self, place: usize) -> Vec<Arc<Partition>> {
         match self.directories[place].health.failure() {
             None => self.of_directory(place),
             Some(_) => Vec::new(),
@@ -147,7 +147,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Takes those [writable](Replicas::writable) partitions that are on the agenda for a chore.
-    fn listed(&self, place: usize, chore: Chore) -> Vec<Arc<Partition<F>>> {
+    fn listed(&self, place: usize, chore: Chore) -> Vec<Arc<Partition>> {
         let directory = &self.directories[place];
         let listed = directory.agenda.take(chore).into_iter().map(|(_, partition)| partition);
         listed.filter(|one| one.directory().place == place && directory.health.failure().is_none()).collect()
@@ -171,7 +171,7 @@ impl<F: Files> Replicas<F> {
         if tasks.producers {
             let partitions = self.of_directory(place);
             // Early expiration bounds memory, so it applies even while the wall clock is not trusted.
-            let expire = |partition: &Partition<F>, early: Option<Duration>| match early {
+            let expire = |partition: &Partition, early: Option<Duration>| match early {
                 None if !expires => partition.status().producers,
                 _ => partition.expire_producers(now, early),
             };
@@ -235,7 +235,7 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 }
 
 /// Applies retention to a log. Without `expires`, only the size limit applies.
-fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
+fn retain(partition: &Partition, expires: bool, now: Now) {
     let Some((retained, work)) = partition.trim(|log| {
         if partition.remote.is_none() && (log.has_offloaded() || partition.settings.load().tiering.is_enabled) {
             tracing::error!(partition = %partition.name, "remote.log.storage.system.enable: must be true while a topic uses tiered storage (got false)");

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 use ottla_waiting::{BoxFuture, Work, all, before};
 use ottla_wire::ErrorCode;
@@ -94,7 +93,7 @@ pub struct LogMetrics {
     pub loads: Option<[Load; 2]>,
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Measures all local partitions.
     pub fn all_partition_metrics(&self) -> Vec<PartitionMetrics> {
         self.all().iter().filter_map(|partition| measure_partition(partition)).collect()
@@ -204,7 +203,7 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMetrics> {
+fn measure_partition(partition: &Partition) -> Option<PartitionMetrics> {
     let (status, seen) = partition.read_and_mark();
     let role = status.role;
     (status.phase != Phase::Closed).then(|| PartitionMetrics {

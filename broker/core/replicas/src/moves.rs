@@ -12,7 +12,6 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Lock, ranks};
@@ -145,7 +144,7 @@ impl Moves {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Samples the load of replicas and adapts the rate of moves, until the task is dropped.
     pub async fn measure(self: Arc<Self>) {
         for round in 1u64.. {

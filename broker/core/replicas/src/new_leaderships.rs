@@ -4,7 +4,6 @@
 //! flight expires. Ending that one fetch is not enough, because the follower may learn of the partition later than its
 //! leader, and must open the log first.
 
-use ottla_commit_log::Files;
 use ottla_metadata::Delta;
 use ottla_metadata::image::Partition as Described;
 use ottla_vocabulary::{Duration, Instant, Offset};
@@ -29,7 +28,7 @@ impl NewLeaderships {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Notes the leader epochs that begin on this broker. Call it after the image is published, or the next fetch of a
     /// follower could still be refused.
     pub fn on_published(&self, delta: &Delta) {

@@ -27,7 +27,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
-use ottla_commit_log::{Files, Log};
+use ottla_commit_log::Log;
 use ottla_parcels::Ledger;
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
 use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Woken, Work, ranks};
@@ -58,34 +58,34 @@ use crate::tiered::Remote;
 
 /// A partition of which this node keeps a replica.
 #[derive(Debug)]
-pub struct Partition<F: Files> {
+pub struct Partition {
     /// Its topic and index.
     pub name: TopicPartition,
     /// Its log directory. Changes only while the log is locked.
-    directory: ArcSwap<Directory<F>>,
+    directory: ArcSwap<Directory>,
     /// The directory in whose `replica_count` it is, until it is deleted.
-    counted_in: ArcSwapOption<Directory<F>>,
+    counted_in: ArcSwapOption<Directory>,
     pub(crate) settings: ArcSwap<TopicSettings>,
     pub(crate) counts: Arc<TrafficCounts>,
     pub(crate) load: LoadMeter,
     /// Set if the broker has tiered storage.
-    pub(crate) remote: Option<Arc<Remote<F>>>,
+    pub(crate) remote: Option<Arc<Remote>>,
     moving: Moving,
     /// Which fetcher replicates the partition.
     pub(crate) seat: Seat,
     /// Set only if the topic is or was diskless. No other lock is taken while it is held.
     ledger: Mutex<Option<Box<Ledger>>>,
-    pub(crate) entries: Entries<F>,
+    pub(crate) entries: Entries,
     /// Held while the log is opened, so that closing waits for it. Unlike `log`, nothing else needs this lock.
     opening: Lock<()>,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
-    log: Lock<Option<LogState<F>>>,
+    log: Lock<Option<LogState>>,
     /// Its mark is the high watermark. Never held during I/O.
     status: Watched<PartitionStatus>,
     followers: Lock<Followers>,
     /// Wakes followers' fetches when the log grows.
     appended: Watched<()>,
-    queued_reads: Lock<QueuedReads<F>>,
+    queued_reads: Lock<QueuedReads>,
     /// A sync is running or queued on a disk thread.
     is_syncing: AtomicBool,
     /// An append of fetched records is running or queued on a disk thread.
@@ -96,8 +96,8 @@ pub struct Partition<F: Files> {
 
 /// An open log with its sync state and transaction guards.
 #[derive(Debug)]
-struct LogState<F: Files> {
-    log: Log<F>,
+struct LogState {
+    log: Log,
     /// The log end offset at startup. An earlier process accepted these records, so they are readable even if a sync
     /// fails now.
     found_end: Offset,
@@ -209,9 +209,9 @@ impl PartitionStatus {
 }
 
 /// Choosing the thread for work on a partition.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Runs a function inline if the log is not being opened and this thread may block on its disk.
-    pub(crate) fn now<T>(&self, disks: &Disks, act: impl FnOnce(&Partition<F>) -> T) -> Option<T> {
+    pub(crate) fn now<T>(&self, disks: &Disks, act: impl FnOnce(&Partition) -> T) -> Option<T> {
         if self.status().phase == Phase::Opening {
             return None;
         }
@@ -222,7 +222,7 @@ impl<F: Files> Partition<F> {
     pub fn soon<T: Send + 'static>(
         self: &Arc<Self>,
         disks: &Disks,
-        act: impl FnOnce(&Partition<F>) -> T + Send + 'static,
+        act: impl FnOnce(&Partition) -> T + Send + 'static,
     ) -> MaybeReady<T> {
         let this = Arc::clone(self);
         if self.status().phase != Phase::Opening {
@@ -243,7 +243,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// What coordinators need to know about a partition. None of this waits for a disk.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns whether this node leads the partition.
     pub fn is_leader(&self) -> bool {
         self.status().role.is_leader
@@ -271,16 +271,16 @@ impl<F: Files> Partition<F> {
 }
 
 /// The partition's lifecycle.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Creates a partition whose log is not open yet.
     pub(crate) fn new(
         name: TopicPartition,
-        directory: Arc<Directory<F>>,
+        directory: Arc<Directory>,
         settings: TopicSettings,
         counts: Arc<TrafficCounts>,
         followers: Followers,
-        remote: Option<Arc<Remote<F>>>,
-    ) -> Partition<F> {
+        remote: Option<Arc<Remote>>,
+    ) -> Partition {
         let role = followers.role();
         let status = PartitionStatus {
             role,
@@ -326,7 +326,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Returns the partition's log directory.
-    pub(crate) fn directory(&self) -> Guard<Arc<Directory<F>>> {
+    pub(crate) fn directory(&self) -> Guard<Arc<Directory>> {
         self.directory.load()
     }
 
@@ -410,7 +410,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Runs a function on the log, regardless of leadership.
-    pub fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
+    pub fn with_log<T>(&self, act: impl FnOnce(&mut Log) -> T) -> Option<T> {
         self.log.with(|slot| {
             let log = &mut slot.as_mut()?.log;
             let result = act(log);
@@ -423,7 +423,7 @@ impl<F: Files> Partition<F> {
     fn serve<T, E: From<ErrorCode>>(
         &self,
         known: LeaderEpoch,
-        act: impl FnOnce(&mut LogState<F>, Role) -> Result<T, E>,
+        act: impl FnOnce(&mut LogState, Role) -> Result<T, E>,
     ) -> Result<T, E> {
         self.log.with(|slot| {
             let status = self.status();
@@ -437,7 +437,7 @@ impl<F: Files> Partition<F> {
     ///
     /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
     /// before they are acknowledged, so that nothing that was read can be lost.
-    fn show(&self, state: &mut LogState<F>) -> (bool, Woken) {
+    fn show(&self, state: &mut LogState) -> (bool, Woken) {
         let (log, found_end) = (&mut state.log, state.found_end);
         let is_due = self.is_sync_due(log);
         let before = self.status();

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_parcels::Pointer;
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId, TopicPartition};
@@ -113,7 +112,7 @@ impl Drop for WaitingProduce {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Counts a produce request as waiting until the result is dropped.
     pub fn begin_waiting(&self) -> WaitingProduce {
         self.waiting_produces.fetch_add(1, Ordering::Relaxed);
@@ -184,7 +183,7 @@ impl<F: Files> Replicas<F> {
     /// Waits until a batch is as safe as its producer has asked, or its time is up.
     async fn acknowledge(
         &self,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         appended: impl Future<Output = Result<Appended, NotWritten>>,
         options: &ProduceOptions,
         arrived: Now,
@@ -228,7 +227,7 @@ impl<F: Files> Replicas<F> {
     /// Appends once the log is open, and once the registry's topic has been read if the batch has an unknown schema id.
     async fn append_later(
         self: &Arc<Self>,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         batch: Waiting,
         options: &ProduceOptions,
         needs_schemas: bool,
@@ -251,7 +250,7 @@ impl<F: Files> Replicas<F> {
 
     fn append_on_disk(
         self: &Arc<Self>,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         batch: &Arc<Waiting>,
         options: &ProduceOptions,
         has_read_schemas: bool,
@@ -269,7 +268,7 @@ impl<F: Files> Replicas<F> {
 
     fn append(
         self: &Arc<Self>,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         batch: &[u8],
         options: &ProduceOptions,
         has_read_schemas: bool,

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_commit_log::LogCopy;
 use ottla_commit_log::layout::{future_folder, partition_of_future};
-use ottla_commit_log::{Files, LogCopy};
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use ottla_waiting::{Watched, Work, before, ranks};
 use ottla_wire::ErrorCode;
@@ -138,7 +138,7 @@ impl Relocations {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Starts moving this broker's replica of a partition to another log directory, and returns immediately.
     ///
     /// # Errors
@@ -171,7 +171,7 @@ impl<F: Files> Replicas<F> {
         Ok(())
     }
 
-    fn begin_relocation(self: &Arc<Self>, key: Key, partition: Arc<Partition<F>>, to: usize) {
+    fn begin_relocation(self: &Arc<Self>, key: Key, partition: Arc<Partition>, to: usize) {
         if self.relocations.want(key, partition.directory().place, to) {
             self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_relocating(key, partition)));
         }
@@ -196,9 +196,9 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Moves a replica to its target directory, which may change meanwhile.
-    async fn keep_relocating(self: Arc<Self>, key: Key, partition: Arc<Partition<F>>) {
+    async fn keep_relocating(self: Arc<Self>, key: Key, partition: Arc<Partition>) {
         let relocations = &self.relocations;
-        let mut copy: Option<(usize, LogCopy<F>)> = None;
+        let mut copy: Option<(usize, LogCopy)> = None;
         loop {
             let to = match relocations.next(key) {
                 Next::Copy { to } => Some(to),
@@ -249,12 +249,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    async fn begin_copy(
-        &self,
-        topic: TopicId,
-        partition: &Arc<Partition<F>>,
-        to: usize,
-    ) -> Result<LogCopy<F>, NotRelocated> {
+    async fn begin_copy(&self, topic: TopicId, partition: &Arc<Partition>, to: usize) -> Result<LogCopy, NotRelocated> {
         partition.opened().await;
         let (to, partition, unique) = (self.directory(to), Arc::clone(partition), self.unique());
         let (disk, now) = (to.disk, self.disks.runtime().now());
@@ -271,10 +266,10 @@ impl<F: Files> Replicas<F> {
     /// Copies the next chunk. If little remains after that, swaps the copy in and returns `None`.
     async fn copy_piece(
         self: &Arc<Self>,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         to: usize,
-        mut copy: LogCopy<F>,
-    ) -> Result<Option<LogCopy<F>>, NotRelocated> {
+        mut copy: LogCopy,
+    ) -> Result<Option<LogCopy>, NotRelocated> {
         let (reading, end) = (Arc::clone(partition), end_of(&copy.log));
         let bytes_max = PIECE_BYTES.min(copy.log.settings().segment_bytes);
         let source_end = partition.status().log_end;

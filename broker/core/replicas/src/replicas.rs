@@ -54,19 +54,19 @@ type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
 pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
 
 /// All replicas of this node.
-pub struct Replicas<F: Files> {
-    pub(crate) files: F,
+pub struct Replicas {
+    pub(crate) files: Arc<dyn Files>,
     pub(crate) volumes: Option<Volumes>,
     pub(crate) disks: Disks,
     own: NodeId,
     pub(crate) view: Arc<ClusterView>,
     pub(crate) peers: Arc<Peers>,
-    pub(crate) fetchers: Fetchers<F>,
+    pub(crate) fetchers: Fetchers,
     pub(crate) new_leaderships: NewLeaderships,
     pub(crate) assignments: Assignments,
     pub(crate) entropy: Arc<Entropy>,
-    pub(crate) directories: Vec<Arc<Directory<F>>>,
-    table: Table<F>,
+    pub(crate) directories: Vec<Arc<Directory>>,
+    table: Table,
     /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
     /// See [`Replicas::held`].
@@ -91,29 +91,29 @@ pub struct Replicas<F: Files> {
     pub(crate) throttles: Throttles,
     pub(crate) moves: Moves,
     pub(crate) saved_loads: SavedLoads,
-    pub(crate) tier: Option<Arc<Tier<F>>>,
-    pub(crate) courier: Option<Arc<Courier<F>>>,
+    pub(crate) tier: Option<Arc<Tier>>,
+    pub(crate) courier: Option<Arc<Courier>>,
     pub(crate) wall_clock: Arc<WallClock>,
-    pub(crate) cleaner: Lock<Schedule<F>>,
+    pub(crate) cleaner: Lock<Schedule>,
 }
 
-impl<F: Files> core::fmt::Debug for Replicas<F> {
+impl core::fmt::Debug for Replicas {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("Replicas").field("own", &self.own).finish_non_exhaustive()
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Creates an empty table. Partitions are added as the metadata names them. May block on the disks.
     pub fn new(
-        files: F,
+        files: Arc<dyn Files>,
         volumes: Option<Volumes>,
         disks: Disks,
         view: Arc<ClusterView>,
         peers: Arc<Peers>,
         entropy: Arc<Entropy>,
-        directories: Vec<FoundDirectory<F>>,
-    ) -> Replicas<F> {
+        directories: Vec<FoundDirectory>,
+    ) -> Replicas {
         let mut found = FoundFolders::new();
         let kept = directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions);
         for (place, directory) in kept {
@@ -170,7 +170,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Returns all log directories. Their positions here are their indexes.
-    pub fn directories(&self) -> &[Arc<Directory<F>>] {
+    pub fn directories(&self) -> &[Arc<Directory>] {
         &self.directories
     }
 
@@ -180,7 +180,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Returns a log directory by its index.
-    pub(crate) fn directory(&self, place: usize) -> Arc<Directory<F>> {
+    pub(crate) fn directory(&self, place: usize) -> Arc<Directory> {
         Arc::clone(&self.directories[place])
     }
 
@@ -206,7 +206,7 @@ impl<F: Files> Replicas<F> {
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER if it has no replica here.
-    pub fn get(&self, topic: TopicId, index: PartitionIndex) -> Result<Arc<Partition<F>>, ErrorCode> {
+    pub fn get(&self, topic: TopicId, index: PartitionIndex) -> Result<Arc<Partition>, ErrorCode> {
         self.table.get((topic, index)).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
@@ -215,7 +215,7 @@ impl<F: Files> Replicas<F> {
         &self,
         topic: TopicId,
         index: PartitionIndex,
-        act: impl FnOnce(&Partition<F>) -> Result<T, ErrorCode> + Send + 'static,
+        act: impl FnOnce(&Partition) -> Result<T, ErrorCode> + Send + 'static,
     ) -> MaybeReady<Result<T, ErrorCode>> {
         match self.get(topic, index) {
             Ok(partition) => partition.soon(&self.disks, act),
@@ -243,17 +243,17 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Returns all local partitions.
-    pub(crate) fn all(&self) -> Vec<Arc<Partition<F>>> {
+    pub(crate) fn all(&self) -> Vec<Arc<Partition>> {
         self.table.select(|_, partition| Some(Arc::clone(partition)))
     }
 
     /// Returns all local partitions with their topic ids.
-    pub(crate) fn by_topic(&self) -> Vec<(TopicId, Arc<Partition<F>>)> {
+    pub(crate) fn by_topic(&self) -> Vec<(TopicId, Arc<Partition>)> {
         self.table.select(|topic, partition| Some((topic, Arc::clone(partition))))
     }
 
     /// Returns the partitions in one directory.
-    pub(crate) fn of_directory(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+    pub(crate) fn of_directory(&self, place: usize) -> Vec<Arc<Partition>> {
         self.table.select(|_, partition| (partition.directory().place == place).then(|| Arc::clone(partition)))
     }
 
@@ -312,7 +312,7 @@ impl<F: Files> Replicas<F> {
         topic: &Topic,
         index: PartitionIndex,
         described: &ottla_metadata::image::Partition,
-    ) -> Option<Arc<Partition<F>>> {
+    ) -> Option<Arc<Partition>> {
         let partition = self.place(config, image, topic, index, described)?;
         self.route(config, image, topic.id, &partition);
         self.moves.on_partition_changed();
@@ -330,7 +330,7 @@ impl<F: Files> Replicas<F> {
         topic: &Topic,
         index: PartitionIndex,
         described: &ottla_metadata::image::Partition,
-    ) -> Option<Arc<Partition<F>>> {
+    ) -> Option<Arc<Partition>> {
         let known = self.get(topic.id, index);
         if !described.replicas.contains(&self.own) {
             if let Ok(partition) = known {
@@ -378,7 +378,7 @@ impl<F: Files> Replicas<F> {
             Some(found) => (found.remove(name).unwrap_or_default(), false),
             None => (Vec::new(), true),
         });
-        let is_wanted = |one: &Arc<Directory<F>>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
+        let is_wanted = |one: &Arc<Directory>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
         let wanted = || self.directories.iter().position(is_wanted);
         let ours = found.iter().filter(|(_, id)| id.is_none_or(|id| id == topic)).map(|(place, _)| *place);
         // Of several copies, only the one in the directory that the controller knows is certain to be complete.

@@ -7,7 +7,6 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use ottla_commit_log::Files;
 use ottla_controller::METADATA_DISK;
 use ottla_peers::Peers;
 use ottla_records::{AbortedFilter, BatchError, Decompressor, stored_batches};
@@ -73,7 +72,7 @@ impl SchemaLog {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns the schemas that have been read so far.
     pub(crate) fn known_schemas(self: &Arc<Self>, now: Instant) -> Arc<Schemas> {
         let is_old = |rounds: &Rounds| {

@@ -18,13 +18,13 @@ use crate::settings;
 ///
 /// # Panics
 /// When the folder cannot be used.
-pub fn lone_partition<F: Files>(
-    files: F,
+pub fn lone_partition(
+    files: Arc<dyn Files>,
     folder: &Path,
     config: &BrokerConfig,
     name: TopicPartition,
     now: Now,
-) -> Arc<Partition<F>> {
+) -> Arc<Partition> {
     let settings = settings::of_topic(config, &Image::default(), &name.topic);
     let log = Log::open(files.clone(), folder.to_owned(), Arc::clone(&settings.log), Checkpointed::default(), now);
     let (log, node) = (log.expect("the test's folder is usable").0, config.node_id);
@@ -40,21 +40,21 @@ pub fn lone_partition<F: Files>(
 }
 
 /// Applies a partition record.
-pub fn describe<F: Files>(partition: &Arc<Partition<F>>, disks: &Disks, described: &Described) {
+pub fn describe(partition: &Arc<Partition>, disks: &Disks, described: &Described) {
     partition.describe(disks, described);
 }
 
 /// Closes a partition, and returns its log.
-pub fn close<F: Files>(partition: &Partition<F>) -> Option<Log<F>> {
+pub fn close(partition: &Partition) -> Option<Log> {
     partition.close()
 }
 
 /// Makes a closed partition look as if its log had failed to open.
-pub fn refuse<F: Files>(partition: &Partition<F>) {
+pub fn refuse(partition: &Partition) {
     partition.enter(Phase::Refused);
 }
 
 /// Gives a partition its log again.
-pub fn reopen<F: Files>(partition: &Partition<F>, log: Log<F>) {
+pub fn reopen(partition: &Partition, log: Log) {
     partition.open(log);
 }

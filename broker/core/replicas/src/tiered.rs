@@ -43,14 +43,14 @@ const RETRY: Duration = Duration::from_secs(1);
 const DISK_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A broker's access to the object store.
-pub(crate) struct Tier<F: Files> {
+pub(crate) struct Tier {
     store: Arc<dyn ObjectStore>,
     /// The cluster's folder.
     root: String,
-    files: F,
+    files: Arc<dyn Files>,
     disks: Disks,
     view: Arc<ClusterView>,
-    cache: Mutex<Cache<F>>,
+    cache: Mutex<Cache>,
     copying: Throttle,
     fetching: Throttle,
     failures: AtomicU64,
@@ -60,8 +60,8 @@ pub(crate) struct Tier<F: Files> {
 
 /// A replica's view of its partition in the object store.
 #[derive(Debug)]
-pub(crate) struct Remote<F: Files> {
-    tier: Arc<Tier<F>>,
+pub(crate) struct Remote {
+    tier: Arc<Tier>,
     topic: TopicId,
     folder: Folder,
     /// May lack segments. Those that it has exist, unless their records were deleted from the partition.
@@ -77,10 +77,10 @@ pub(crate) struct Remote<F: Files> {
 
 /// A partition that uses tiered storage, or did.
 #[derive(Clone, Debug)]
-pub(crate) struct Tiered<F: Files> {
-    partition: Arc<Partition<F>>,
-    remote: Arc<Remote<F>>,
-    tier: Arc<Tier<F>>,
+pub(crate) struct Tiered {
+    partition: Arc<Partition>,
+    remote: Arc<Remote>,
+    tier: Arc<Tier>,
 }
 
 /// Why work on tiered storage failed. It is always tried again.
@@ -108,10 +108,10 @@ enum Failure {
     Leader(#[from] PeerError),
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Sets the store for tiered storage and diskless topics. Call it before partitions are added.
     #[must_use]
-    pub fn with_store(mut self, store: Option<Arc<dyn ObjectStore>>) -> Replicas<F> {
+    pub fn with_store(mut self, store: Option<Arc<dyn ObjectStore>>) -> Replicas {
         self.tier = store.zip(self.view.config().tiered.as_ref()).map(|(store, config)| {
             Arc::new(Tier {
                 store,
@@ -141,13 +141,13 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-impl<F: Files> std::fmt::Debug for Tier<F> {
+impl std::fmt::Debug for Tier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Tier").field("root", &self.root).finish_non_exhaustive()
     }
 }
 
-impl<F: Files> Tier<F> {
+impl Tier {
     fn config<T>(&self, read: impl FnOnce(&TieredConfig) -> T) -> T {
         read(self.view.config().tiered.as_ref().expect("only a restart disables tiered storage"))
     }
@@ -194,8 +194,8 @@ impl<F: Files> Tier<F> {
     }
 }
 
-impl<F: Files> Remote<F> {
-    pub(crate) fn new(tier: &Arc<Tier<F>>, topic: TopicId, index: PartitionIndex) -> Arc<Remote<F>> {
+impl Remote {
+    pub(crate) fn new(tier: &Arc<Tier>, topic: TopicId, index: PartitionIndex) -> Arc<Remote> {
         Arc::new(Remote {
             tier: Arc::clone(tier),
             topic,
@@ -217,7 +217,7 @@ impl<F: Files> Remote<F> {
     }
 
     /// Publishes the offloaded part of a log after one of its bounds has moved.
-    pub(crate) fn on_trimmed(&self, log: &Log<F>) {
+    pub(crate) fn on_trimmed(&self, log: &Log) {
         let end = log.log_start();
         self.offloaded.store(Arc::new(Lineage { epochs: log.epochs_before(end), end }));
     }
@@ -250,8 +250,8 @@ impl<F: Files> Remote<F> {
     }
 }
 
-impl<F: Files> Tiered<F> {
-    pub(crate) fn of(partition: &Arc<Partition<F>>) -> Option<Tiered<F>> {
+impl Tiered {
+    pub(crate) fn of(partition: &Arc<Partition>) -> Option<Tiered> {
         let remote = Arc::clone(partition.remote.as_ref()?);
         partition.uses_tiering().then(|| Tiered {
             partition: Arc::clone(partition),
@@ -263,7 +263,7 @@ impl<F: Files> Tiered<F> {
     /// Runs background work on a thread of the partition's disk.
     async fn on_disk<T: Send + 'static>(
         &self,
-        act: impl FnOnce(&Tiered<F>) -> Result<T, Failure> + Send + 'static,
+        act: impl FnOnce(&Tiered) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
         let this = self.clone();
         let job = move || {
@@ -277,7 +277,7 @@ impl<F: Files> Tiered<F> {
     }
 
     /// Runs a function on the log, which may move its start. Blocks on the disk.
-    fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> Result<T, Failure>) -> Result<T, Failure> {
+    fn with_log<T>(&self, act: impl FnOnce(&mut Log) -> Result<T, Failure>) -> Result<T, Failure> {
         self.partition.trim(act).ok_or(Failure::Outdated)?
     }
 

@@ -5,7 +5,6 @@ mod line;
 use std::future::ready;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_replicas::openings::OpeningBatch;
 use ottla_vocabulary::{Duration, NodeId, Offset};
 use ottla_waiting::{BoxFuture, Watched, before, ranks};
@@ -19,7 +18,7 @@ use crate::stand_ins::StandIns;
 /// How long a request waits for receipts. It is far below the stand-in's timeout.
 const RECEIPT_WAIT: Duration = Duration::from_secs(1);
 
-impl<F: Files> StandIns<F> {
+impl StandIns {
     /// Handles an announcement, a delivery or a wait for receipts. The caller has authorized the sender.
     pub fn handle(self: &Arc<Self>, request: &FetchRequest<'_>) -> BoxFuture<FetchResponse<'static>> {
         if !request.announced.is_empty() {

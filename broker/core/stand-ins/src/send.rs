@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_channel::oneshot;
-use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_replicas::partition::NotWritten;
 use ottla_replicas::produce::Relayed;
@@ -44,7 +43,7 @@ struct Destination {
     is_queued_only: bool,
 }
 
-impl<F: Files> StandIns<F> {
+impl StandIns {
     /// Returns whether a local partition is or was diskless. All others take the ordinary path.
     pub fn concerns(&self, topic: TopicId, index: PartitionIndex) -> bool {
         self.replicas.get(topic, index).is_ok_and(|partition| partition.may_have_stand_ins())

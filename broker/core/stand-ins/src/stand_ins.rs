@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::Transactions;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, PeerAnswer, PeerError, Peers};
@@ -18,11 +17,11 @@ use crate::outbox::Outbox;
 use crate::share_clients::ShareClients;
 
 /// Both ends of a broker's streams.
-pub struct StandIns<F: Files> {
+pub struct StandIns {
     pub(crate) view: Arc<ClusterView>,
-    pub(crate) replicas: Arc<Replicas<F>>,
-    pub(crate) courier: Arc<Courier<F>>,
-    pub(crate) transactions: Transactions<F>,
+    pub(crate) replicas: Arc<Replicas>,
+    pub(crate) courier: Arc<Courier>,
+    pub(crate) transactions: Transactions,
     pub(crate) peers: Peers,
     pub(crate) disks: Disks,
     pub(crate) outbox: Watched<Outbox>,
@@ -31,15 +30,15 @@ pub struct StandIns<F: Files> {
     pub share_clients: ShareClients,
 }
 
-impl<F: Files> StandIns<F> {
+impl StandIns {
     /// Returns `None` for a broker without a store.
     pub fn new(
         view: Arc<ClusterView>,
-        replicas: Arc<Replicas<F>>,
-        transactions: Transactions<F>,
+        replicas: Arc<Replicas>,
+        transactions: Transactions,
         peers: Peers,
         disks: Disks,
-    ) -> Option<Arc<StandIns<F>>> {
+    ) -> Option<Arc<StandIns>> {
         Some(Arc::new(StandIns {
             courier: Arc::clone(replicas.courier()?),
             view,

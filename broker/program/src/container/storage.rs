@@ -4,10 +4,11 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Result, bail, ensure};
 use ottla_commit_log::layout::META_PROPERTIES;
-use ottla_commit_log::meta_properties;
+use ottla_commit_log::{Files, meta_properties};
 use ottla_config::BrokerConfig;
 use ottla_disk::Disk;
 use ottla_node::format::{only_voter, was_never_formatted};
@@ -88,7 +89,8 @@ pub(crate) fn format(environment: &Environment, config: &BrokerConfig) -> Result
     }
     let (voters, users) = (voters(environment, config)?, credentials::scram_users(environment, config)?);
     let how = Format { cluster_id, voters, features: Vec::new(), users, ignore_formatted: true };
-    Ok(ottla_node::format(&disk, config, &how, seed()?, Clocks::start().now())?)
+    let files: Arc<dyn Files> = Arc::new(disk);
+    Ok(ottla_node::format(&files, config, &how, seed()?, Clocks::start().now())?)
 }
 
 fn nearest_existing(path: &Path) -> &Path {

@@ -29,7 +29,7 @@ impl Lag {
     }
 
     /// Measures while the metrics are on, and starts over when their settings change.
-    pub(super) async fn keep_measuring<F: Files>(&self, node: &Node<F>) {
+    pub(super) async fn keep_measuring(&self, node: &Node) {
         let mut live = self.live.clone();
         loop {
             let config = live.borrow_and_update().lag.clone();
@@ -50,7 +50,7 @@ impl Lag {
         }
     }
 
-    pub(super) fn render<F: Files>(&self, page: &mut Page, node: &Node<F>) {
+    pub(super) fn render(&self, page: &mut Page, node: &Node) {
         let Some(config) = self.live.borrow().lag.clone() else { return };
         let is_controller = matches!(node.controller.active(), ActiveController::Here);
         if is_controller {
@@ -65,7 +65,7 @@ impl Lag {
     }
 }
 
-fn brokers<F: Files>(page: &mut Page, node: &Node<F>) {
+fn brokers(page: &mut Page, node: &Node) {
     let (image, config) = (node.image(), node.config());
     let running = || image.cluster.brokers.values().filter(|broker| !broker.fenced);
     page.add("kafka_brokers", &[], running().count());
@@ -78,7 +78,7 @@ fn brokers<F: Files>(page: &mut Page, node: &Node<F>) {
     }
 }
 
-fn topics<F: Files>(page: &mut Page, node: &Node<F>, config: &LagConfig, is_controller: bool) {
+fn topics(page: &mut Page, node: &Node, config: &LagConfig, is_controller: bool) {
     let (image, own) = (node.image(), node.identity().node_id);
     for topic in image.topics.iter().filter(|topic| config.topics.admits(topic.name.as_str())) {
         if is_controller {

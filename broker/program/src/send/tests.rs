@@ -59,9 +59,9 @@ async fn bytes_and_spans_arrive_in_order_copied_encrypted_or_sent_from_the_file(
 }
 
 /// A file of which the page cache has only the first and the last byte. Counts the bytes of its blocking reads.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Uncached {
-    file: ottla_disk::OpenFile,
+    file: Arc<dyn Descriptor>,
     read_bytes: Arc<AtomicUsize>,
 }
 
@@ -78,11 +78,9 @@ impl Descriptor for Uncached {
     fn sync(&self) -> Result<(), FileError> {
         self.file.sync()
     }
-}
 
-impl AsFd for Uncached {
-    fn as_fd(&self) -> BorrowedFd<'_> {
-        self.file.as_fd()
+    fn fd(&self) -> Option<BorrowedFd<'_>> {
+        self.file.fd()
     }
 }
 
@@ -96,7 +94,8 @@ async fn spans_that_are_not_cached_are_read_before_they_are_sent() {
     for length in [100u32, 100_000] {
         for (mut near, mut far) in both_pairs().await {
             let read_bytes = Arc::new(AtomicUsize::new(0));
-            let descriptor = Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) };
+            let descriptor =
+                Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) });
             let splice = Splice { at: 0, descriptor, position: 0, length, disk: Disk(1) };
             let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
             let sending = async move {
@@ -133,7 +132,7 @@ async fn a_peer_that_never_reads_is_given_up() {
     let pairs = both_pairs().await;
     tokio::time::pause();
     for (mut near, _far) in pairs {
-        let reply = Reply::<crate::shell::OpenFile> { bytes: vec![0; 128 << 20], splices: Vec::new(), mute_ms: 0 };
+        let reply = Reply { bytes: vec![0; 128 << 20], splices: Vec::new(), mute_ms: 0 };
         assert_eq!(send(&mut near, &disks(), reply).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
     }
 }
@@ -148,7 +147,7 @@ async fn a_response_that_waits_for_a_hanging_disk_is_given_up_and_releases_its_f
     tokio::time::pause();
     for (mut near, _far) in pairs {
         let read_bytes = Arc::new(AtomicUsize::new(0));
-        let descriptor = Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) };
+        let descriptor = Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) });
         let splice = Splice { at: 0, descriptor, position: 0, length: 100_000, disk: Disk(1) };
         let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
         let sent = tokio::time::timeout(2 * STALL_MAX, send(&mut near, &hanging, reply)).await;

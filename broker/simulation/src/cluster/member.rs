@@ -50,8 +50,8 @@ pub(super) struct Member {
     used_percents: Option<[u64; 2]>,
     pub(super) runtime: Simulated,
     /// Set once the directories are open. From then on the node answers other nodes.
-    pub(super) apis: Option<Arc<Apis<SimulatedDisk>>>,
-    opening: Option<Outcome<Result<Arc<Node<SimulatedDisk>>, BootError>>>,
+    pub(super) apis: Option<Arc<Apis>>,
+    opening: Option<Outcome<Result<Arc<Node>, BootError>>>,
     entering: Option<Outcome<Result<(), BootError>>>,
     /// Ready when the process has ended by itself, because its disks failed or it was told to stop.
     failing: Option<Outcome<()>>,
@@ -171,7 +171,8 @@ fn formatted(
     let cluster_id = "simulated-cluster-0001".to_owned();
     let features = features.iter().map(|(name, level)| ((*name).to_owned(), *level)).collect();
     let how = Format { cluster_id, voters, features, users: Vec::new(), ignore_formatted: false };
-    format(&disk, config, &how, random.number(), now).expect("an empty disk can be formatted");
+    let files: Arc<dyn Files> = Arc::new(disk.clone());
+    format(&files, config, &how, random.number(), now).expect("an empty disk can be formatted");
     disk
 }
 
@@ -252,7 +253,7 @@ impl Member {
             return;
         }
         let setup = Setup {
-            files: self.disk.clone(),
+            files: Arc::new(self.disk.clone()),
             config: self.config.clone(),
             seed,
             volumes: self.used_percents.map(|percents| Arc::new(move |path: &Path| volume(percents, path)) as _),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_channel::oneshot;
-use ottla_api::{Answer, DescriptorOf, Listener, ListenerRole, Peer};
+use ottla_api::{Answer, Listener, ListenerRole, Peer};
 use ottla_peers::network::{Address, Exchanged, Link, Lost, Network};
 use ottla_vocabulary::{Duration, Instant, NodeId, PartitionIndex, Principal, TopicId};
 use ottla_waiting::simulation::Outcome;
@@ -20,7 +20,6 @@ use super::mutant::{Mutant, Truncations, api_of, pointers};
 use super::to_controllers::ToControllers;
 use super::votes::{Ballot, Votes};
 use crate::asking;
-use crate::disk::SimulatedDisk;
 use crate::model::Kept;
 use crate::random::Random;
 use crate::trace::Sum;
@@ -87,7 +86,7 @@ struct Packet {
 struct Asked {
     from: i32,
     to: i32,
-    answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
+    answer: Outcome<Answer>,
     ballot: Option<Ballot>,
     /// Set for a fetch that accepts pointers, while a bug is planted.
     accepting: Option<RequestHeader<'static>>,

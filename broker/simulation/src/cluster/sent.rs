@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use ottla_api::{Answer, Apis, DescriptorOf, Listener, ListenerRole, Peer};
+use ottla_api::{Answer, Apis, Listener, ListenerRole, Peer};
 use ottla_vocabulary::Principal;
 use ottla_waiting::Runtime;
 use ottla_waiting::simulation::Outcome;
@@ -10,14 +10,13 @@ use ottla_wire::{ApiKey, Message};
 
 use super::{CORRELATION, Cluster};
 use crate::asking;
-use crate::disk::SimulatedDisk;
 use crate::model::Kept;
 
 /// A request that a node is handling.
 pub struct Sent {
     pub(super) place: usize,
-    pub(super) process: Weak<Apis<SimulatedDisk>>,
-    pub(super) answer: Outcome<Answer<DescriptorOf<SimulatedDisk>>>,
+    pub(super) process: Weak<Apis>,
+    pub(super) answer: Outcome<Answer>,
 }
 
 impl Cluster {

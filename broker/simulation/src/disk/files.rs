@@ -23,23 +23,23 @@ pub struct SimulatedDisk {
 }
 
 /// A handle to a file by its name.
-#[derive(Clone, Debug)]
-pub struct SimulatedFile {
+#[derive(Debug)]
+struct SimulatedFile {
     disk: SimulatedDisk,
-    path: PathBuf,
+    path: Arc<Path>,
 }
 
 /// An open file, which stays valid if the file is renamed or removed.
-#[derive(Clone, Debug)]
-pub struct SimulatedDescriptor {
+#[derive(Debug)]
+struct SimulatedDescriptor {
     disk: SimulatedDisk,
-    path: PathBuf,
+    path: Arc<Path>,
     inode: Inode,
 }
 
 /// The lock on a directory.
 #[derive(Debug)]
-pub struct SimulatedLock {
+struct SimulatedLock {
     disk: SimulatedDisk,
     path: PathBuf,
 }

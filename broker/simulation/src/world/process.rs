@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use ottla_api::{Apis, Hooks};
+use ottla_commit_log::Files;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_node::{BootError, Node, Setup, format_if_new};
 use ottla_peers::network::Alone;
 use ottla_vocabulary::Duration;
 
 use crate::broken;
-use crate::disk::SimulatedDisk;
 use crate::laws::Refused;
 use crate::model::{End, Kept, Log};
 use crate::scenario::{LONG_STALL_MS, Mutant, Scenario};
@@ -53,7 +53,8 @@ impl World {
     pub fn begin(&mut self) -> Kept {
         self.plant_disk_bug();
         let config = config(&self.scenario);
-        let formatted = format_if_new(&self.disk, &config, self.random.number(), self.now);
+        let files: Arc<dyn Files> = Arc::new(self.disk.clone());
+        let formatted = format_if_new(&files, &config, self.random.number(), self.now);
         if let Err(error) = formatted {
             broken!("an empty disk is not formatted: {error}");
         }
@@ -157,7 +158,7 @@ impl World {
                 self.plan_start_fault();
             }
             let setup = Setup {
-                files: self.disk.clone(),
+                files: Arc::new(self.disk.clone()),
                 config: config(&self.scenario),
                 seed: self.random.number(),
                 volumes: None,
@@ -188,7 +189,7 @@ impl World {
     }
 
     /// Opens a node, which takes some virtual time.
-    fn open(&mut self, setup: Setup<SimulatedDisk>) -> Result<Arc<Node<SimulatedDisk>>, BootError> {
+    fn open(&mut self, setup: Setup) -> Result<Arc<Node>, BootError> {
         let opening = self.runtime.start(Node::start(setup));
         loop {
             self.runtime.run();

@@ -41,7 +41,7 @@ pub(crate) fn check_readable(disk: &SimulatedDisk, model: &Model, what: &str) {
 }
 
 /// Reads all batches from the log start offset on.
-pub(crate) fn contents(log: &mut Log<SimulatedDisk>, what: &str) -> Vec<ModelBatch> {
+pub(crate) fn contents(log: &mut Log, what: &str) -> Vec<ModelBatch> {
     let mut found: Vec<ModelBatch> = Vec::new();
     let mut next = log.log_start();
     let mut round = 0;
@@ -65,7 +65,7 @@ pub(crate) fn contents(log: &mut Log<SimulatedDisk>, what: &str) -> Vec<ModelBat
     found
 }
 
-fn check_promises(log: &Log<SimulatedDisk>, found: &[ModelBatch], model: &Model, what: &str) {
+fn check_promises(log: &Log, found: &[ModelBatch], model: &Model, what: &str) {
     let (start, end) = (log.log_start(), log.log_end());
     assert!(end >= model.flushed, "{what}: {end} is before {}, which was flushed", model.flushed);
     assert!(model.durable_start <= start && start <= model.log_start.max(model.log_end()), "{what}: begins at {start}");
@@ -81,7 +81,7 @@ fn check_promises(log: &Log<SimulatedDisk>, found: &[ModelBatch], model: &Model,
 }
 
 /// Checks that lookups by offset and by time find the right batches.
-pub(crate) fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], what: &str) {
+pub(crate) fn check_lookups(log: &mut Log, found: &[ModelBatch], what: &str) {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: 1, at_least_one: true };
     for batch in found {
         let offset = batch.header.last_offset();
@@ -114,7 +114,7 @@ pub(crate) fn check_lookups(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], 
 }
 
 /// Checks that leader epochs, producers and aborted transactions match the batches.
-fn check_derived(log: &mut Log<SimulatedDisk>, found: &[ModelBatch], model: &Model, what: &str) {
+fn check_derived(log: &mut Log, found: &[ModelBatch], model: &Model, what: &str) {
     // Deleted records may have reappeared without their producers' state.
     let was_never_cut = log.log_start() == Offset(0) && model.log_start == Offset(0);
     let mut epochs = EpochHistory::default();

@@ -53,8 +53,8 @@ enum Writer {
 /// A compacted log with its directory, its clock, and everything that was written to it.
 struct Table {
     disk: SimulatedDisk,
-    directory: LogDirectory<SimulatedDisk>,
-    log: Log<SimulatedDisk>,
+    directory: LogDirectory,
+    log: Log,
     history: History,
     millis: u64,
     limits: CompactionLimits,
@@ -68,7 +68,7 @@ impl Table {
 
     /// Opens or creates the log. Returns `None` on a disk error.
     fn open(disk: &SimulatedDisk, settings: LogSettings, history: History, millis: u64) -> Option<Table> {
-        let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).ok()?;
+        let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).ok()?;
         let log = match directory.partitions() {
             [] => directory.create_log(&partition(), TopicId(Uuid::ONE), Arc::new(settings), now(millis)).ok()?,
             _ => directory.open_log(&partition(), Arc::new(settings), now(millis)).ok()?.0,
@@ -136,13 +136,13 @@ impl Table {
         self.directory.checkpoint([(&partition(), self.log.positions())]).unwrap();
     }
 
-    fn begin(&mut self) -> Option<Compaction<SimulatedDisk>> {
+    fn begin(&mut self) -> Option<Compaction> {
         let wall = Some(now(self.millis).wall);
         self.directory.recovery_points().begin_compaction(&partition(), &mut self.log, self.limits, wall).unwrap()
     }
 
     /// Runs one step of a pass, and returns whether there is another.
-    fn step(&mut self, pass: &mut Compaction<SimulatedDisk>) -> Result<bool, CompactionError> {
+    fn step(&mut self, pass: &mut Compaction) -> Result<bool, CompactionError> {
         let advanced = self.log.advance_compaction(pass);
         let stepped = advanced.and_then(|has_more| if has_more { pass.work().map(|()| true) } else { Ok(false) });
         stepped.map_err(|error| self.log.abandon_compaction(pass, error))

@@ -10,13 +10,13 @@ use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 /// Creates a log, or recovers all of it.
-fn open(disk: &SimulatedDisk, folder: &str) -> Log<SimulatedDisk> {
+fn open(disk: &SimulatedDisk, folder: &str) -> Log {
     disk.create_folder(Path::new(folder)).unwrap();
-    Log::open(disk.clone(), folder.into(), Arc::default(), Checkpointed::default(), Now::default()).unwrap().0
+    Log::open(Arc::new(disk.clone()), folder.into(), Arc::default(), Checkpointed::default(), Now::default()).unwrap().0
 }
 
 /// Imports a batch of ten offsets. Returns whether it was stored.
-fn import(log: &mut Log<SimulatedDisk>, follows: i64, base: i64, epoch: i32) -> Result<bool, AppendError> {
+fn import(log: &mut Log, follows: i64, base: i64, epoch: i32) -> Result<bool, AppendError> {
     let mut builder = BatchBuilder::new(BatchOptions { base_offset: Offset(base), ..BatchOptions::default() });
     builder.push(Timestamp(5), None, Some(b"a flight"), &[]);
     let bytes = builder.finish_at(9).unwrap();
@@ -26,7 +26,7 @@ fn import(log: &mut Log<SimulatedDisk>, follows: i64, base: i64, epoch: i32) -> 
     appended.map(|appended| appended.duplicate_of.is_none())
 }
 
-fn content(log: &mut Log<SimulatedDisk>) -> Vec<u8> {
+fn content(log: &mut Log) -> Vec<u8> {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: 0, at_least_one: true };
     let (mut offset, mut content) = (Offset::ZERO, Vec::new());
     while let Some(span) = log.read(offset, limits).unwrap() {

@@ -17,7 +17,7 @@ use crate::segments::{FOLDER, append};
 pub(crate) const SEGMENTS: [&[u8]; 2] = [include_bytes!("legacy/format-0.bin"), include_bytes!("legacy/format-1.bin")];
 
 /// Opens a log whose only segment has these bytes, and no indexes.
-fn adopt(segment: &[u8], clean_stop: bool) -> Log<SimulatedDisk> {
+fn adopt(segment: &[u8], clean_stop: bool) -> Log {
     let disk = SimulatedDisk::new(1);
     disk.create_folder(Path::new(FOLDER)).unwrap();
     let file = disk.create(&segment_path(Path::new(FOLDER), Offset::ZERO, LOG)).unwrap();
@@ -25,10 +25,10 @@ fn adopt(segment: &[u8], clean_stop: bool) -> Log<SimulatedDisk> {
     file.sync().unwrap();
     let settings = Arc::new(LogSettings { index_interval_bytes: 100, ..LogSettings::default() });
     let checkpointed = Checkpointed { clean_stop, ..Checkpointed::default() };
-    Log::open(disk, FOLDER.into(), settings, checkpointed, Now::default()).unwrap().0
+    Log::open(Arc::new(disk), FOLDER.into(), settings, checkpointed, Now::default()).unwrap().0
 }
 
-fn read(log: &mut Log<SimulatedDisk>, offset: i64, bytes_max: u32) -> Vec<u8> {
+fn read(log: &mut Log, offset: i64, bytes_max: u32) -> Vec<u8> {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max, at_least_one: true };
     log.read(Offset(offset), limits).unwrap().unwrap().read().unwrap()
 }
@@ -43,7 +43,7 @@ fn offsets(bytes: &[u8]) -> Vec<i64> {
 }
 
 /// Returns the offsets of all records of a log.
-pub(crate) fn all_offsets(log: &mut Log<SimulatedDisk>) -> Vec<i64> {
+pub(crate) fn all_offsets(log: &mut Log) -> Vec<i64> {
     let (mut all, mut next) = (Vec::new(), log.log_start());
     while next < log.log_end() {
         let bytes = read(log, next.0, 1 << 20);

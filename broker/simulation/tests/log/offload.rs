@@ -11,7 +11,7 @@ use ottla_simulation::SimulatedDisk;
 use ottla_simulation::disk::Fault;
 use ottla_vocabulary::*;
 
-type Opened = (LogDirectory<SimulatedDisk>, Log<SimulatedDisk>);
+type Opened = (LogDirectory, Log);
 
 fn name() -> TopicPartition {
     TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0))
@@ -23,7 +23,7 @@ fn settings() -> Arc<LogSettings> {
 
 /// Creates a synced log with two records for each segment and five for each epoch. Each has its own producer.
 fn filled(disk: &SimulatedDisk, end: i64) -> Opened {
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     directory
         .write_meta(MetaProperties { cluster_id: "c".to_owned(), node_id: NodeId(1), directory_id: None })
         .unwrap();
@@ -48,7 +48,7 @@ fn filled(disk: &SimulatedDisk, end: i64) -> Opened {
 
 /// Recovers a log, checks it, and returns the start of the partition and the bounds of the log.
 fn recovered(disk: &SimulatedDisk) -> [i64; 3] {
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     let (mut log, _) = directory.open_log(&name(), settings(), Now::default()).unwrap();
     let [start, local, end] = [log.partition_start().0, log.log_start().0, log.log_end().0];
     let meta = String::from_utf8(read_whole(disk, Path::new("/data/meta.properties"), 1000).unwrap().unwrap()).unwrap();
@@ -150,7 +150,7 @@ fn a_moved_log_keeps_the_producers_of_its_offloaded_records() {
     let (disk, now) = (SimulatedDisk::new(1), Now::default());
     let (_directory, mut log) = filled(&disk, 3);
     assert_eq!(log.offload(Offset(2), now), Ok(1));
-    let other = LogDirectory::open(disk, Path::new("/other")).unwrap();
+    let other = LogDirectory::open(Arc::new(disk), Path::new("/other")).unwrap();
     let mut copy = other.begin_copy(&name(), TopicId(Uuid::ONE), settings(), Uuid([2; 16]), now).unwrap();
     let span = log.read(Offset(2), ReadLimits { upper_bound: Offset(3), bytes_max: 1, at_least_one: true });
     copy.append(&span.unwrap().unwrap().read().unwrap(), now).unwrap();
@@ -161,7 +161,7 @@ fn a_moved_log_keeps_the_producers_of_its_offloaded_records() {
 #[test]
 fn records_that_kafka_offloaded_are_inherited_whenever_the_power_fails() {
     let inherit = |disk: &SimulatedDisk| {
-        let found = LogDirectory::open(disk.clone(), Path::new("/data")).ok()?.find_inheritance().ok()?;
+        let found = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).ok()?.find_inheritance().ok()?;
         found.partitions.iter().try_for_each(|partition| partition.accept(disk)).ok()
     };
     for operation in 0.. {

@@ -1,5 +1,7 @@
 //! When a log forgets an idempotent producer.
 
+use std::sync::Arc;
+
 use ottla_commit_log::{NewBatch, Origin};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
@@ -23,7 +25,7 @@ fn send(machine: &mut Machine) -> bool {
 }
 
 fn reopen(disk: &SimulatedDisk, millis: u64) -> Machine {
-    let mut directory = ottla_commit_log::LogDirectory::open(disk.clone(), "/data".as_ref()).unwrap();
+    let mut directory = ottla_commit_log::LogDirectory::open(Arc::new(disk.clone()), "/data".as_ref()).unwrap();
     let (log, recovery) = directory.open_log(&partition(), settings(), now(millis)).unwrap();
     Machine { directory, log, recovery }
 }

@@ -15,9 +15,9 @@ use crate::script::partition;
 const END: Offset = Offset(2);
 
 /// Returns a synced log whose only segment with records holds an aborted transaction, and is sealed or still active.
-pub(crate) fn aborted(disk: &SimulatedDisk, is_sealed: bool) -> Log<SimulatedDisk> {
+pub(crate) fn aborted(disk: &SimulatedDisk, is_sealed: bool) -> Log {
     let (settings, now) = (Arc::new(LogSettings::default()), Now::default());
-    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&partition(), TopicId(Uuid::ONE), settings, now).unwrap();
     let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(0));
     let options = BatchOptions { producer_id, producer_epoch, is_transactional: true, ..BatchOptions::default() };
@@ -52,7 +52,8 @@ fn check_removal(is_sealed: bool) {
         let removed = log.retain(true, expired);
         for after in (0..8).map(|seed| disk.after_power_loss(seed)).chain([disk.after_kill(0)]) {
             let checkpointed = Checkpointed { recovery_point: END, ..Checkpointed::default() };
-            let opened = Log::open(after, log.folder().to_owned(), Arc::default(), checkpointed, Now::default());
+            let opened =
+                Log::open(Arc::new(after), log.folder().to_owned(), Arc::default(), checkpointed, Now::default());
             let (mut log, _) = opened.unwrap();
             let is_known = !log.aborted_transactions(Offset(0), END).unwrap().is_empty();
             assert!(is_known || log.log_start() == END, "after a crash at operation {operation}");
@@ -67,7 +68,7 @@ fn check_removal(is_sealed: bool) {
 fn records_without_timestamps_age_from_their_append() {
     let at = |wall| Now { wall: Timestamp(wall), ..Now::default() };
     let settings = Arc::new(LogSettings { retention_ms: 1000, ..LogSettings::default() });
-    let mut directory = LogDirectory::open(SimulatedDisk::new(1), Path::new("/data")).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(SimulatedDisk::new(1)), Path::new("/data")).unwrap();
     let mut log = directory.create_log(&partition(), TopicId(Uuid::ONE), settings, at(0)).unwrap();
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp::NONE, None, Some(b"a flight"), &[]);

@@ -37,15 +37,15 @@ pub(crate) fn settings() -> Arc<LogSettings> {
 
 /// A log directory with its one log.
 pub(crate) struct Machine {
-    pub(crate) directory: LogDirectory<SimulatedDisk>,
-    pub(crate) log: Log<SimulatedDisk>,
+    pub(crate) directory: LogDirectory,
+    pub(crate) log: Log,
     pub(crate) recovery: ottla_commit_log::Recovery,
 }
 
 impl Machine {
     /// Opens or creates the log. Returns `None` on a disk error.
     pub(crate) fn start(disk: &SimulatedDisk) -> Option<Machine> {
-        let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).ok()?;
+        let mut directory = LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).ok()?;
         let exists = directory.partitions().iter().any(|found| found.partition == partition());
         let (log, recovery) = if exists {
             directory.open_log(&partition(), settings(), now(0)).ok()?
@@ -184,7 +184,7 @@ impl World {
         is_as_left.then_some(machine)
     }
 
-    fn append(&mut self, log: &mut Log<SimulatedDisk>, model: &mut Model) {
+    fn append(&mut self, log: &mut Log, model: &mut Model) {
         let base = log.log_end();
         let (bytes, origin) = self.batch();
         let view = BatchView::parse(&bytes).unwrap();
@@ -200,7 +200,7 @@ impl World {
         }
     }
 
-    fn append_replicated(&mut self, log: &mut Log<SimulatedDisk>, model: &mut Model) {
+    fn append_replicated(&mut self, log: &mut Log, model: &mut Model) {
         let mut all = Vec::new();
         let mut sent = Vec::new();
         let mut base = log.log_end();
@@ -271,7 +271,7 @@ impl World {
         self.forget_producers();
     }
 
-    fn delete_records(&mut self, log: &mut Log<SimulatedDisk>, model: &mut Model) {
+    fn delete_records(&mut self, log: &mut Log, model: &mut Model) {
         let (start, end) = (log.log_start(), log.log_end());
         log.advance_high_watermark(end);
         let before = Offset(start.0 + self.random.below((end.0 - start.0 + 1) as u64) as i64);
@@ -325,7 +325,7 @@ fn placed(header: &BatchHeader, records: &[u8], base: Offset, epoch: i32) -> Mod
     ModelBatch { header, bytes: [&header.to_bytes()[..], records].concat() }
 }
 
-fn flush(log: &mut Log<SimulatedDisk>, model: &mut Model) {
+fn flush(log: &mut Log, model: &mut Model) {
     let end = log.log_end();
     if log.flush().is_ok() {
         assert_eq!(log.recovery_point(), end);
@@ -336,7 +336,7 @@ fn flush(log: &mut Log<SimulatedDisk>, model: &mut Model) {
     }
 }
 
-fn flush_of_rolled(log: &mut Log<SimulatedDisk>, model: &mut Model) {
+fn flush_of_rolled(log: &mut Log, model: &mut Model) {
     let Ok(Some(work)) = log.begin_flush_of_rolled() else { return };
     let up_to = work.up_to();
     if log.finish_flush(work.run()).is_ok() {

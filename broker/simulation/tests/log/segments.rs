@@ -15,11 +15,11 @@ use crate::retention::aborted;
 pub(crate) const FOLDER: &str = "/flights-0";
 
 /// Creates the log, or opens it after a clean shutdown.
-fn open(disk: &SimulatedDisk, index_interval_bytes: u32) -> Log<SimulatedDisk> {
+fn open(disk: &SimulatedDisk, index_interval_bytes: u32) -> Log {
     disk.create_folder(Path::new(FOLDER)).unwrap();
     let settings = Arc::new(LogSettings { index_interval_bytes, ..LogSettings::default() });
     let checkpointed = Checkpointed { clean_stop: true, ..Checkpointed::default() };
-    Log::open(disk.clone(), FOLDER.into(), settings, checkpointed, Now::default()).unwrap().0
+    Log::open(Arc::new(disk.clone()), FOLDER.into(), settings, checkpointed, Now::default()).unwrap().0
 }
 
 fn path(suffix: &str) -> PathBuf {
@@ -27,7 +27,7 @@ fn path(suffix: &str) -> PathBuf {
 }
 
 /// Appends a batch of one record, whose timestamp is its offset.
-pub(crate) fn append(log: &mut Log<SimulatedDisk>) {
+pub(crate) fn append(log: &mut Log) {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(log.log_end().0), None, Some(b"a flight"), &[]);
     let bytes = builder.finish().unwrap();
@@ -46,7 +46,7 @@ fn six_batches(disk: &SimulatedDisk) -> u64 {
 }
 
 /// Returns the position at which a read from this offset starts.
-fn position(log: &mut Log<SimulatedDisk>, offset: i64) -> Result<u64, ReadError> {
+fn position(log: &mut Log, offset: i64) -> Result<u64, ReadError> {
     let limits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: 1 << 20, at_least_one: true };
     log.read(Offset(offset), limits).map(|span| span.unwrap().position)
 }
@@ -82,14 +82,14 @@ fn an_unreadable_marker_does_not_leave_its_transaction_open() {
     disk.spoil(&segment_path(&folder, Offset::ZERO, LOG), bytes - 1..bytes);
 
     let checkpointed = Checkpointed { recovery_point: end, ..Checkpointed::default() };
-    let opened = Log::open(disk, folder, Arc::default(), checkpointed, Now::default());
+    let opened = Log::open(Arc::new(disk), folder, Arc::default(), checkpointed, Now::default());
     assert_eq!(opened.ok().and_then(|(log, _)| log.producers().first_unstable()), None);
 }
 
 #[test]
 fn idle_periods_neither_rebuild_nor_starve_the_indexes() {
     let disk = SimulatedDisk::new(1);
-    let append_after_rest = |log: &mut Log<SimulatedDisk>| {
+    let append_after_rest = |log: &mut Log| {
         log.rest();
         log.rest();
         append(log);

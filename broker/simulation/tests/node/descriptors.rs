@@ -2,7 +2,6 @@
 
 use ottla_api::Answer;
 use ottla_simulation::SimulatedDisk;
-use ottla_simulation::disk::SimulatedDescriptor;
 use ottla_waiting::{Disk, Work};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::{CreateTopicsResponse, ErrorCode, FetchRequest};
@@ -15,9 +14,7 @@ const FLUSHED: &[(&str, &str)] = &[("flush.messages", "1")];
 #[test]
 fn a_controller_goes_on_when_there_are_descriptors_again() {
     let world = World::open(SimulatedDisk::new(1));
-    let code = |answer: &Answer<SimulatedDescriptor>| {
-        read::<CreateTopicsResponse<'_>>(answer, 7).topics.iter().next().unwrap().error_code
-    };
+    let code = |answer: &Answer| read::<CreateTopicsResponse<'_>>(answer, 7).topics.iter().next().unwrap().error_code;
     // The records are appended while descriptors are available, and synced after they have run out.
     world.runtime.hang(Disk(0), Work::Sync, true);
     let flights = world.create("flights", FLUSHED);

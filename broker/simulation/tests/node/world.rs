@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_api::{Answer, Apis, Hooks, Listener, ListenerRole, Peer};
+use ottla_commit_log::Files;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_node::{BootError, Node, Setup, format_if_new};
 use ottla_peers::network::Alone;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_replicas::Volumes;
 use ottla_simulation::SimulatedDisk;
-use ottla_simulation::disk::SimulatedDescriptor;
 use ottla_vocabulary::{Duration, Principal, ProducerEpoch, ProducerId, Sequence};
 use ottla_waiting::Runtime;
 use ottla_waiting::simulation::{Outcome, Simulated};
@@ -30,11 +30,11 @@ const CONFIG: &str = "process.roles=broker,controller\nnode.id=1\n\
 pub(crate) struct World {
     pub(crate) runtime: Simulated,
     pub(crate) disk: SimulatedDisk,
-    pub(crate) apis: Arc<Apis<SimulatedDisk>>,
+    pub(crate) apis: Arc<Apis>,
 }
 
 /// The future response to a request.
-pub(crate) type Coming = Outcome<Answer<SimulatedDescriptor>>;
+pub(crate) type Coming = Outcome<Answer>;
 
 impl World {
     pub(crate) fn open(disk: SimulatedDisk) -> World {
@@ -51,11 +51,12 @@ impl World {
         let runtime = Simulated::new(3);
         let text = format!("{CONFIG}log.dirs={directories}\n");
         let config = BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0;
-        format_if_new(&disk, &config, 7, runtime.now()).unwrap();
+        let files: Arc<dyn Files> = Arc::new(disk.clone());
+        format_if_new(&files, &config, 7, runtime.now()).unwrap();
         let (runtime_of, network) = (Arc::new(runtime.clone()), Arc::new(Alone));
         let measured = disk.clone();
         let volumes = Some(Arc::new(move |_: &Path| measured.volume()) as Volumes);
-        let setup = Setup { files: disk.clone(), config, seed: 8, volumes, store: None, runtime: runtime_of, network };
+        let setup = Setup { files, config, seed: 8, volumes, store: None, runtime: runtime_of, network };
         let opening = runtime.start(Node::start(setup));
         runtime.pass(runtime.now().instant + Duration::from_secs(1));
         let opened = opening.take().expect("it opens at once, or not at all");
@@ -129,7 +130,7 @@ pub(crate) fn batch(sequence: i32, value: &[u8]) -> Vec<u8> {
     builder.finish().unwrap()
 }
 
-pub(crate) fn read<'a, M: Message<'a>>(answer: &'a Answer<SimulatedDescriptor>, version: i16) -> M {
+pub(crate) fn read<'a, M: Message<'a>>(answer: &'a Answer, version: i16) -> M {
     let Answer::Reply(reply) = answer else { panic!("no reply: {answer:?}") };
     let mut reader = Reader::new(&reply.bytes[4..]);
     ResponseHeader::read_frame(&mut reader, ApiKey::from_key(M::KEY).unwrap(), version).unwrap();

@@ -4,7 +4,9 @@
 //! shell can send directly from a file. A request that cannot be answered closes its connection. Inside this crate that
 //! is a [`Failure`], which becomes a [`Close`] once the API and version are known.
 
-use ottla_commit_log::{Files, LogFile, SpanOf};
+use std::sync::Arc;
+
+use ottla_commit_log::{Descriptor, Span};
 use ottla_waiting::{Disk, MaybeReady};
 use ottla_wire::ErrorCode;
 
@@ -13,27 +15,24 @@ use super::response::{Encoded, Failure, Head};
 /// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
 pub(crate) const CLIENT_BYTES_MAX: usize = 16 << 20;
 
-/// The open file that a span refers to.
-pub type DescriptorOf<F> = <<F as Files>::File as LogFile>::Descriptor;
-
 /// A complete response, including its four-byte length prefix.
 #[derive(Debug)]
-pub struct Reply<D> {
+pub struct Reply {
     /// All bytes except the spliced spans.
     pub bytes: Vec<u8>,
     /// The file spans, ordered by their position in the response.
-    pub splices: Vec<Splice<D>>,
+    pub splices: Vec<Splice>,
     /// How long the shell must stop reading from the connection after sending the reply, to enforce a quota (KIP-219).
     pub mute_ms: u32,
 }
 
 /// A file span that is part of a reply.
 #[derive(Debug)]
-pub struct Splice<D> {
+pub struct Splice {
     /// The index in `bytes` at which the span is inserted.
     pub at: usize,
     /// The file.
-    pub descriptor: D,
+    pub descriptor: Arc<dyn Descriptor>,
     /// The span's position in the file.
     pub position: u64,
     /// The span's length in bytes.
@@ -42,15 +41,15 @@ pub struct Splice<D> {
     pub disk: Disk,
 }
 
-impl<D> Reply<D> {
+impl Reply {
     /// Returns the total length of the reply.
     pub fn length(&self) -> u64 {
         self.bytes.len() as u64 + self.splices.iter().map(|splice| u64::from(splice.length)).sum::<u64>()
     }
 }
 
-impl<D> From<Encoded> for Reply<D> {
-    fn from(encoded: Encoded) -> Reply<D> {
+impl From<Encoded> for Reply {
+    fn from(encoded: Encoded) -> Reply {
         debug_assert!(encoded.splices.is_empty(), "records in files need their spans");
         Reply { bytes: encoded.bytes, splices: Vec::new(), mute_ms: encoded.mute_ms }
     }
@@ -58,8 +57,8 @@ impl<D> From<Encoded> for Reply<D> {
 
 impl Encoded {
     /// Builds the reply by resolving each splice's tag, which is an index into `spans`.
-    pub(crate) fn with_spans<F: Files>(self, spans: Vec<(Disk, SpanOf<F>)>) -> Reply<DescriptorOf<F>> {
-        let mut spans: Vec<Option<(Disk, SpanOf<F>)>> = spans.into_iter().map(Some).collect();
+    pub(crate) fn with_spans(self, spans: Vec<(Disk, Span)>) -> Reply {
+        let mut spans: Vec<Option<(Disk, Span)>> = spans.into_iter().map(Some).collect();
         let splices = self.splices.iter().map(|splice| {
             let (disk, span) = spans[splice.tag as usize].take().expect("an answer names each span once");
             Splice { at: splice.at, descriptor: span.file, position: span.position, length: span.length, disk }
@@ -71,9 +70,9 @@ impl Encoded {
 
 /// The outcome of a request.
 #[derive(Debug)]
-pub enum Answer<D> {
+pub enum Answer {
     /// Send this reply.
-    Reply(Reply<D>),
+    Reply(Reply),
     /// Send nothing: a produce with acks=0 succeeded.
     Silent {
         /// How long the shell must stop reading from the connection. Quotas also apply to these clients.
@@ -83,16 +82,16 @@ pub enum Answer<D> {
     Close(Close),
 }
 
-impl<D> From<Encoded> for Answer<D> {
-    fn from(encoded: Encoded) -> Answer<D> {
+impl From<Encoded> for Answer {
+    fn from(encoded: Encoded) -> Answer {
         Answer::Reply(encoded.into())
     }
 }
 
 /// A request that has been handled as far as possible without waiting.
-pub struct Handled<D> {
+pub struct Handled {
     /// The answer. Dropping it cancels the request.
-    pub answer: MaybeReady<Answer<D>>,
+    pub answer: MaybeReady<Answer>,
     /// True if the connection may start its next produce before this answer is sent. That requires a produce with all
     /// batches appended, from a client that is not throttled.
     pub may_overlap: bool,
@@ -106,18 +105,18 @@ pub const WEIGHT_MAX: usize = 8 * WEIGHT_USUAL;
 /// The weight of most answers. Idempotent producers have at most five requests in flight.
 pub const WEIGHT_USUAL: usize = 1000;
 
-impl<D> From<MaybeReady<Answer<D>>> for Handled<D> {
+impl From<MaybeReady<Answer>> for Handled {
     /// Wraps an answer that must be sent before the next request is handled.
-    fn from(answer: MaybeReady<Answer<D>>) -> Handled<D> {
+    fn from(answer: MaybeReady<Answer>) -> Handled {
         Handled { answer, may_overlap: false, weight: WEIGHT_USUAL }
     }
 }
 
 /// The return type of handlers that call the node: an answer that is available now or later.
-pub(crate) type Answered<F> = Result<MaybeReady<Answer<DescriptorOf<F>>>, Failure>;
+pub(crate) type Answered = Result<MaybeReady<Answer>, Failure>;
 
 /// Wraps a response that is available immediately.
-pub(crate) fn now<F: Files>(encoded: Encoded) -> MaybeReady<Answer<DescriptorOf<F>>> {
+pub(crate) fn now(encoded: Encoded) -> MaybeReady<Answer> {
     MaybeReady::Now(encoded.into())
 }
 

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_node::Node;
@@ -14,7 +13,7 @@ use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
 use ottla_waiting::backlog::Backlog;
 
-use super::answer::{Answer, Answered, DescriptorOf, now};
+use super::answer::{Answer, Answered, now};
 use super::context::{Context, OwnedContext, View};
 use super::creations::{CreationFailures, InFlight};
 use super::hooks::Hooks;
@@ -24,8 +23,8 @@ use super::routing::{self, Leaders};
 use super::zones::ZoneTraffic;
 
 /// Serves requests with a node.
-pub struct Apis<F: Files> {
-    pub(crate) node: Arc<Node<F>>,
+pub struct Apis {
+    pub(crate) node: Arc<Node>,
     pub(crate) hooks: Hooks,
     /// The requests that may have to be handled again once the policy has ruled.
     pub(crate) undecided: Arc<Backlog>,
@@ -39,17 +38,11 @@ pub struct Apis<F: Files> {
 
 /// The entry point, as an argument of the handlers that send a request in a client's name. Such a request is authorized
 /// and charged like the client's own.
-pub(crate) trait Submit<F: Files>:
-    FnOnce(&Arc<Apis<F>>, Now, &Peer, &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> + Send + 'static
-{
-}
+pub(crate) trait Submit: FnOnce(&Arc<Apis>, Now, &Peer, &[u8]) -> MaybeReady<Answer> + Send + 'static {}
 
-impl<F: Files, T> Submit<F> for T where
-    T: FnOnce(&Arc<Apis<F>>, Now, &Peer, &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> + Send + 'static
-{
-}
+impl<T> Submit for T where T: FnOnce(&Arc<Apis>, Now, &Peer, &[u8]) -> MaybeReady<Answer> + Send + 'static {}
 
-impl<F: Files> core::fmt::Debug for Apis<F> {
+impl core::fmt::Debug for Apis {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("Apis").field("node", &self.node).finish_non_exhaustive()
     }
@@ -62,7 +55,7 @@ pub(crate) struct BrokerState {
 }
 
 impl BrokerState {
-    pub(crate) fn view<'a, F: Files>(&'a self, apis: &'a Apis<F>) -> View<'a> {
+    pub(crate) fn view<'a>(&'a self, apis: &'a Apis) -> View<'a> {
         let identity = apis.node.identity();
         View {
             image: &self.image,
@@ -79,9 +72,9 @@ impl BrokerState {
     }
 }
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Creates the APIs of a node.
-    pub fn new(node: Arc<Node<F>>, hooks: Hooks) -> Arc<Apis<F>> {
+    pub fn new(node: Arc<Node>, hooks: Hooks) -> Arc<Apis> {
         Arc::new(Apis {
             node,
             hooks,
@@ -93,7 +86,7 @@ impl<F: Files> Apis<F> {
     }
 
     /// Returns the node.
-    pub fn node(&self) -> &Arc<Node<F>> {
+    pub fn node(&self) -> &Arc<Node> {
         &self.node
     }
 
@@ -102,7 +95,7 @@ impl<F: Files> Apis<F> {
     }
 
     /// Returns the stand-ins if the client is routed.
-    pub(crate) fn stand_ins(&self, context: &Context<'_>) -> Option<&Arc<StandIns<F>>> {
+    pub(crate) fn stand_ins(&self, context: &Context<'_>) -> Option<&Arc<StandIns>> {
         self.node.stand_ins.as_ref().filter(|_| routing::is_routed(context))
     }
 
@@ -138,9 +131,9 @@ impl<F: Files> Apis<F> {
         context: &Context<'_>,
         result: MaybeReady<T>,
         answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
-    ) -> Answered<F> {
+    ) -> Answered {
         match result {
-            MaybeReady::Now(result) => answer(context, result).map(now::<F>),
+            MaybeReady::Now(result) => answer(context, result).map(now),
             MaybeReady::Later(result) => Ok(self.answer_later(context, result, answer)),
         }
     }
@@ -151,7 +144,7 @@ impl<F: Files> Apis<F> {
         context: &Context<'_>,
         result: impl Future<Output = T> + Send + 'static,
         answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    ) -> MaybeReady<Answer> {
         let (this, late) = (Arc::clone(self), OwnedContext::of(context));
         MaybeReady::Later(Box::pin(async move {
             let result = result.await;

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_peers::{PeerAnswer, PeerError};
 use ottla_stand_ins::StandIns;
@@ -32,15 +31,15 @@ pub(crate) trait Referral {
 }
 
 /// The questions of one request, by their leader.
-pub(crate) struct Referrals<'a, F: Files, Q> {
-    stand_ins: Option<&'a Arc<StandIns<F>>>,
+pub(crate) struct Referrals<'a, Q> {
+    stand_ins: Option<&'a Arc<StandIns>>,
     image: &'a Image,
     timeout: Duration,
     by_leader: BTreeMap<NodeId, (Vec<usize>, Vec<TopicWork<'static, Q>>)>,
 }
 
-impl<'a, F: Files, Q: Clone> Referrals<'a, F, Q> {
-    pub(crate) fn new(apis: &'a Apis<F>, context: &Context<'a>) -> Referrals<'a, F, Q> {
+impl<'a, Q: Clone> Referrals<'a, Q> {
+    pub(crate) fn new(apis: &'a Apis, context: &Context<'a>) -> Referrals<'a, Q> {
         let (image, timeout) = (context.view.image, context.view.config.network.request_timeout);
         Referrals { stand_ins: apis.stand_ins(context), image, timeout, by_leader: BTreeMap::new() }
     }
@@ -81,7 +80,7 @@ impl<'a, F: Files, Q: Clone> Referrals<'a, F, Q> {
     }
 }
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Runs each partition's job here, or at the leader for which this broker stands in, and answers with all results.
     pub(crate) fn run_on_leaders<U: Send + 'static, R: Referral<Outcome = Job<U>>>(
         self: &Arc<Self>,
@@ -90,7 +89,7 @@ impl<F: Files> Apis<F> {
         referral: &R,
         run_here: impl Fn(TopicId, PartitionIndex, R::Question) -> MaybeReady<Job<U>>,
         answer: AnswerOf<Job<U>>,
-    ) -> Answered<F> {
+    ) -> Answered {
         let (mut referrals, mut count) = (Referrals::new(self, context), 0);
         let mut run = |id, index, job: Job<R::Question>| {
             count += 1;

@@ -6,7 +6,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady, all};
 use ottla_wire::ErrorCode;
@@ -53,16 +52,16 @@ impl<'a, T> TopicWork<'a, T> {
 /// Builds the response from the results of all partitions.
 pub(super) type AnswerOf<R> = fn(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure>;
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Answers once the results of all partitions are available.
     pub(crate) fn answer_partitions<U: Send + 'static>(
         self: &Arc<Self>,
         context: &Context<'_>,
         results: Vec<TopicWork<'_, MaybeReady<Job<U>>>>,
         answer: AnswerOf<Job<U>>,
-    ) -> Answered<F> {
+    ) -> Answered {
         match all_results(results) {
-            Ok(results) => answer(context, results).map(now::<F>),
+            Ok(results) => answer(context, results).map(now),
             Err(results) => Ok(self.answer_later(context, results, answer)),
         }
     }

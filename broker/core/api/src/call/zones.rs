@@ -5,7 +5,6 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_replicas::fetch_sessions::PartitionAnswer;
 use ottla_replicas::partition::Place;
 use ottla_vocabulary::NodeId;
@@ -98,12 +97,12 @@ impl ZoneTraffic {
     }
 
     /// Counts the records in the response to a follower, or else to a consumer. Pointers are not records.
-    pub(crate) fn add_fetched<F: Files>(
+    pub(crate) fn add_fetched(
         &self,
         context: &Context<'_>,
         follower: Option<NodeId>,
         path: Path,
-        answers: &[PartitionAnswer<F>],
+        answers: &[PartitionAnswer],
     ) {
         for answer in answers.iter().filter(|answer| 0 < answer.read.length) {
             let cause = match follower {

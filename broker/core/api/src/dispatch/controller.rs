@@ -3,15 +3,12 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_vocabulary::Duration;
 use ottla_waiting::backlog::Waiting;
 use ottla_wire::{ApiKey, WireError};
 
-use crate::call::{
-    Answer, Apis, Body, Close, ConditionalReply, Context, Decided, DescriptorOf, Failure, Head, OwnedContext, read,
-};
+use crate::call::{Answer, Apis, Body, Close, ConditionalReply, Context, Decided, Failure, Head, OwnedContext, read};
 use crate::handlers::{
     acls, alter_partition, alter_partition_reassignments, configs, create_partitions, create_topics, delegation_tokens,
     delete_topics, describe_quorum, elect_leaders, list_partition_reassignments, quorum, quotas, registration,
@@ -23,12 +20,7 @@ use crate::handlers::{
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 /// Decodes and decides the request on this node's controller thread.
-pub(super) async fn decide_here<F: Files>(
-    apis: Arc<Apis<F>>,
-    late: OwnedContext,
-    frame: Waiting,
-    begin: usize,
-) -> Answer<DescriptorOf<F>> {
+pub(super) async fn decide_here(apis: Arc<Apis>, late: OwnedContext, frame: Waiting, begin: usize) -> Answer {
     // A request that the client abandons while it is queued is not decided.
     let (deciding, head) = (Arc::clone(&apis), late.head);
     let decided = apis.node.controller.submit_cancellable(move |controller, _, now| {
@@ -44,7 +36,7 @@ pub(super) async fn decide_here<F: Files>(
     }
 }
 
-async fn conclude<F: Files>(apis: &Apis<F>, head: Head, depending: ConditionalReply) -> Answer<DescriptorOf<F>> {
+async fn conclude(apis: &Apis, head: Head, depending: ConditionalReply) -> Answer {
     let ConditionalReply { commit_point, timeout, reply, otherwise } = depending;
     match apis.node.wait_until_visible(commit_point, timeout.max(TIMEOUT_MIN)).await {
         Ok(()) => reply.into(),
@@ -53,11 +45,7 @@ async fn conclude<F: Files>(apis: &Apis<F>, head: Head, depending: ConditionalRe
 }
 
 /// Dispatches the APIs that the controller decides. Runs on the controller thread.
-fn decide<'a, F: Files>(
-    controller: &mut Controller<F>,
-    context: &Context<'a>,
-    mut body: Body<'a>,
-) -> Result<Decided<F>, Failure> {
+fn decide<'a>(controller: &mut Controller, context: &Context<'a>, mut body: Body<'a>) -> Result<Decided, Failure> {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
         ApiKey::CreateTopics => create_topics::handle(controller, context, &read(context, reader)?, budget),

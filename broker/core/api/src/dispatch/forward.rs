@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::ActiveController;
 use ottla_vocabulary::Duration;
 use ottla_waiting::{MaybeReady, before};
 
 use super::controller::decide_here;
-use crate::call::{Answer, Apis, Close, Context, DescriptorOf, OwnedContext};
+use crate::call::{Answer, Apis, Close, Context, OwnedContext};
 use crate::handlers::envelope::{unwrap_response, wrap};
 
 /// The pause before a broker retries.
@@ -21,12 +20,7 @@ const DEPOSED_GRACE: Duration = Duration::from_secs(1);
 /// Forwards the request in `frame`, whose body starts at `begin`, and returns its response. Retries until
 /// `request.timeout.ms`. If an earlier attempt took effect, the client gets the result of the repeated one, such as
 /// TOPIC_ALREADY_EXISTS.
-pub(super) fn forward<F: Files>(
-    apis: &Arc<Apis<F>>,
-    context: &Context<'_>,
-    frame: &[u8],
-    begin: usize,
-) -> MaybeReady<Answer<DescriptorOf<F>>> {
+pub(super) fn forward(apis: &Arc<Apis>, context: &Context<'_>, frame: &[u8], begin: usize) -> MaybeReady<Answer> {
     let Some(frame) = apis.node.controller.backlog.hold_request(frame) else {
         return MaybeReady::Now(Answer::Close(Close::Crowded));
     };

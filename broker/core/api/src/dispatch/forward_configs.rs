@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_waiting::MaybeReady;
@@ -21,12 +20,12 @@ use super::forward::forward;
 use crate::call::{Answer, Answered, Apis, Context, Encoded, Failure, Head, now};
 use crate::handlers::configs::alter::{encode, sort, sort_incremental};
 
-pub(super) fn handle_incremental<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(super) fn handle_incremental(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (left, answered) = sort_incremental(context, request, budget)?;
     let left: BTreeSet<Resource> = left.into_iter().map(|(resource, _)| resource).collect();
     budget.charge::<incremental_alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
@@ -36,12 +35,12 @@ pub(super) fn handle_incremental<F: Files>(
     forward_rest(apis, context, &request, left.is_empty(), answered)
 }
 
-pub(super) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(super) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &AlterConfigsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (left, answered) = sort(context, request, budget)?;
     let left: BTreeSet<Resource> = left.into_iter().map(|(resource, _)| resource).collect();
     budget.charge::<alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
@@ -55,16 +54,16 @@ fn named(kind: i8, name: &str) -> Resource {
 }
 
 /// Forwards the remaining resources. The response also includes those that this broker has already `answered`.
-fn forward_rest<'m, F: Files>(
-    apis: &Arc<Apis<F>>,
+fn forward_rest<'m>(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &impl Message<'m>,
     is_empty: bool,
     answered: Vec<(Resource, Refusal)>,
-) -> Answered<F> {
+) -> Answered {
     let head = context.head;
     if is_empty {
-        return encode(head, &[], &answered).map(now::<F>);
+        return encode(head, &[], &answered).map(now);
     }
     let frame = request_frame(request, head.version, head.correlation_id, context.client_id);
     let frame = frame.map_err(Failure::Unwritable)?.into_bytes().split_off(4); // without its length

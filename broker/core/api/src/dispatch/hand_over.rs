@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::ActiveController;
 use ottla_waiting::MaybeReady;
 use ottla_wire::ApiKey;
@@ -15,7 +14,7 @@ use crate::handlers::envelope::is_forwarded;
 
 /// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
 /// listener are never forwarded: an inactive controller rejects them.
-pub(super) fn hand_over<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
+pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Answered {
     if CLIENT_BYTES_MAX < body.frame.len() && is_forwarded(context.head.api) {
         return Ok(MaybeReady::Now(Answer::Close(Close::TooLargeForController(body.frame.len()))));
     }
@@ -31,7 +30,7 @@ pub(super) fn hand_over<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>
 }
 
 /// Forwards a request to the active controller, which is another node.
-fn to_other_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+fn to_other_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Answered {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
         ApiKey::AlterConfigs => forward_configs::handle(apis, context, &read(context, reader)?, budget),

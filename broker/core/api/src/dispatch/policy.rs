@@ -8,24 +8,23 @@
 use std::sync::Arc;
 
 use ottla_authorization::policy::Policy;
-use ottla_commit_log::Files;
 use ottla_waiting::MaybeReady;
 use ottla_wire::ApiKey;
 
-use crate::call::{Answer, Apis, Body, Close, Context, DescriptorOf, Handled, Inquiry, OwnedContext};
+use crate::call::{Answer, Apis, Body, Close, Context, Handled, Inquiry, OwnedContext};
 
 /// The maximum number of times a request is handled. Each round reveals the checks behind a granted right; no API nests
 /// more than four.
 const ROUNDS_MAX: usize = 8;
 
 /// Passes a request to `handle` until the policy has ruled on all rights that it needs.
-pub(super) fn until_ruled<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(super) fn until_ruled(
+    apis: &Arc<Apis>,
     policy: &Arc<dyn Policy>,
     context: &Context<'_>,
     body: &Body<'_>,
-    handle: impl for<'a> Fn(&Arc<Apis<F>>, &Context<'a>, Body<'a>) -> Handled<DescriptorOf<F>> + Send + 'static,
-) -> Handled<DescriptorOf<F>> {
+    handle: impl for<'a> Fn(&Arc<Apis>, &Context<'a>, Body<'a>) -> Handled + Send + 'static,
+) -> Handled {
     let inquiry = Arc::new(Inquiry::new(Arc::clone(policy)));
     let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
     let Handled { mut answer, may_overlap, weight } = handle(apis, &context, Body::new(body.frame, begin));

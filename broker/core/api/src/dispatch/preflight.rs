@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_config::dynamic::Scope;
 use ottla_metadata::image::Resource;
@@ -17,7 +16,7 @@ use super::hand_over::hand_over;
 use crate::call::{Answer, Answered, Apis, Body, Close, Context, Failure, Operation, OwnedContext, authorizer};
 use crate::handlers::configs::alter::{changed, changes_of, check_broker, properties, settings_of};
 
-pub(super) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
+pub(super) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Answered {
     let Some(preflight) = &apis.hooks.preflight else { return hand_over(apis, context, body) };
     let begin = body.begin();
     let Some(proposed) = proposed(context, Body::new(body.frame, begin))? else {

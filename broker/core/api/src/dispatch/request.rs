@@ -5,14 +5,13 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
 use ottla_wire::ApiKey;
 
 use super::hand_over::hand_over;
 use super::{policy, preflight, throttle};
-use crate::call::{Answer, Answered, Apis, Body, Context, DescriptorOf, Failure, Handled, Peer, now, read, receive};
+use crate::call::{Answer, Answered, Apis, Body, Context, Failure, Handled, Peer, now, read, receive};
 use crate::handlers::{
     acls, alter_replica_log_dirs, api_versions, configs, delegation_tokens, delete_records, deliver, describe_cluster,
     describe_log_dirs, describe_producers, describe_topic_partitions, envelope, fetch, find_coordinator, group,
@@ -20,14 +19,14 @@ use crate::handlers::{
     telemetry, transaction,
 };
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Handles one request. Returns a future if the request has to wait; dropping the future cancels the request.
-    pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> MaybeReady<Answer> {
         self.handle_pipelined(now, peer, frame).answer
     }
 
     /// Like [`Apis::handle`], for a shell that can work on several requests of a connection at once.
-    pub fn handle_pipelined(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Handled<DescriptorOf<F>> {
+    pub fn handle_pipelined(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Handled {
         self.node.count_request();
         let known = self.known();
         match receive(now, peer, known.view(self), frame) {
@@ -41,7 +40,7 @@ impl<F: Files> Apis<F> {
 }
 
 /// Answers a request, consulting the policy if one applies to the peer.
-fn authorized<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
+fn authorized<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Handled {
     let authorization = &context.view.config.authorization;
     let is_super_user = || authorization.iter().any(|config| config.super_users.contains(&context.peer.principal));
     match &apis.hooks.policy {
@@ -50,20 +49,16 @@ fn authorized<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Bo
     }
 }
 
-fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
+fn answer<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Handled {
     dispatch(apis, context, body)
         .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
 }
 
 /// Dispatches the APIs that are answered from the context alone, and Produce, which alone may overlap with the next
 /// request. Passes all others to [`dispatch_to_node`].
-fn dispatch<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
-    context: &Context<'a>,
-    mut body: Body<'a>,
-) -> Result<Handled<DescriptorOf<F>>, Failure> {
+fn dispatch<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Result<Handled, Failure> {
     if let Some(refusal) = delegation_tokens::refusal(context) {
-        return refusal.map(now::<F>).map(Handled::from);
+        return refusal.map(now).map(Handled::from);
     }
     let Body { reader, budget, .. } = &mut body;
     let encoded = match context.head.api {
@@ -83,11 +78,11 @@ fn dispatch<'a, F: Files>(
         ApiKey::Produce => return produce::handle(apis, context, &read(context, reader)?, budget),
         _ => return dispatch_to_node(apis, context, body).map(Handled::from),
     };
-    encoded.map(now::<F>).map(Handled::from)
+    encoded.map(now).map(Handled::from)
 }
 
 /// Dispatches the APIs that call the node, and hands all others to the controller.
-fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+fn dispatch_to_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Answered {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
         ApiKey::Metadata => metadata::handle(apis, context, &read(context, reader)?, budget, Apis::handle),
@@ -142,7 +137,7 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
 }
 
 /// Continues [`dispatch_to_node`] with the APIs that coordinate share and streams groups.
-fn dispatch_newer_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+fn dispatch_newer_groups<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Answered {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
         ApiKey::ShareGroupHeartbeat => group::share::heartbeat::handle(apis, context, &read(context, reader)?, budget),
@@ -163,7 +158,7 @@ fn dispatch_newer_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a
             group::streams::describe::handle(apis, context, &read(context, reader)?, budget)
         }
         ApiKey::StreamsGroupTopologyDescriptionUpdate => {
-            group::streams::refuse_description(context, &read(context, reader)?).map(now::<F>)
+            group::streams::refuse_description(context, &read(context, reader)?).map(now)
         }
         ApiKey::InitializeShareGroupState => share_state::initialize(apis, context, &read(context, reader)?, budget),
         ApiKey::ReadShareGroupState => share_state::read(apis, context, &read(context, reader)?, budget),

@@ -7,24 +7,23 @@
 use std::future::poll_fn;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_quotas::Kind;
 use ottla_waiting::{Account, MaybeReady};
 use ottla_wire::{ApiKey, FetchRequest, Message, Reader};
 
-use crate::call::{Apis, Body, Context, DescriptorOf, Handled};
+use crate::call::{Apis, Body, Context, Handled};
 use crate::handlers::{fetch, produce};
 
 /// The throttle time of a produce that is refused for lack of space. It paces the retries, far below any request timeout.
 const OUT_OF_SPACE_MS: u32 = 1000;
 
 /// Passes a request to `handle`, and charges it. Only a cluster with at least one quota needs this.
-pub(super) fn charged<'a, F: Files>(
-    apis: &Apis<F>,
+pub(super) fn charged<'a>(
+    apis: &Apis,
     mut context: Context<'a>,
     body: Body<'a>,
-    handle: impl FnOnce(&Context<'a>, Body<'a>) -> Handled<DescriptorOf<F>>,
-) -> Handled<DescriptorOf<F>> {
+    handle: impl FnOnce(&Context<'a>, Body<'a>) -> Handled,
+) -> Handled {
     let arrival = context.now.instant;
     if context.head.api == ApiKey::Produce {
         if context.is_out_of_space() {
@@ -53,7 +52,7 @@ pub(super) fn charged<'a, F: Files>(
 }
 
 /// Returns the account that charges time to the client's request quota, in percent of a second.
-fn account<F: Files>(apis: &Apis<F>, context: &Context<'_>) -> Account {
+fn account(apis: &Apis, context: &Context<'_>) -> Account {
     let (node, principal) = (Arc::clone(&apis.node), context.peer.principal.clone());
     let client_id = context.client_id.unwrap_or_default().to_owned();
     Account::new(move |start| {

@@ -1,6 +1,5 @@
 //! AlterPartition: a leader asks the controller to change the ISR. Needs ClusterAction on the cluster.
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
@@ -14,12 +13,12 @@ use crate::call::{Context, Decided, Failure};
 /// The first version in which ISR members include their broker epochs.
 const EPOCHS: i16 = 3;
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterPartitionRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     let refuse = move |code: ErrorCode| AlterPartitionResponse {
         throttle_time_ms: head.throttle(),

@@ -2,7 +2,6 @@
 
 use std::num::NonZeroU64;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::reassign::{Reassignment, decide_reassign};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
@@ -22,12 +21,12 @@ struct Asked {
     topics: Vec<Named>,
 }
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterPartitionReassignmentsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     let mut asked = Asked { allows_factor_change: request.allow_replication_factor_change, topics: Vec::new() };
     for topic in &request.topics {

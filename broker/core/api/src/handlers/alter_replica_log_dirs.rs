@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
 use ottla_wire::alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult};
 use ottla_wire::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, Budget, ErrorCode};
@@ -12,12 +11,12 @@ use ottla_wire::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, Budget
 use crate::call::topics::charge_name;
 use crate::call::{Answered, Apis, Context, Operation, Resource, now};
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &AlterReplicaLogDirsRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let is_allowed = context.allows(Operation::Alter, Resource::Cluster);
     // If a partition is listed under two directories, the last one wins, as in Kafka.
     let mut wanted: BTreeMap<(Cow<'a, str>, i32), Cow<'a, str>> = BTreeMap::new();
@@ -52,5 +51,5 @@ pub(crate) fn handle<'a, F: Files>(
         .into_iter()
         .map(|(topic, partitions)| AlterReplicaLogDirTopicResult { topic_name: topic, partitions: partitions.into() });
     let throttle_time_ms = context.head.throttle();
-    context.head.encode(&AlterReplicaLogDirsResponse { throttle_time_ms, results: results.collect() }).map(now::<F>)
+    context.head.encode(&AlterReplicaLogDirsResponse { throttle_time_ms, results: results.collect() }).map(now)
 }

@@ -6,7 +6,6 @@
 
 use std::borrow::Cow;
 
-use ottla_commit_log::Files;
 use ottla_metadata::image::features::KRAFT_VERSION;
 use ottla_wire::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use ottla_wire::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, Reader};
@@ -16,11 +15,7 @@ use crate::call::served::{SERVED, is_served, is_version_served};
 use crate::call::{Apis, Context, Encoded, Failure, read};
 
 /// Decodes the request itself, because the body of an unknown version cannot be read.
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Apis<F>,
-    context: &Context<'a>,
-    reader: &mut Reader<'a>,
-) -> Result<Encoded, Failure> {
+pub(crate) fn handle<'a>(apis: &Apis, context: &Context<'a>, reader: &mut Reader<'a>) -> Result<Encoded, Failure> {
     if !is_version_served(ApiKey::ApiVersions, context.version()) {
         return unknown_version(context);
     }
@@ -79,7 +74,7 @@ fn is_meant_for_another(context: &Context<'_>, request: &ApiVersionsRequest<'_>)
     other_cluster || other_node
 }
 
-fn describe<F: Files>(apis: &Apis<F>, context: &Context<'_>) -> ApiVersionsResponse<'static> {
+fn describe(apis: &Apis, context: &Context<'_>) -> ApiVersionsResponse<'static> {
     let here = SERVED.iter().filter(|api| is_served(**api, context.peer.listener.role));
     // Requests are forwarded as they are, and the active controller may be an older Apache Kafka.
     let of_controller = apis.node.controller.active_versions().filter(|_| !context.is_at_controller());

@@ -4,7 +4,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_quotas::Kind;
@@ -13,7 +12,7 @@ use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::frame::request_frame;
 use ottla_wire::{CreateTopicsRequest, Message};
 
-use crate::call::{Answer, Apis, Context, DescriptorOf, Failure, Submit};
+use crate::call::{Answer, Apis, Context, Failure, Submit};
 
 /// The timeout of a CreateTopics request to another controller.
 const TIMEOUT_MS: i32 = 30_000;
@@ -67,11 +66,11 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
 
 /// Creates the topics that a client named in a Metadata request. If the client has a mutation quota, the request is
 /// made on its behalf, so that the controller charges the quota.
-pub(crate) fn create_for_client<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn create_for_client(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     topics: Vec<CreatableTopic<'static>>,
-    submit: impl Submit<F>,
+    submit: impl Submit,
 ) -> Result<(), Failure> {
     if topics.is_empty() || context.quota(Kind::Mutation).is_none() {
         create_in_background(apis, topics);
@@ -82,12 +81,12 @@ pub(crate) fn create_for_client<F: Files>(
 
 /// Sends CreateTopics in the background with the client's permissions and quota, and passes the answer to `then`. The
 /// request has the latest version. Topics that are being created already are left out.
-pub(crate) fn create_as_client<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn create_as_client(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     mut topics: Vec<CreatableTopic<'static>>,
-    submit: impl Submit<F>,
-    then: impl FnOnce(Answer<DescriptorOf<F>>) + Send + 'static,
+    submit: impl Submit,
+    then: impl FnOnce(Answer) + Send + 'static,
 ) -> Result<(), Failure> {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return Ok(()) };
     let request = CreateTopicsRequest { topics: topics.into(), timeout_ms: TIMEOUT_MS, validate_only: false };
@@ -102,7 +101,7 @@ pub(crate) fn create_as_client<F: Files>(
 }
 
 /// Asks the active controller to create these topics, without waiting for the result. The client will retry.
-pub(crate) fn create_in_background<F: Files>(apis: &Apis<F>, mut topics: Vec<CreatableTopic<'static>>) {
+pub(crate) fn create_in_background(apis: &Apis, mut topics: Vec<CreatableTopic<'static>>) {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return };
     let controller = Arc::clone(&apis.node.controller);
     apis.node.runtime().spawn(Box::pin(async move {

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_partitions::decide_create_partitions;
@@ -15,12 +14,12 @@ use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation
 /// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 3;
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &CreatePartitionsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let all = request.topics.collect(budget)?;
     let occurrences = topics::occurrences(&all, |topic| &topic.name, budget)?;
     let mut refused: Vec<(String, Refusal)> = Vec::new();

@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
@@ -22,12 +21,12 @@ const STRICT_QUOTA: i16 = 6;
 /// request and thousands to describe. Further topics are still created.
 const DESCRIBED_MAX: usize = 1000;
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &CreateTopicsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let all = request.topics.collect(budget)?;
     let occurrences = topics::occurrences(&all, |topic| &topic.name, budget)?;
     let may_create_all = context.allows_quietly(Operation::Create, Resource::Cluster);

@@ -8,7 +8,6 @@ pub(crate) mod login;
 
 use std::collections::BTreeSet;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::Outcome;
 use ottla_metadata::decide::tokens::{
@@ -45,12 +44,12 @@ pub(crate) fn refusal(context: &Context<'_>) -> Option<Result<Encoded, Failure>>
     is_refused.then(|| refuse(context.head))
 }
 
-pub(crate) fn create<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn create(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &CreateDelegationTokenRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let requester = context.peer.principal.clone();
     let owner = match request.owner_principal_name.as_deref() {
         None | Some("") => requester.clone(),
@@ -69,11 +68,11 @@ pub(crate) fn create<F: Files>(
     conclude(controller, context, decision, created)
 }
 
-pub(crate) fn renew<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn renew(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &RenewDelegationTokenRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let id = controller.find_token(context.view.config, &request.hmac);
     let change = TokenChange { sender: &context.peer.principal, id: id.as_ref(), period_ms: request.renew_period_ms };
     let decision =
@@ -81,11 +80,11 @@ pub(crate) fn renew<F: Files>(
     conclude(controller, context, decision, renewed)
 }
 
-pub(crate) fn expire<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn expire(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &ExpireDelegationTokenRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let id = controller.find_token(context.view.config, &request.hmac);
     let change =
         TokenChange { sender: &context.peer.principal, id: id.as_ref(), period_ms: request.expiry_time_period_ms };
@@ -120,12 +119,12 @@ pub(crate) fn describe(
 }
 
 /// Appends the records of a decision, and replies once they are committed.
-fn conclude<F: Files, T: 'static>(
-    controller: &mut Controller<F>,
+fn conclude<T: 'static>(
+    controller: &mut Controller,
     context: &Context<'_>,
     decision: Option<Outcome<T>>,
     encode: fn(Head, Result<T, ErrorCode>) -> Result<Encoded, Failure>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (head, decision) = (context.head, decision.ok_or(Failure::NoController)?);
     let reply = encode(head, decision.reply.map_err(|refusal| refusal.code))?;
     let commit_point = controller.append(&decision.records, context.now);

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -13,12 +12,12 @@ use crate::call::{
     Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, millis, topics,
 };
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &DeleteRecordsRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let mut topics = Vec::new();
     for topic in &request.topics {
         budget.charge::<TopicWork<'_, ()>>(1)?;

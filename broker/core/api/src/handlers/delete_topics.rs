@@ -4,7 +4,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::Image;
 use ottla_metadata::decide::Refusal;
@@ -29,12 +28,12 @@ struct Named {
     refusal: Option<Refusal>,
 }
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &DeleteTopicsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     // The node's own image may lag behind the controller's, and a client takes "unknown topic" for "deleted".
     let topics = controller.decide(context.view.config, |cluster, _| resolve(context, cluster.image, request, budget));
     let topics = topics.ok_or(Failure::NoController)??;

@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::NodeId;
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse};
 
@@ -16,9 +15,9 @@ pub(crate) fn is_delivery(request: &FetchRequest<'_>) -> bool {
     request.delivery.stream != 0 || !request.announced.is_empty()
 }
 
-pub(crate) fn handle<F: Files>(apis: &Arc<Apis<F>>, context: &Context<'_>, request: &FetchRequest<'_>) -> Answered<F> {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &FetchRequest<'_>) -> Answered {
     let refuse = |code: ErrorCode| {
-        context.head.encode(&FetchResponse { error_code: code.code(), ..FetchResponse::default() }).map(now::<F>)
+        context.head.encode(&FetchResponse { error_code: code.code(), ..FetchResponse::default() }).map(now)
     };
     let sender = NodeId(request.replica_state.replica_id);
     if !context.is_between_nodes() || !context.allows_as_node(sender) {

@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_replicas::load::{Load, WINDOWS};
 use ottla_replicas::metrics::DirectoryMetrics;
 use ottla_vocabulary::{Duration, PartitionIndex, TopicName};
@@ -17,12 +16,12 @@ use ottla_wire::{Array, Budget, DescribeLogDirsRequest, DescribeLogDirsResponse,
 
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &DescribeLogDirsRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if !context.allows(Operation::Describe, Resource::Cluster) {
         let refused = DescribeLogDirsResponse {
             throttle_time_ms: context.head.throttle(),
@@ -30,7 +29,7 @@ pub(crate) fn handle<'a, F: Files>(
             error_code: if context.version() < 3 { 0 } else { ErrorCode::ClusterAuthorizationFailed.code() },
             ..DescribeLogDirsResponse::default()
         };
-        return context.head.encode(&refused).map(now::<F>);
+        return context.head.encode(&refused).map(now);
     }
     // A null list means all partitions.
     let mut asked = request.topics.as_ref().map(|_| BTreeSet::new());

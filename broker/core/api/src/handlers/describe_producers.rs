@@ -5,7 +5,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_commit_log::producer_state::ProducerEntry;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{ProducerId, TopicName};
@@ -16,12 +15,12 @@ use ottla_wire::{Budget, DescribeProducersRequest, DescribeProducersResponse, Er
 use crate::call::topics::{self, Asked};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork};
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &DescribeProducersRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     budget.charge::<Cow<'_, str>>(request.topics.len())?;
     let names: Vec<Cow<'a, str>> = request.topics.iter().map(|topic| topic.name).collect();
     let count = request.topics.iter().map(|topic| topic.partition_indexes.len()).sum();

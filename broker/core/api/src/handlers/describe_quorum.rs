@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::Image;
 use ottla_quorum::{Description, ReplicaState as Replica};
@@ -12,12 +11,12 @@ use ottla_wire::{Budget, DescribeQuorumRequest, DescribeQuorumResponse, ErrorCod
 
 use crate::call::{Context, Decided, Failure, Operation, Resource};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &DescribeQuorumRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     if !context.allows(Operation::Describe, Resource::Cluster) {
         let code = ErrorCode::ClusterAuthorizationFailed;

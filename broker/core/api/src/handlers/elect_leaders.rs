@@ -1,7 +1,6 @@
 //! ElectLeaders: elects the preferred leaders of partitions, or any live replica of partitions without a leader. Needs
 //! Alter on the cluster.
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::elect::{Elections, decide_elect_leaders};
@@ -19,12 +18,12 @@ const PARTITIONS_MAX: usize = 20_000;
 /// The partitions that a request names, by topic.
 type Named = Vec<(String, Vec<PartitionIndex>)>;
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &ElectLeadersRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     let named = request.topic_partitions.as_ref().map(|topics| {
         let mut named = Named::new();

@@ -6,7 +6,6 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::ActiveController;
 use ottla_vocabulary::{Principal, Secret};
 use ottla_waiting::MaybeReady;
@@ -75,7 +74,7 @@ pub(crate) fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
 }
 
 /// Unwraps the response. Returns `None` if the other node is no longer the active controller.
-pub(crate) fn unwrap_response<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
+pub(crate) fn unwrap_response(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer> {
     match (ErrorCode::from_code(response.error_code), &response.response_data) {
         (ErrorCode::NotController, _) => None,
         (ErrorCode::None, Some(data)) => {
@@ -115,14 +114,14 @@ fn throttle_position(head: Head, response: &[u8]) -> Option<usize> {
     }
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &EnvelopeRequest<'_>,
-    submit: impl Submit<F>,
-) -> Answered<F> {
+    submit: impl Submit,
+) -> Answered {
     let refuse = |code: ErrorCode| {
-        context.head.encode(&EnvelopeResponse { response_data: None, error_code: code.code() }).map(now::<F>)
+        context.head.encode(&EnvelopeResponse { response_data: None, error_code: code.code() }).map(now)
     };
     if !context.allows(Operation::ClusterAction, Resource::Cluster) {
         return refuse(ErrorCode::ClusterAuthorizationFailed);

@@ -9,7 +9,6 @@ mod routed;
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::{Controller, METADATA_DISK, METADATA_TOPIC, METADATA_TOPIC_ID, MetadataFetch, MetadataRead};
 use ottla_metadata::image::Partition;
@@ -30,8 +29,8 @@ use self::response::{Copied, answer, answer_consumer, refuse};
 use self::routed::Routed;
 use crate::call::zones::Path;
 use crate::call::{
-    Answer, Answered, Apis, Close, Context, DescriptorOf, Failure, Operation, OwnedContext, Resource, admit_fetch,
-    millis, now, topics,
+    Answer, Answered, Apis, Close, Context, Failure, Operation, OwnedContext, Resource, admit_fetch, millis, now,
+    topics,
 };
 use crate::handlers::quorum::{Sender, refusal};
 
@@ -65,12 +64,12 @@ struct Fetch {
     loads: Vec<PartitionLoad<'static>>,
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &FetchRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let asked = requested_partitions(context, request, budget)?;
     let forgotten = forgotten(context, request, budget)?;
     let fetch = Fetch::of(apis, context, request).with_loads(apis, context, request);
@@ -90,7 +89,7 @@ pub(crate) fn handle<F: Files>(
     let begun = apis.node.fetch_sessions.begin(context.now.instant, &owner, fields, kind, asked, &forgotten);
     let mut session = match begun {
         Ok(session) => session,
-        Err(code) => return refuse(context, code).map(now::<F>),
+        Err(code) => return refuse(context, code).map(now),
     };
     let progress = fetch.read(apis, context, &mut session);
     let waits = !fetch.wait_max.is_zero() || progress.is_reading;
@@ -150,7 +149,7 @@ pub(crate) fn replica_id(version: i16, request: &FetchRequest<'_>) -> i32 {
 }
 
 impl Fetch {
-    fn of<F: Files>(apis: &Apis<F>, context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
+    fn of(apis: &Apis, context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
         let has_epoch = REPLICA_STATE <= context.version();
         let replica = replica_id(context.version(), request);
         let bytes_max = u32::try_from(request.max_bytes).unwrap_or(0);
@@ -188,7 +187,7 @@ impl Fetch {
     }
 
     /// Adds the loads that the request asks for, if it comes from a node.
-    fn with_loads<F: Files>(mut self, apis: &Apis<F>, context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
+    fn with_loads(mut self, apis: &Apis, context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
         if !request.loads_of.is_empty() && self.is_follower() && context.allows_as_node(self.replica()) {
             self.loads = apis.node.replicas.hand_over_loads(request);
         }
@@ -205,7 +204,7 @@ impl Fetch {
     }
 
     /// Reads the partitions that may have changed.
-    fn read<F: Files>(&self, apis: &Apis<F>, context: &Context<'_>, session: &mut BorrowedSession<F>) -> Progress {
+    fn read(&self, apis: &Apis, context: &Context<'_>, session: &mut BorrowedSession) -> Progress {
         let resolve = |place: &Place| {
             let topic = self.resolve(context, place)?;
             self.routed.map_or(Ok(()), |routed| routed.check(apis, context, topic, place.partition)).map(|()| topic)
@@ -216,13 +215,13 @@ impl Fetch {
 
     /// Builds the reply from the data read. A consumer over its quota gets only the throttle time, and fetches the same
     /// records again.
-    fn reply<F: Files>(
+    fn reply(
         &self,
-        apis: &Arc<Apis<F>>,
+        apis: &Arc<Apis>,
         context: &Context<'_>,
-        session: &mut BorrowedSession<F>,
+        session: &mut BorrowedSession,
         progress: Progress,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    ) -> MaybeReady<Answer> {
         let head = |session_id| FetchResponse { session_id, ..FetchResponse::default() };
         if self.is_follower() {
             let held = self.held_since.map(|since| context.now.instant.since(since).as_micros());
@@ -239,7 +238,7 @@ impl Fetch {
         if let Err(throttle_ms) = admit_fetch(context, progress.bytes) {
             session.withhold();
             let context = Context { head: context.head.throttled(throttle_ms), ..*context };
-            return MaybeReady::Now(answer::<F>(&context, head(session.id), Vec::new(), &Copied::new(), None));
+            return MaybeReady::Now(answer(&context, head(session.id), Vec::new(), &Copied::new(), None));
         }
         let answers = self.take_answers(apis, context, session);
         match self.routed {
@@ -249,12 +248,7 @@ impl Fetch {
     }
 
     /// Takes the partitions of the response from the session, and counts their records as sent.
-    fn take_answers<F: Files>(
-        &self,
-        apis: &Apis<F>,
-        context: &Context<'_>,
-        session: &mut BorrowedSession<F>,
-    ) -> Vec<PartitionAnswer<F>> {
+    fn take_answers(&self, apis: &Apis, context: &Context<'_>, session: &mut BorrowedSession) -> Vec<PartitionAnswer> {
         let answers = session.answer(&apis.node.replicas);
         let follower = self.limits.follower.map(|follower| follower.node);
         apis.zone_traffic.add_fetched(context, follower, self.path, &answers);
@@ -309,20 +303,20 @@ impl Fetch {
 
 /// Serves the metadata log to other controllers and to brokers. Needs ClusterAction on the cluster. Waits for new
 /// records, or for a high watermark above the one that the reader knows (KIP-1166).
-pub(crate) fn handle_metadata<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle_metadata(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &FetchRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let asked = requested_partitions(context, request, budget)?;
     let fetch = Fetch::of(apis, context, request);
     if let Some(code) = refusal(context, Sender::of_fetch(fetch.replica()), request.cluster_id.as_deref()) {
-        return refuse(context, code).map(now::<F>);
+        return refuse(context, code).map(now);
     }
     let first = request.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
     let ([asked], Some(first)) = (asked.as_slice(), first) else {
-        return refuse(context, ErrorCode::InvalidRequest).map(now::<F>);
+        return refuse(context, ErrorCode::InvalidRequest).map(now);
     };
     let asked = asked.clone();
     let replica = ReplicaKey::new(fetch.replica(), first.replica_directory_id);
@@ -352,14 +346,14 @@ pub(crate) fn handle_metadata<F: Files>(
 }
 
 /// Reads the metadata log, and converts the result into that of any other partition.
-fn read_metadata<F: Files>(
-    controller: &mut Controller<F>,
+fn read_metadata(
+    controller: &mut Controller,
     config: &BrokerConfig,
     replica: ReplicaKey,
     asked: PartitionRequest,
     request_bytes_max: u32,
     now: Now,
-) -> PartitionAnswer<F> {
+) -> PartitionAnswer {
     let PartitionRequest { place, offset, bytes_max, current_epoch, last_fetched_epoch, .. } = asked;
     let is_metadata = match &place.topic {
         TopicKey::Id(id) => *id == METADATA_TOPIC_ID.0,

@@ -5,7 +5,6 @@
 
 use std::borrow::Cow;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_share_state::ShareKey;
 use ottla_vocabulary::TopicName;
@@ -27,12 +26,12 @@ const MANY: i16 = 4;
 /// The first version with the key type [`SHARE`].
 const WITH_SHARE: i16 = 6;
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Apis<F>,
+pub(crate) fn handle<'a>(
+    apis: &Apis,
     context: &Context<'a>,
     request: &FindCoordinatorRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let mut missing = Vec::new();
     let throttle_time_ms = context.head.throttle();
     let answer = if context.version() < MANY {
@@ -60,7 +59,7 @@ pub(crate) fn handle<'a, F: Files>(
     };
     let encoded = context.head.encode(&answer)?;
     auto_create::create_in_background(apis, missing);
-    Ok(now::<F>(encoded))
+    Ok(now(encoded))
 }
 
 fn find<'a>(

@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
 use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, Timestamp};
@@ -27,12 +26,12 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// stands for it in a request.
 type Question = (LeaderEpoch, OffsetSpec, i64);
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &ListOffsetsRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let mut topics = Vec::new();
     // A search by time reads and decompresses a batch, so repeating a topic must not repeat the search.
     let mut searched = BTreeSet::new();

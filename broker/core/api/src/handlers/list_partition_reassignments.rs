@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::{Partition, Topic};
@@ -13,12 +12,12 @@ use ottla_wire::{Array, Budget, ErrorCode, ListPartitionReassignmentsRequest, Li
 use crate::call::topics::charge_name;
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &ListPartitionReassignmentsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     let refuse = move |code: ErrorCode| encode(head, Err(&Refusal::of(code)));
     if !context.allows(Operation::Describe, Resource::Cluster) {

@@ -8,7 +8,6 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_metadata::image::{Partition, Topic};
 use ottla_vocabulary::{NodeId, TopicId, TopicName};
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -26,13 +25,13 @@ const CREATED_MAX: usize = 1000;
 /// The topics to create.
 type Missing = Vec<CreatableTopic<'static>>;
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &MetadataRequest<'a>,
     budget: &mut Budget,
-    submit: impl Submit<F>,
-) -> Answered<F> {
+    submit: impl Submit,
+) -> Answered {
     let (version, leaders) = (context.version(), &apis.leaders(context));
     let with_operations = request.include_topic_authorized_operations;
     let mut missing = Vec::new();
@@ -75,7 +74,7 @@ pub(crate) fn handle<'a, F: Files>(
     };
     let encoded = context.head.encode(&answer)?;
     auto_create::create_for_client(apis, context, missing, submit)?;
-    Ok(now::<F>(encoded))
+    Ok(now(encoded))
 }
 
 /// Returns the broker to advertise as the controller. Any broker will do, because all forward requests (KIP-590). Kafka

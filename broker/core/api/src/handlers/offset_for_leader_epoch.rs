@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex};
 use ottla_wire::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
@@ -18,12 +17,12 @@ use crate::call::{
 /// The query for one partition: the client's current leader epoch, and the epoch whose end to look up.
 type Question = (LeaderEpoch, LeaderEpoch);
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &OffsetForLeaderEpochRequest<'a>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let is_broker = context.allows_quietly(Operation::ClusterAction, Resource::Cluster);
     let mut topics = Vec::new();
     for topic in &request.topics {

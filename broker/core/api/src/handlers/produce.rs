@@ -11,7 +11,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_records::{BatchView, Codec};
 use ottla_replicas::openings::OpeningBatch;
 use ottla_replicas::partition::{Acks, Admission, NotWritten};
@@ -26,8 +25,8 @@ use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResp
 use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
-    Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
-    TopicWork, WEIGHT_USUAL, all_results, millis, now, topics,
+    Answer, Apis, Close, Context, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource, TopicWork,
+    WEIGHT_USUAL, all_results, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -57,12 +56,12 @@ pub fn expects_no_response(frame: &[u8]) -> bool {
     transactional_id.and_then(|_| reader.int16()).is_ok_and(|acks| acks == 0)
 }
 
-pub(crate) fn handle<'a, F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle<'a>(
+    apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &ProduceRequest<'a>,
     budget: &mut Budget,
-) -> Result<Handled<DescriptorOf<F>>, Failure> {
+) -> Result<Handled, Failure> {
     let acks = Acks::of(request.acks);
     let transactional_id = request.transactional_id.as_deref();
     let may_transact =
@@ -109,7 +108,7 @@ pub(crate) fn handle<'a, F: Files>(
     let throttle_ms = context.head.throttle_ms;
     let answer = match note_refused(apis, openings, written) {
         Ok(written) if options.acks == Acks::None => MaybeReady::Now(unanswered(&written, throttle_ms)),
-        Ok(written) => now::<F>(answer(context, written)?),
+        Ok(written) => now(answer(context, written)?),
         Err(written) if options.acks == Acks::None => {
             MaybeReady::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) }))
         }
@@ -125,8 +124,8 @@ pub(crate) fn handle<'a, F: Files>(
 }
 
 /// Appends the batches of a request without transactions. Also returns its weight, if the next request may overlap with it.
-fn append<'a, F: Files>(
-    apis: &Apis<F>,
+fn append<'a>(
+    apis: &Apis,
     context: &Context<'_>,
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: &ProduceOptions,
@@ -149,8 +148,8 @@ fn append<'a, F: Files>(
 }
 
 /// Appends the batches of a request in which at least one batch is transactional.
-fn in_transaction<F: Files>(
-    apis: &Apis<F>,
+fn in_transaction(
+    apis: &Apis,
     transactional_id: &str,
     topics: Vec<TopicWork<'_, Job<&[u8]>>>,
     options: ProduceOptions,
@@ -174,11 +173,7 @@ fn in_transaction<F: Files>(
 }
 
 /// Notes the opening batches that their producers will send again, as soon as their outcomes are known.
-fn note_refused<'a, F: Files>(
-    apis: &Apis<F>,
-    openings: BTreeMap<usize, OpeningBatch>,
-    written: Outcomes<'a>,
-) -> Outcomes<'a> {
+fn note_refused<'a>(apis: &Apis, openings: BTreeMap<usize, OpeningBatch>, written: Outcomes<'a>) -> Outcomes<'a> {
     if openings.is_empty() {
         return written;
     }
@@ -278,7 +273,7 @@ impl AnyBatch {
 }
 
 /// Returns the outcome of a produce with acks=0: no response, or a closed connection if any partition failed.
-fn unanswered<D>(written: &[TopicWork<'_, Outcome>], throttle_ms: u32) -> Answer<D> {
+fn unanswered(written: &[TopicWork<'_, Outcome>], throttle_ms: u32) -> Answer {
     let has_failed = written.iter().any(|topic| topic.partitions.iter().any(|partition| partition.work.is_err()));
     if has_failed { Answer::Close(Close::UnacknowledgedProduce) } else { Answer::Silent { mute_ms: throttle_ms } }
 }

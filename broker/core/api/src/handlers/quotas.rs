@@ -1,7 +1,6 @@
 //! DescribeClientQuotas and AlterClientQuotas (KIP-546). They need DescribeConfigs and AlterConfigs on the cluster.
 //! Quotas are enforced in `throttle`.
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::quotas::{Alteration, Results, decide_alter_quotas};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
@@ -53,12 +52,12 @@ fn filter(context: &Context<'_>, request: &DescribeClientQuotasRequest<'_>) -> R
     })
 }
 
-pub(crate) fn alter<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn alter(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterClientQuotasRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (alterations, head) = (alterations(request, budget)?, context.head);
     let refuse_all = |refusal: Refusal| {
         let results = alterations.iter().map(|alteration| (alteration.entity.clone(), Err(refusal.clone())));

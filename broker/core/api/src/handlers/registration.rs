@@ -2,7 +2,6 @@
 //! requests that other nodes send to the active controller. All need ClusterAction on the cluster. The controller's own
 //! node calls it directly instead.
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, Replied};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::decide::producer_ids::ProducerIdBlock;
@@ -17,32 +16,32 @@ use ottla_wire::{
 
 use crate::call::{Context, Decided, Failure, error_fields};
 
-pub(crate) fn register<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn register(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &BrokerRegistrationRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     reply(controller, context, NodeId(request.broker_id), registered, |controller| {
         let has_previous_epoch = 3 <= context.version();
         controller.register(context.view.config, request, has_previous_epoch, context.now)
     })
 }
 
-pub(crate) fn register_controller<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn register_controller(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &ControllerRegistrationRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     reply(controller, context, NodeId(request.controller_id), controller_registered, |controller| {
         controller.register_controller(context.view.config, request, context.now)
     })
 }
 
-pub(crate) fn heartbeat<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn heartbeat(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &BrokerHeartbeatRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     reply(controller, context, NodeId(request.broker_id), heartbeat_result, |controller| {
         let heartbeat_result = controller.heartbeat(context.view.config, request, context.now);
         if heartbeat_result.0.is_ok() {
@@ -53,12 +52,12 @@ pub(crate) fn heartbeat<F: Files>(
     })
 }
 
-pub(crate) fn assign_directories<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn assign_directories(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AssignReplicasToDirsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     for directory in &request.directories {
         budget.charge::<DirectoryData<'_>>(1)?;
         for topic in &directory.topics {
@@ -71,24 +70,24 @@ pub(crate) fn assign_directories<F: Files>(
     })
 }
 
-pub(crate) fn allocate<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn allocate(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AllocateProducerIdsRequest,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     reply(controller, context, NodeId(request.broker_id), allocated, |controller| {
         controller.allocate(context.view.config, request, context.now)
     })
 }
 
 /// Authorizes the sending node and lets the controller decide. `response` builds the response from the result.
-fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
-    controller: &mut Controller<F>,
+fn reply<T: 'static, M: Message<'static> + 'static>(
+    controller: &mut Controller,
     context: &Context<'_>,
     sender: NodeId,
     response: fn(Result<T, Refusal>) -> M,
-    call: impl FnOnce(&mut Controller<F>) -> Replied<T>,
-) -> Result<Decided<F>, Failure> {
+    call: impl FnOnce(&mut Controller) -> Replied<T>,
+) -> Result<Decided, Failure> {
     let head = context.head;
     if !context.allows_as_node(sender) {
         let refusal = Refusal::of(ErrorCode::ClusterAuthorizationFailed);

@@ -9,7 +9,6 @@ mod oauth;
 mod state;
 mod token;
 
-use ottla_commit_log::Files;
 use ottla_config::broker::sasl::MechanismConfig;
 use ottla_metadata::image::Account;
 use ottla_sasl::scram::server::{Challenged, First};
@@ -23,7 +22,7 @@ use ottla_wire::{
 use self::state::{Attempt, Exchange, Identity, Progress, State};
 pub use self::state::{PendingLogin, Session, Step, Unvalidated, Validated};
 use crate::call::gssapi::Negotiated;
-use crate::call::{Apis, Context, DescriptorOf, Encoded, Failure, Peer, Reply, receive};
+use crate::call::{Apis, Context, Encoded, Failure, Peer, Reply, receive};
 use crate::handlers::api_versions;
 use crate::handlers::delegation_tokens::login::ValidTokens;
 
@@ -37,16 +36,9 @@ struct Refusal {
     why: String,
 }
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Advances a login by one frame. `random` must be fresh for each call.
-    pub fn log_in(
-        &self,
-        now: Now,
-        peer: &Peer,
-        login: &mut PendingLogin,
-        frame: &[u8],
-        random: [u8; 17],
-    ) -> Step<DescriptorOf<F>> {
+    pub fn log_in(&self, now: Now, peer: &Peer, login: &mut PendingLogin, frame: &[u8], random: [u8; 17]) -> Step {
         let known = self.known();
         let view = known.view(self);
         let Some(sasl) = view.config.sasl.get(&peer.listener.name) else {
@@ -103,12 +95,12 @@ impl<F: Files> Apis<F> {
 }
 
 impl Attempt<'_> {
-    fn handshake<D>(
+    fn handshake(
         &self,
         context: &Context<'_>,
         login: &mut PendingLogin,
         reader: &mut Reader<'_>,
-    ) -> Result<Step<D>, Failure> {
+    ) -> Result<Step, Failure> {
         let request = SaslHandshakeRequest::read(reader, context.version())?;
         let enabled: Vec<&str> = self.sasl.mechanisms.keys().map(|mechanism| mechanism.name()).collect();
         let chosen = SaslMechanism::named(&request.mechanism).filter(|one| self.sasl.mechanisms.contains_key(one));
@@ -124,13 +116,13 @@ impl Attempt<'_> {
         Ok(Step::Next(answer))
     }
 
-    fn authenticate<D>(
+    fn authenticate(
         &self,
         context: &Context<'_>,
         login: &mut PendingLogin,
         exchange: Exchange,
         reader: &mut Reader<'_>,
-    ) -> Result<Step<D>, Failure> {
+    ) -> Result<Step, Failure> {
         let request = SaslAuthenticateRequest::read(reader, context.version())?;
         if let Some(step) = self.detour(login, exchange.mechanism, &request.auth_bytes) {
             return Ok(step);
@@ -162,7 +154,7 @@ impl Attempt<'_> {
     }
 
     /// Handles a message that has no request header. A refusal gets no response in this mode.
-    fn bare<D>(&self, login: &mut PendingLogin, exchange: Exchange, frame: &[u8]) -> Step<D> {
+    fn bare(&self, login: &mut PendingLogin, exchange: Exchange, frame: &[u8]) -> Step {
         if let Some(step) = self.detour(login, exchange.mechanism, frame) {
             return step;
         }
@@ -319,7 +311,7 @@ fn refuse(mechanism: SaslMechanism, is_renewal: bool, user: Option<String>, erro
     Refusal { for_client, why: format!("the login{user} by {mechanism} failed: {error}") }
 }
 
-fn out_of_turn<D>(context: &Context<'_>, answer: Encoded) -> Step<D> {
+fn out_of_turn(context: &Context<'_>, answer: Encoded) -> Step {
     Step::Refused(Some(answer.into()), format!("the client sent {} out of order", context.head.api.name()))
 }
 

@@ -7,7 +7,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::scram::{Results, decide_alter_scram_credentials};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
@@ -91,12 +90,12 @@ fn refused(code: ErrorCode, message: String, user: Cow<'_, str>) -> DescribeUser
     DescribeUserScramCredentialsResult { user, error_code, error_message, credential_infos: Vec::new().into() }
 }
 
-pub(crate) fn alter<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn alter(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterUserScramCredentialsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (deletions, upsertions) = (request.deletions.collect(budget)?, request.upsertions.collect(budget)?);
     budget.charge::<(String, Result<(), Refusal>)>(deletions.len() + upsertions.len())?;
     let names = deletions.iter().map(|one| &one.name).chain(upsertions.iter().map(|one| &one.name));

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_share_state::{Reply, Request, ShareKey, ShareState};
 use ottla_vocabulary::{GroupId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use ottla_wire::{
@@ -21,12 +20,12 @@ macro_rules! handler {
         $name:ident($request:ident), $asked:ident => $translated:expr,
         $schema:ident::{$response:ident, $topic:ident}, $state:pat => {$($fields:tt)*}
     ) => {
-        pub(crate) fn $name<F: Files>(
-            apis: &Arc<Apis<F>>,
+        pub(crate) fn $name(
+            apis: &Arc<Apis>,
             context: &Context<'_>,
             request: &$request<'_>,
             budget: &mut Budget,
-        ) -> Answered<F> {
+        ) -> Answered {
             let (group, mut requests) = (GroupId::new(&request.group_id), Vec::new());
             for topic in &request.topics {
                 budget.charge::<(ShareKey, Request, Reply)>(topic.partitions.len())?;
@@ -103,19 +102,19 @@ handler! {
 }
 
 /// As in Kafka, a request without a group, or with a topic without partitions, gets an empty response.
-fn serve<F: Files>(
-    apis: &Arc<Apis<F>>,
+fn serve(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     requests: Vec<(ShareKey, Request)>,
     is_complete: bool,
     answer: impl FnOnce(&Context<'_>, Vec<(ShareKey, Reply)>) -> Result<Encoded, Failure> + Send + 'static,
-) -> Answered<F> {
+) -> Answered {
     if !context.allows(Operation::ClusterAction, Resource::Cluster) {
         let refused = requests.into_iter().map(|(key, _)| (key, Err(ErrorCode::ClusterAuthorizationFailed.into())));
-        return answer(context, refused.collect()).map(now::<F>);
+        return answer(context, refused.collect()).map(now);
     }
     if !is_complete {
-        return answer(context, Vec::new()).map(now::<F>);
+        return answer(context, Vec::new()).map(now);
     }
     let keys: Vec<ShareKey> = requests.iter().map(|(key, _)| key.clone()).collect();
     let states = apis.node.share_states.clone();

@@ -2,7 +2,6 @@
 //!
 //! Kafka advertises them only when a plug-in receives the metrics. Here the metrics page always does.
 
-use ottla_commit_log::Files;
 use ottla_records::Codec;
 use ottla_telemetry::Client;
 use ottla_vocabulary::Uuid;
@@ -16,11 +15,7 @@ use crate::call::{Answered, Apis, Context, now};
 /// The codecs that clients should use, in Kafka's order of preference.
 const CODECS: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];
 
-pub(crate) fn subscribe<F: Files>(
-    apis: &Apis<F>,
-    context: &Context<'_>,
-    request: &GetTelemetrySubscriptionsRequest,
-) -> Answered<F> {
+pub(crate) fn subscribe(apis: &Apis, context: &Context<'_>, request: &GetTelemetrySubscriptionsRequest) -> Answered {
     let telemetry = apis.node.telemetry();
     let id =
         if request.client_instance_id.is_zero() { telemetry.new_instance_id() } else { request.client_instance_id };
@@ -38,15 +33,15 @@ pub(crate) fn subscribe<F: Files>(
         Err(code) => GetTelemetrySubscriptionsResponse { error_code: code.code(), ..Default::default() },
     };
     let throttle_time_ms = context.head.throttle();
-    context.head.encode(&GetTelemetrySubscriptionsResponse { throttle_time_ms, ..response }).map(now::<F>)
+    context.head.encode(&GetTelemetrySubscriptionsResponse { throttle_time_ms, ..response }).map(now)
 }
 
-pub(crate) fn push<F: Files>(apis: &Apis<F>, context: &Context<'_>, request: &PushTelemetryRequest<'_>) -> Answered<F> {
+pub(crate) fn push(apis: &Apis, context: &Context<'_>, request: &PushTelemetryRequest<'_>) -> Answered {
     let (client, bytes_max) =
         (client(context, request.client_instance_id), context.view.config.network.telemetry_bytes_max);
     let pushed = apis.node.telemetry().push(&client, request, bytes_max as usize, context.now.instant);
     let error_code = pushed.err().unwrap_or(ErrorCode::None).code();
-    context.head.encode(&PushTelemetryResponse { throttle_time_ms: context.head.throttle(), error_code }).map(now::<F>)
+    context.head.encode(&PushTelemetryResponse { throttle_time_ms: context.head.throttle(), error_code }).map(now)
 }
 
 fn client<'a>(context: &Context<'a>, instance_id: Uuid) -> Client<'a> {

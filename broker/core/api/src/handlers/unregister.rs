@@ -1,7 +1,6 @@
 //! UnregisterBroker and UnregisterController: remove a node from the cluster permanently. Both need Alter on the
 //! cluster.
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, Replied};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::unregister::decide_unregister_controller;
@@ -15,11 +14,11 @@ use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource,
 
 type Encode = fn(Head, Option<Refusal>) -> Result<Encoded, Failure>;
 
-pub(crate) fn broker<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn broker(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &UnregisterBrokerRequest,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let encode: Encode = |head, refusal| {
         let (error_code, error_message) = error_fields(refusal.as_ref());
         head.encode(&UnregisterBrokerResponse { throttle_time_ms: head.throttle(), error_code, error_message })
@@ -29,11 +28,11 @@ pub(crate) fn broker<F: Files>(
     })
 }
 
-pub(crate) fn controller<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn controller(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &UnregisterControllerRequest,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let encode: Encode = |head, refusal| {
         let (error_code, error_message) = error_fields(refusal.as_ref());
         head.encode(&UnregisterControllerResponse { throttle_time_ms: head.throttle(), error_code, error_message })
@@ -46,12 +45,12 @@ pub(crate) fn controller<F: Files>(
     })
 }
 
-fn decide<F: Files>(
-    controller: &mut Controller<F>,
+fn decide(
+    controller: &mut Controller,
     context: &Context<'_>,
     encode: Encode,
-    call: impl FnOnce(&mut Controller<F>) -> Replied<()>,
-) -> Result<Decided<F>, Failure> {
+    call: impl FnOnce(&mut Controller) -> Replied<()>,
+) -> Result<Decided, Failure> {
     let head = context.head;
     if !context.allows(Operation::Alter, Resource::Cluster) {
         return encode(head, Some(Refusal::of(ErrorCode::ClusterAuthorizationFailed))).map(Decided::from);

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType};
@@ -11,12 +10,12 @@ use ottla_wire::{Budget, ErrorCode, UpdateFeaturesRequest, UpdateFeaturesRespons
 
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &UpdateFeaturesRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     if !context.allows(Operation::Alter, Resource::Cluster) {
         let refusal = Refusal::of(ErrorCode::ClusterAuthorizationFailed);
         return encode(context.head, &[], Some(&refusal)).map(Decided::from);

@@ -4,7 +4,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_disk::Disk;
 use ottla_node::{Format, InitialVoters, format};
 use ottla_vocabulary::{NodeId, PartitionIndex, Uuid};
 use ottla_waiting::{Disk as DiskId, Work};
@@ -15,7 +14,7 @@ use ottla_wire::{
 
 use crate::configs::{BROKER, SET, alter, is_fine};
 use crate::start::TwoDisks;
-use crate::world::{Starting, World, at, batch, batch_at, config, read};
+use crate::world::{Starting, World, at, batch, batch_at, config, files, read};
 
 pub(crate) const NAMES: [&str; 2] = ["first", "second"];
 
@@ -153,7 +152,7 @@ fn the_controller_learns_of_directories_when_metadata_version_has_them() {
         users: Vec::new(),
         ignore_formatted: false,
     };
-    format(&Disk::new(64), &config(&first, &more), &how, 7, at(0)).unwrap();
+    format(&files(), &config(&first, &more), &how, 7, at(0)).unwrap();
     let mut world = Starting::begin(&first, &more).unwrap().started(1000);
     assert_eq!((world.create("flights", 1), world.create("quakes", 1)), (0, 0));
     assert_eq!(world.node.image().cluster.broker(NodeId(1)).unwrap().directories, []);

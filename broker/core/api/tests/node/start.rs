@@ -2,12 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use ottla_disk::Disk as Files;
 use ottla_node::{BootError, Format, InitialVoters, format};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::ErrorCode;
 
-use crate::world::{Starting, World, at, batch, config, later, reply, values};
+use crate::world::{Starting, World, at, batch, config, files, later, reply, values};
 
 const METADATA: Disk = Disk(0);
 const FIRST: Disk = Disk(1);
@@ -119,7 +118,7 @@ fn a_log_directory_that_cannot_be_opened_takes_only_its_own_partitions_away() {
     disks.check_first_alone(&mut world);
     drop(world);
     let config = config(&disks.path("first"), &disks.config());
-    assert_eq!(format(&Files::new(64), &config, &how, 7, at(0)).unwrap(), Vec::<PathBuf>::new());
+    assert_eq!(format(&files(), &config, &how, 7, at(0)).unwrap(), Vec::<PathBuf>::new());
 
     std::fs::remove_file(&second).unwrap();
     std::fs::rename(&aside, &second).unwrap();
@@ -174,7 +173,7 @@ fn the_metadata_decides_between_two_logs_of_a_partition() {
         ignore_formatted: true,
     };
     world.stop();
-    assert_eq!(format(&Files::new(64), &config(&second, &both), &how, 7, at(0)).unwrap(), std::slice::from_ref(&first));
+    assert_eq!(format(&files(), &config(&second, &both), &how, 7, at(0)).unwrap(), std::slice::from_ref(&first));
     copy(&second.join("flights-0"), &first.join("flights-0"));
     let mut world = World::new(&second, "");
     assert_eq!(world.produce("flights", &batch(&["b"], None), -1), Some((ErrorCode::None, 1)));

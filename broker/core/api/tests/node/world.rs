@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_api::{
-    Answer, Apis, Authorizer, Close, DescriptorOf, FixedLoggers, Hooks, Listener, ListenerRole, Loggers, Peer, Reply,
+    Answer, Apis, Authorizer, Close, FixedLoggers, Hooks, Listener, ListenerRole, Loggers, Peer, Reply,
     StandardAuthorizer,
 };
-use ottla_commit_log::Descriptor;
+use ottla_commit_log::{Descriptor, Files};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::Disk;
 use ottla_node::{BootError, Node, Setup, format_if_new};
@@ -28,14 +28,14 @@ use ottla_wire::{
 
 /// One node, its clock, and the peer that sends requests.
 pub(crate) struct World {
-    pub(crate) apis: Arc<Apis<Disk>>,
-    pub(crate) node: Arc<Node<Disk>>,
+    pub(crate) apis: Arc<Apis>,
+    pub(crate) node: Arc<Node>,
     pub(crate) runtime: Simulated,
     pub(crate) now: Now,
     pub(crate) peer: Peer,
     /// How long the last answer mutes its connection.
     pub(crate) mute_ms: u32,
-    waiting: Vec<Option<Outcome<Answer<DescriptorOf<Disk>>>>>,
+    waiting: Vec<Option<Outcome<Answer>>>,
 }
 
 /// Identifies a waiting request.
@@ -65,6 +65,10 @@ pub(crate) fn at(millis: u64) -> Now {
     Now { instant: Instant::from_millis(millis), wall: Timestamp(1_700_000_000_000 + millis as i64) }
 }
 
+pub(crate) fn files() -> Arc<dyn Files> {
+    Arc::new(Disk::new(64))
+}
+
 /// Returns a runtime whose clocks show the start time of the tests.
 fn runtime() -> Simulated {
     // Every start of a node needs a different incarnation id.
@@ -82,7 +86,7 @@ pub(crate) fn open(folder: &Path, more: &str) -> Result<World, BootError> {
 /// A node that is starting.
 pub(crate) struct Starting {
     pub(crate) runtime: Simulated,
-    opening: Outcome<Result<Arc<Node<Disk>>, BootError>>,
+    opening: Outcome<Result<Arc<Node>, BootError>>,
 }
 
 impl Starting {
@@ -91,15 +95,13 @@ impl Starting {
     }
 
     /// Like [`Starting::begin`], with another way to start the node.
-    pub(crate) fn with<T>(
-        folder: &Path,
-        more: &str,
-        start: impl FnOnce(Setup<Disk>) -> T,
-    ) -> Result<Starting, BootError>
+    pub(crate) fn with<T>(folder: &Path, more: &str, start: impl FnOnce(Setup) -> T) -> Result<Starting, BootError>
     where
-        T: Future<Output = Result<Arc<Node<Disk>>, BootError>> + Send + 'static,
+        T: Future<Output = Result<Arc<Node>, BootError>> + Send + 'static,
     {
-        let (files, config, runtime) = (Disk::new(64), config(folder, more), runtime());
+        let files = files();
+        let config = config(folder, more);
+        let runtime = runtime();
         format_if_new(&files, &config, 7, runtime.now())?;
         let seed = runtime.fingerprint();
         let (runtime_of, network) = (Arc::new(runtime.clone()), Arc::new(Alone));
@@ -109,7 +111,7 @@ impl Starting {
     }
 
     /// Lets time pass, and returns the outcome of the start if there is one.
-    pub(crate) fn pass(&self, millis: u64) -> Option<Result<Arc<Node<Disk>>, BootError>> {
+    pub(crate) fn pass(&self, millis: u64) -> Option<Result<Arc<Node>, BootError>> {
         self.runtime.pass(self.runtime.now().instant + Duration::from_millis(millis));
         self.opening.take()
     }
@@ -163,7 +165,7 @@ impl World {
     /// Wraps a node that has started.
     pub(crate) fn of(
         runtime: Simulated,
-        node: Arc<Node<Disk>>,
+        node: Arc<Node>,
         authorizer: Box<dyn Authorizer>,
         loggers: Box<dyn Loggers>,
     ) -> World {
@@ -202,7 +204,7 @@ impl World {
         Some(self.came(answer))
     }
 
-    fn came(&mut self, answer: Answer<DescriptorOf<Disk>>) -> Came {
+    fn came(&mut self, answer: Answer) -> Came {
         let (came, mute_ms) = match answer {
             Answer::Reply(reply) => (Came::Reply(whole(&reply)), reply.mute_ms),
             Answer::Silent { mute_ms } => (Came::Silent, mute_ms),
@@ -322,7 +324,7 @@ pub(crate) fn produced(bytes: &[u8]) -> (ErrorCode, i64) {
     (ErrorCode::from_code(partition.error_code), partition.base_offset)
 }
 
-pub(crate) fn whole(reply: &Reply<DescriptorOf<Disk>>) -> Vec<u8> {
+pub(crate) fn whole(reply: &Reply) -> Vec<u8> {
     assert!(HELD_MS <= reply.mute_ms, "the client is held back after every answer");
     let mut bytes = Vec::new();
     let mut sent = 0;

@@ -7,7 +7,7 @@
 
 use ottla_vocabulary::{Offset, Timestamp};
 
-use crate::files::{FileError, Files};
+use crate::files::FileError;
 use crate::log::Log;
 
 /// The part of a log that waits for compaction.
@@ -34,7 +34,7 @@ impl CompactionBacklog {
     }
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Returns the backlog, which is empty unless the log is compacted. If `wall` is `None`, no record is overdue and
     /// none has passed `min.compaction.lag.ms`.
     ///

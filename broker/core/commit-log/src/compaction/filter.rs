@@ -22,7 +22,6 @@ use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use super::CompactionError;
 use super::offset_map::{Fingerprint, OffsetMap};
 use super::source::{Source, Unpacker};
-use crate::files::Files;
 use crate::producer_state::ProducerState;
 use crate::walk::marker_of;
 
@@ -141,7 +140,7 @@ impl Filter {
     }
 
     /// Adds the batches of a buffer to the map until the map is full. Returns the number of bytes consumed.
-    pub(super) fn map<F: Files>(&mut self, source: &mut Source<F>, mut bytes: &[u8]) -> Result<u64, CompactionError> {
+    pub(super) fn map(&mut self, source: &mut Source, mut bytes: &[u8]) -> Result<u64, CompactionError> {
         let from = source.position;
         while !self.map.is_full()
             && let Some(batch) = source.take(&mut bytes)?

@@ -12,7 +12,7 @@ use super::filter::{Disposition, Filter};
 use super::output::Output;
 use super::source::Source;
 use super::{CompactionError, CompactionProgress};
-use crate::files::{FileError, Files};
+use crate::files::FileError;
 use crate::log::Log;
 use crate::transaction_index::AbortedTransaction;
 
@@ -23,7 +23,7 @@ const SEGMENTS_MAX: usize = 128;
 const INDEX_ENTRY_BYTES: u64 = 12;
 
 /// A group that is being filtered.
-pub(super) struct Group<F: Files> {
+pub(super) struct Group {
     /// From the base offset of its first segment to that of the segment after it.
     pub(super) offsets: Range<Offset>,
     /// The base offsets of the segments that were not opened yet.
@@ -35,15 +35,15 @@ pub(super) struct Group<F: Files> {
     unchanged_to: u32,
     /// The entries of the new transaction index.
     aborted: Vec<AbortedTransaction>,
-    pub(super) output: Option<Output<F>>,
+    pub(super) output: Option<Output>,
     /// Whether all segments were filtered, and the output is on disk.
     pub(super) is_sealed: bool,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Chooses the segments starting at `from` that fit into one segment even if nothing is removed. Returns `None` at
     /// `end`.
-    pub(super) fn next_group(&self, from: Offset, end: Offset) -> Option<Group<F>> {
+    pub(super) fn next_group(&self, from: Offset, end: Offset) -> Option<Group> {
         let first = self.segment_of(from.max(self.log_start));
         let start = self.segments[first].base();
         let settings = &self.settings;
@@ -73,7 +73,7 @@ impl<F: Files> Log<F> {
     }
 }
 
-impl<F: Files> Group<F> {
+impl Group {
     pub(super) fn needs_output(&self) -> bool {
         self.is_changed && self.output.is_none()
     }
@@ -82,7 +82,7 @@ impl<F: Files> Group<F> {
     /// so that the log can create one.
     pub(super) fn take(
         &mut self,
-        source: &mut Source<F>,
+        source: &mut Source,
         mut bytes: &[u8],
         filter: &mut Filter,
         progress: &mut CompactionProgress,

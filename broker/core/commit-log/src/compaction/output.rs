@@ -1,12 +1,13 @@
 //! The output of a pass: a segment and its indexes, written under names that end in `.cleaned`.
 
 use std::io::IoSlice;
+use std::sync::Arc;
 
 use ottla_records::BatchView;
 use ottla_vocabulary::{Offset, Timestamp};
 
 use super::CompactionError;
-use crate::files::{FileError, Files, LogFile};
+use crate::files::{Descriptor, FileError, LogFile};
 use crate::flush::WRITE_BACK_BYTES;
 use crate::layout::{CLEANED, LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, staged_path};
 use crate::offset_index::{OffsetIndex, OffsetPosition};
@@ -15,13 +16,13 @@ use crate::time_index::{TimeIndex, TimestampOffset};
 use crate::transaction_index::{self, AbortedTransaction};
 
 /// A segment that is being written.
-pub(super) struct Output<F: Files> {
-    log: F::File,
+pub(super) struct Output {
+    log: Arc<dyn LogFile>,
     /// Keeps the file open, so that removing it with the log locked does not wait for its blocks to be freed.
-    _open: <F::File as LogFile>::Descriptor,
-    offset_index: (OffsetIndex, F::File),
-    time_index: (TimeIndex, F::File),
-    transaction_index: F::File,
+    _open: Arc<dyn Descriptor>,
+    offset_index: (OffsetIndex, Arc<dyn LogFile>),
+    time_index: (TimeIndex, Arc<dyn LogFile>),
+    transaction_index: Arc<dyn LogFile>,
     /// The bytes of all batches, including those in the buffer.
     pub(super) size: u32,
     pub(super) has_aborted: bool,
@@ -34,15 +35,15 @@ pub(super) struct Output<F: Files> {
     indexed: u32,
 }
 
-impl<F: Files> Output<F> {
-    pub(super) fn create(place: Place<'_, F>, base: Offset, buffer_bytes: usize) -> Result<Output<F>, FileError> {
+impl Output {
+    pub(super) fn create(place: Place<'_>, base: Offset, buffer_bytes: usize) -> Result<Output, FileError> {
         let create = |suffix| place.files.create(&staged_path(place.folder, base, suffix, CLEANED));
         let (log, offset_file, time_file) = (create(LOG)?, create(OFFSET_INDEX)?, create(TIME_INDEX)?);
         Ok(Output {
             _open: log.descriptor()?,
             log,
             offset_index: (OffsetIndex::of_length(base, 0), offset_file),
-            time_index: (TimeIndex::of_length(base, 0, &time_file)?, time_file),
+            time_index: (TimeIndex::of_length(base, 0, &*time_file)?, time_file),
             transaction_index: create(TRANSACTION_INDEX)?,
             size: 0,
             has_aborted: false,
@@ -85,10 +86,10 @@ impl<F: Files> Output<F> {
         self.write_indexes()?;
         self.has_aborted = !aborted.is_empty();
         if self.has_aborted {
-            transaction_index::append_all(&self.transaction_index, 0, aborted)?;
+            transaction_index::append_all(&*self.transaction_index, 0, aborted)?;
             self.transaction_index.sync()?;
         }
-        [&self.log, &self.offset_index.1, &self.time_index.1].into_iter().try_for_each(LogFile::sync)
+        [&self.log, &self.offset_index.1, &self.time_index.1].into_iter().try_for_each(|file| file.sync())
     }
 
     fn write_out(&mut self) -> Result<(), FileError> {
@@ -109,7 +110,7 @@ impl<F: Files> Output<F> {
     }
 
     fn write_indexes(&mut self) -> Result<(), FileError> {
-        self.offset_index.0.write_out(&self.offset_index.1)?;
-        self.time_index.0.write_out(&self.time_index.1)
+        self.offset_index.0.write_out(&*self.offset_index.1)?;
+        self.time_index.0.write_out(&*self.time_index.1)
     }
 }

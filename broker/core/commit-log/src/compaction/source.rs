@@ -2,20 +2,21 @@
 //! batches.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ottla_records::varint::VARINT_BYTES_MAX;
 use ottla_records::{BatchError, BatchHeader, BatchView, Codec, Decompressor, HEADER_BYTES, Record, Records};
 use ottla_vocabulary::{Offset, ProducerId};
 
 use super::CompactionError;
-use crate::files::{Descriptor, Files, LogFile};
+use crate::files::Descriptor;
 use crate::log::Log;
 use crate::settings::LogSettings;
 use crate::transaction_index::AbortedTransaction;
 
 /// A segment that is being read.
-pub(super) struct Source<F: Files> {
-    file: <F::File as LogFile>::Descriptor,
+pub(super) struct Source {
+    file: Arc<dyn Descriptor>,
     base: Offset,
     /// The base offset of the next segment.
     pub(super) end: Offset,
@@ -28,9 +29,9 @@ pub(super) struct Source<F: Files> {
     aborted: BTreeMap<(ProducerId, Offset), AbortedTransaction>,
 }
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Opens a sealed segment at the position of a batch.
-    pub(super) fn open_source(&mut self, index: usize, position: u32) -> Result<Source<F>, CompactionError> {
+    pub(super) fn open_source(&mut self, index: usize, position: u32) -> Result<Source, CompactionError> {
         let (base, end) = (self.segments[index].base(), self.segments[index + 1].base());
         let aborted = self.aborted_transactions(base, end).map_err(|error| CompactionError::of_read(error, base))?;
         let aborted = aborted.into_iter().map(|one| ((one.producer, one.last_offset), one)).collect();
@@ -40,7 +41,7 @@ impl<F: Files> Log<F> {
     }
 }
 
-impl<F: Files> Source<F> {
+impl Source {
     pub(super) fn is_at_end(&self) -> bool {
         self.position == self.size
     }

@@ -14,19 +14,15 @@ use ottla_vocabulary::Offset;
 
 use super::CompactionError;
 use super::output::Output;
-use crate::files::{FileError, Files};
+use crate::files::FileError;
 use crate::layout::{CLEANED, DELETED, PRODUCER_SNAPSHOT, SWAP, TRANSACTION_INDEX, segment_path, staged_path};
 use crate::log::Log;
 use crate::segment::{FILES, Segment};
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Replaces the segments in this offset range with a sealed output. Returns the old files, which the caller
     /// removes.
-    pub(super) fn swap_in(
-        &mut self,
-        output: &Output<F>,
-        offsets: Range<Offset>,
-    ) -> Result<Vec<PathBuf>, CompactionError> {
+    pub(super) fn swap_in(&mut self, output: &Output, offsets: Range<Offset>) -> Result<Vec<PathBuf>, CompactionError> {
         let replaced = self.index_of_segment(offsets.start)?..self.index_of_segment(offsets.end)?;
         let (place, last) = self.segment(replaced.end - 1);
         let touched = last.latest_time(place)?;

@@ -4,14 +4,14 @@ use ottla_vocabulary::{LeaderEpoch, Offset};
 
 use crate::checkpoint::CheckpointError;
 use crate::epoch_history::EpochHistory;
-use crate::files::{FileError, Files};
+use crate::files::FileError;
 use crate::layout::LEADER_EPOCHS;
 use crate::log::Log;
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Reads the leader epoch file. Returns false if it is malformed.
     pub(super) fn read_epochs(&mut self) -> Result<bool, FileError> {
-        match EpochHistory::read(&self.files, &self.folder.join(LEADER_EPOCHS)) {
+        match EpochHistory::read(&*self.files, &self.folder.join(LEADER_EPOCHS)) {
             Ok(epochs) => self.epochs = epochs,
             Err(CheckpointError::File(error)) => return Err(error),
             Err(CheckpointError::Malformed { .. } | CheckpointError::Zeroed { .. }) => return Ok(false),

@@ -2,13 +2,13 @@
 
 use ottla_vocabulary::{Now, Offset};
 
-use crate::files::{FileError, Files, read_whole};
+use crate::files::{FileError, read_whole};
 use crate::log::Log;
 use crate::producer_snapshot;
 use crate::producer_state::ProducerState;
 use crate::walk::WalkError;
 
-impl<F: Files> Log<F> {
+impl Log {
     /// Rebuilds the producer state at the log end from the latest snapshot or resume point, and the batches after it.
     pub(crate) fn reload_producers(&mut self, now: Now) -> Result<(), FileError> {
         let end = self.log_end;
@@ -60,7 +60,7 @@ impl<F: Files> Log<F> {
                 continue;
             }
             let path = self.snapshot_path(offset);
-            let bytes = read_whole(&self.files, &path, producer_snapshot::BYTES_MAX)?;
+            let bytes = read_whole(&*self.files, &path, producer_snapshot::BYTES_MAX)?;
             match bytes.map(|bytes| producer_snapshot::parse(offset, &bytes)) {
                 Some(Ok(state)) => return Ok(Some(state)),
                 Some(Err(_)) | None => {

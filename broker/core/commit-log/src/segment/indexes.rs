@@ -1,9 +1,11 @@
 //! Maintains the offset and time indexes of a segment: loading, extending, writing and rebuilding them.
 
+use std::sync::Arc;
+
 use ottla_vocabulary::Timestamp;
 
 use super::{BatchSummary, Place, Segment};
-use crate::files::{FileError, Files, LogFile};
+use crate::files::{Descriptor, FileError, LogFile};
 use crate::layout::{OFFSET_INDEX, TIME_INDEX, segment_path};
 use crate::offset_index::{OffsetIndex, OffsetPosition};
 use crate::time_index::{TimeIndex, TimestampOffset};
@@ -11,26 +13,26 @@ use crate::walk::FoundBatch;
 
 /// The loaded indexes of a segment.
 #[derive(Debug)]
-pub(super) struct Indexes<L> {
+pub(super) struct Indexes {
     pub(super) offset: OffsetIndex,
-    pub(super) offset_file: L,
+    pub(super) offset_file: Arc<dyn LogFile>,
     offset_file_exists: bool,
     pub(super) time: TimeIndex,
-    pub(super) time_file: L,
+    pub(super) time_file: Arc<dyn LogFile>,
     time_file_exists: bool,
     has_torn_entry: bool,
 }
 
-impl<L> Indexes<L> {
+impl Indexes {
     /// Returns whether the files exist and have all entries, so that the indexes can be loaded again without a rebuild.
     pub(super) fn are_written(&self) -> bool {
         self.offset_file_exists && self.time_file_exists && !self.offset.has_waiting() && !self.time.has_waiting()
     }
 }
 
-impl<F: Files> Segment<F> {
+impl Segment {
     /// Loads the indexes, and rebuilds them if they are missing or their first or last entries are implausible.
-    pub(super) fn load_indexes(&mut self, place: Place<'_, F>) -> Result<&mut Indexes<F::File>, FileError> {
+    pub(super) fn load_indexes(&mut self, place: Place<'_>) -> Result<&mut Indexes, FileError> {
         self.used = true;
         if self.indexes.is_none() {
             let indexes = self.open_indexes(place)?;
@@ -44,16 +46,16 @@ impl<F: Files> Segment<F> {
     }
 
     /// Returns a copy of the offset index with its file, if it is loaded.
-    pub(crate) fn loaded_offset_index(&self) -> Option<(OffsetIndex, F::File)> {
+    pub(crate) fn loaded_offset_index(&self) -> Option<(OffsetIndex, Arc<dyn LogFile>)> {
         self.indexes.as_ref().map(|indexes| (indexes.offset.clone(), indexes.offset_file.clone()))
     }
 
-    fn is_plausible(&self, indexes: &Indexes<F::File>) -> Result<bool, FileError> {
+    fn is_plausible(&self, indexes: &Indexes) -> Result<bool, FileError> {
         if !indexes.offset_file_exists || !indexes.time_file_exists || indexes.has_torn_entry {
             return Ok(false);
         }
-        let last = indexes.offset.last(&indexes.offset_file)?;
-        let first_time = indexes.time.first(&indexes.time_file)?;
+        let last = indexes.offset.last(&*indexes.offset_file)?;
+        let first_time = indexes.time.first(&*indexes.time_file)?;
         // An index that Kafka had preallocated and did not trim ends with zeroes.
         let offsets_are = last.is_none_or(|last| last.offset > self.base && last.position < self.size);
         let times_are = first_time.is_none_or(|first| {
@@ -62,7 +64,7 @@ impl<F: Files> Segment<F> {
         Ok(offsets_are && times_are)
     }
 
-    pub(super) fn open_indexes(&self, place: Place<'_, F>) -> Result<Box<Indexes<F::File>>, FileError> {
+    pub(super) fn open_indexes(&self, place: Place<'_>) -> Result<Box<Indexes>, FileError> {
         let offset_path = segment_path(place.folder, self.base, OFFSET_INDEX);
         let time_path = segment_path(place.folder, self.base, TIME_INDEX);
         let offset_metadata = place.files.facts(&offset_path)?;
@@ -74,7 +76,7 @@ impl<F: Files> Segment<F> {
             offset: OffsetIndex::of_length(self.base, offset_length),
             offset_file,
             offset_file_exists: offset_metadata.is_some(),
-            time: TimeIndex::of_length(self.base, time_length, &time_file)?,
+            time: TimeIndex::of_length(self.base, time_length, &*time_file)?,
             time_file,
             time_file_exists: time_metadata.is_some(),
             has_torn_entry: offset_length % 8 != 0 || time_length % 12 != 0,
@@ -102,7 +104,7 @@ impl<F: Files> Segment<F> {
         self.size += batch.bytes;
     }
 
-    pub(super) fn make_index_room(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    pub(super) fn make_index_room(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let indexes = self.load_indexes(place)?;
         if indexes.offset.is_buffer_full() || indexes.time.is_buffer_full() {
             self.write_indexes(place)
@@ -113,7 +115,7 @@ impl<F: Files> Segment<F> {
 
     /// Writes the indexes as Kafka expects them for a sealed segment: present, trimmed, and with the maximum timestamp
     /// as the last entry.
-    pub(crate) fn finish_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    pub(crate) fn finish_indexes(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let largest = self.largest(place)?;
         self.make_index_room(place)?;
         let indexes = self.load_indexes(place)?;
@@ -121,7 +123,7 @@ impl<F: Files> Segment<F> {
         self.write_indexes(place)
     }
 
-    pub(super) fn write_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    pub(super) fn write_indexes(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let base = self.base;
         let indexes = self.load_indexes(place)?;
         if !indexes.offset_file_exists {
@@ -132,12 +134,12 @@ impl<F: Files> Segment<F> {
             indexes.time_file = place.files.create(&segment_path(place.folder, base, TIME_INDEX))?;
             indexes.time_file_exists = true;
         }
-        indexes.offset.write_out(&indexes.offset_file)?;
-        indexes.time.write_out(&indexes.time_file)
+        indexes.offset.write_out(&*indexes.offset_file)?;
+        indexes.time.write_out(&*indexes.time_file)
     }
 
     /// Rebuilds the indexes from the batch headers, without verifying checksums.
-    pub(crate) fn rebuild_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    pub(crate) fn rebuild_indexes(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let size = self.size;
         let rebuilt = self.try_rebuild_indexes(place, size);
         // Restore the size even if the rebuild failed, so that appends go after the existing batches.
@@ -149,7 +151,7 @@ impl<F: Files> Segment<F> {
         rebuilt
     }
 
-    fn try_rebuild_indexes(&mut self, place: Place<'_, F>, size: u32) -> Result<(), FileError> {
+    fn try_rebuild_indexes(&mut self, place: Place<'_>, size: u32) -> Result<(), FileError> {
         let mut walk = self.walk(place, 0);
         self.begin_rebuild(place)?;
         while let Some(batch) = walk.next_valid()? {
@@ -164,10 +166,10 @@ impl<F: Files> Segment<F> {
     }
 
     /// Empties the indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
-    fn begin_rebuild(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    fn begin_rebuild(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let mut indexes = self.open_indexes(place)?;
         indexes.offset = OffsetIndex::of_length(self.base, 0);
-        indexes.time = TimeIndex::of_length(self.base, 0, &indexes.time_file)?;
+        indexes.time = TimeIndex::of_length(self.base, 0, &*indexes.time_file)?;
         if indexes.offset_file_exists {
             indexes.offset_file.truncate(0)?;
         }
@@ -183,7 +185,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Indexes the next batch that is already in the file.
-    pub(crate) fn note_found(&mut self, place: Place<'_, F>, batch: &FoundBatch) -> Result<(), FileError> {
+    pub(crate) fn note_found(&mut self, place: Place<'_>, batch: &FoundBatch) -> Result<(), FileError> {
         debug_assert_eq!(batch.position, self.size, "batches are indexed in order");
         self.make_index_room(place)?;
         self.note(&BatchSummary::of(&batch.header), place.index_interval_bytes);
@@ -193,9 +195,9 @@ impl<F: Files> Segment<F> {
     /// Opens the index files with these suffixes for syncing. Skips files that do not exist.
     pub(crate) fn index_descriptors(
         &mut self,
-        place: Place<'_, F>,
+        place: Place<'_>,
         suffixes: &[&str],
-    ) -> Result<Vec<<F::File as LogFile>::Descriptor>, FileError> {
+    ) -> Result<Vec<Arc<dyn Descriptor>>, FileError> {
         let mut descriptors = Vec::new();
         for suffix in suffixes {
             match place.files.file(&segment_path(place.folder, self.base, suffix)).descriptor() {

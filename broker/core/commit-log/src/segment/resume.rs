@@ -1,12 +1,12 @@
 //! A segment's side of [resume points](crate::resume): measuring its files, and cutting its indexes back for recovery.
 
 use super::{INDEXES, Place, Segment};
-use crate::files::{FileError, Files, LogFile};
+use crate::files::FileError;
 use crate::layout::{TRANSACTION_INDEX, segment_path};
 use crate::resume::ResumePoint;
 use crate::{offset_index, time_index, transaction_index};
 
-impl<F: Files> Segment<F> {
+impl Segment {
     /// Returns the number of bytes that a recovery would read, at most.
     pub(crate) fn bytes_since_resume_point(&self) -> u32 {
         self.size - self.resume_position
@@ -18,7 +18,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Writes the buffered index entries, and returns the lengths of the segment's [files](super::FILES).
-    pub(crate) fn write_out(&mut self, place: Place<'_, F>) -> Result<[u32; 4], FileError> {
+    pub(crate) fn write_out(&mut self, place: Place<'_>) -> Result<[u32; 4], FileError> {
         self.write_indexes(place)?;
         let aborted = place.files.facts(&segment_path(place.folder, self.base, TRANSACTION_INDEX))?;
         let (size, indexes) = (self.size, self.load_indexes(place)?);
@@ -32,7 +32,7 @@ impl<F: Files> Segment<F> {
 
     /// Cuts the indexes back to a point, or empties them. The caller then passes every later batch, in order, to
     /// [`Segment::note_found`].
-    pub(crate) fn rewind(&mut self, place: Place<'_, F>, point: Option<&ResumePoint>) -> Result<(), FileError> {
+    pub(crate) fn rewind(&mut self, place: Place<'_>, point: Option<&ResumePoint>) -> Result<(), FileError> {
         let [position, lengths @ ..] = point.map_or([0; 4], |point| point.lengths);
         for (suffix, length) in INDEXES.into_iter().zip(lengths) {
             let path = segment_path(place.folder, self.base, suffix);

@@ -7,9 +7,9 @@ use ottla_vocabulary::{NodeId, Timestamp};
 
 use super::*;
 
-fn open(folder: &Path, settings: LogSettings) -> MetadataLog<Disk> {
-    let files = Disk::new(64);
-    let mut directory = LogDirectory::open(files.clone(), folder).unwrap();
+fn open(folder: &Path, settings: LogSettings) -> MetadataLog {
+    let files: Arc<dyn Files> = Arc::new(Disk::new(64));
+    let mut directory = LogDirectory::open(Arc::clone(&files), folder).unwrap();
     MetadataLog::open(&files, &mut directory, settings, Now::default()).unwrap()
 }
 
@@ -67,7 +67,7 @@ fn a_fetched_snapshot_is_verified_and_a_failed_one_leaves_no_file() {
     let truncated = &whole[..whole.len() - footer_bytes];
     let mut flipped = whole.clone();
     flipped[truncated.len() - 2] ^= 1;
-    let unfinished = |log: &MetadataLog<Disk>| {
+    let unfinished = |log: &MetadataLog| {
         log.files.list(log.folder()).unwrap().iter().filter(|entry| is_unfinished(&entry.name)).count()
     };
     for (end, bytes, is_valid) in [(1, &whole[..], true), (2, truncated, false), (3, &flipped[..], false)] {

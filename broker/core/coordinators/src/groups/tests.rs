@@ -25,8 +25,8 @@ const LOAD_BYTES: u32 = 1000;
 struct World {
     runtime: Simulated,
     disks: Disks,
-    partition: Arc<Partition<Disk>>,
-    coordinators: Arc<GroupCoordinators<Disk>>,
+    partition: Arc<Partition>,
+    coordinators: Arc<GroupCoordinators>,
 }
 
 impl Drop for World {
@@ -43,7 +43,7 @@ impl World {
                     controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:9093\n";
         let (config, _) = BrokerConfig::load(&Properties::parse(text).unwrap()).unwrap();
         let name = TopicPartition::new(TopicName::new("__consumer_offsets").unwrap(), PartitionIndex(0));
-        let partition = testing::lone_partition(Disk::new(64), folder, &config, name, runtime.now());
+        let partition = testing::lone_partition(Arc::new(Disk::new(64)), folder, &config, name, runtime.now());
         let identity = ottla_peers::Identity { cluster_id: String::new(), node_id: config.node_id };
         let view = Arc::new(ClusterView::new(identity, Uuid::ZERO, config));
         let shared = Shared { settings: Settings::default(), view, meters: Arc::default(), wall_clock: Arc::default() };

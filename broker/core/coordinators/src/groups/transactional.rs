@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
 use ottla_replicas::partition::{Admission, Marker, Partition};
@@ -12,9 +11,9 @@ use ottla_wire::ErrorCode;
 
 use super::{GroupCoordinators, encode};
 
-impl<F: Files> GroupCoordinators<F> {
+impl GroupCoordinators {
     /// Returns a partition of `__consumer_offsets` whose groups are coordinated here.
-    pub(crate) fn partition(&self, index: PartitionIndex) -> Option<Arc<Partition<F>>> {
+    pub(crate) fn partition(&self, index: PartitionIndex) -> Option<Arc<Partition>> {
         self.host.at(index).map(|coordinator| Arc::clone(&coordinator.partition))
     }
 

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
 use ottla_groups::progress::GroupProgress;
 use ottla_peers::accepted;
@@ -37,7 +36,7 @@ pub struct ShareProgress {
 
 type Ends = Vec<(PartitionId, Result<Offset, ErrorCode>)>;
 
-impl<F: Files> ShareGroups<F> {
+impl ShareGroups {
     /// Returns the progress of a group in each partition. The group need not be coordinated here.
     pub async fn progress(
         self: &Arc<Self>,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_config::broker::share_groups::ShareStateConfig;
 use ottla_peers::ClusterView;
 use ottla_replicas::Replicas;
@@ -26,10 +25,10 @@ const BATCH_RECORDS_MAX: usize = 16;
 
 /// The state shared by all shards of a node.
 #[derive(Debug)]
-pub(super) struct Context<F: Files> {
+pub(super) struct Context {
     pub(super) config: ShareStateConfig,
     pub(super) view: Arc<ClusterView>,
-    pub(super) replicas: Arc<Replicas<F>>,
+    pub(super) replicas: Arc<Replicas>,
     pub(super) gauges: Arc<Gauges>,
 }
 
@@ -50,12 +49,7 @@ pub(super) struct HostedShard {
 }
 
 impl HostedShard {
-    pub(super) fn handle<F: Files>(
-        &mut self,
-        journal: &Journal<'_, F, Self>,
-        key: &ShareKey,
-        request: &Request,
-    ) -> Reply {
+    pub(super) fn handle(&mut self, journal: &Journal<'_, Self>, key: &ShareKey, request: &Request) -> Reply {
         let image = journal.coordinator.context.view.image();
         let log_epoch = image.topics.partition(key.topic_id, key.partition).map(|partition| partition.leader_epoch);
         let decision = self.shard.decide(journal.now.wall, key, log_epoch, request);
@@ -65,7 +59,7 @@ impl HostedShard {
 
     /// Appends and replays records. A refused snapshot would block its share partition for good, so their size is
     /// bounded by the leader's limit on records in flight instead of by `max.message.bytes`.
-    fn append<F: Files>(&mut self, journal: &Journal<'_, F, Self>, records: &[Record]) -> Result<(), ErrorCode> {
+    fn append(&mut self, journal: &Journal<'_, Self>, records: &[Record]) -> Result<(), ErrorCode> {
         let encode = |record: &Record| record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None });
         for batch in records.chunks(BATCH_RECORDS_MAX) {
             let first = journal.append_of_any_size(batch.iter().map(encode))?;
@@ -84,7 +78,7 @@ impl HostedShard {
     }
 
     /// Deletes the share partitions of deleted topics, including those that an earlier coordinator has missed.
-    fn clean_up<F: Files>(&mut self, journal: &Journal<'_, F, Self>) {
+    fn clean_up(&mut self, journal: &Journal<'_, Self>) {
         let (coordinator, image) = (journal.coordinator, journal.coordinator.context.view.image());
         // Only an image that shows this leadership is sure to have every topic that earlier coordinators knew.
         let own = image.topics.by_text(SHARE_STATE_TOPIC).and_then(|own| own.partition(coordinator.partition.index()));
@@ -96,7 +90,7 @@ impl HostedShard {
 
     /// Deletes the records that were obsolete one round ago. The delay gives the snapshots that replace them time to
     /// reach the disks; otherwise a power failure could take both.
-    fn prune<F: Files>(&mut self, journal: &Journal<'_, F, Self>) {
+    fn prune(&mut self, journal: &Journal<'_, Self>) {
         let (coordinator, context) = (journal.coordinator, &journal.coordinator.context);
         let next = (self.shard.first_needed().unwrap_or(journal.end()), journal.end());
         let (start, end) = std::mem::replace(&mut self.prunable, next);
@@ -121,10 +115,10 @@ impl Drop for HostedShard {
     }
 }
 
-impl<F: Files> Hosted<F> for HostedShard {
-    type Context = Context<F>;
+impl Hosted for HostedShard {
+    type Context = Context;
 
-    fn empty(Context { config, gauges, .. }: &Context<F>) -> HostedShard {
+    fn empty(Context { config, gauges, .. }: &Context) -> HostedShard {
         let bytes_max = BYTES_MAX / config.partitions as usize;
         HostedShard {
             shard: Shard::new(Settings { updates_per_snapshot: config.updates_per_snapshot, bytes_max }),
@@ -146,7 +140,7 @@ impl<F: Files> Hosted<F> for HostedShard {
         Ok(Kind::Known)
     }
 
-    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+    fn start(&mut self, journal: &Journal<'_, Self>) {
         self.count(self.shard.count());
         self.tick(journal);
     }
@@ -155,7 +149,7 @@ impl<F: Files> Hosted<F> for HostedShard {
         Some(self.snapshots_due.min(self.prune_due))
     }
 
-    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+    fn tick(&mut self, journal: &Journal<'_, Self>) {
         let (now, config) = (journal.now, &journal.coordinator.context.config);
         if self.snapshots_due <= now.instant {
             self.clean_up(journal);
@@ -169,7 +163,7 @@ impl<F: Files> Hosted<F> for HostedShard {
         }
     }
 
-    fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, _topics: &[TopicName]) {
+    fn forget_topics(&mut self, journal: &Journal<'_, Self>, _topics: &[TopicName]) {
         self.clean_up(journal);
     }
 }

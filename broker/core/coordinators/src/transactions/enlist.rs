@@ -4,7 +4,6 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_transactions::transaction::by_topic;
 use ottla_transactions::{Producer, Request, TransactionVersion, TransactionalId};
@@ -28,7 +27,7 @@ pub struct Enlistment {
     pub adds: Option<TransactionVersion>,
 }
 
-impl<F: Files> Transactions<F> {
+impl Transactions {
     /// Asks a coordinator of this node, and returns a code for each partition.
     pub async fn enlist_here(&self, enlistment: Enlistment) -> Vec<ErrorCode> {
         let Enlistment { id, producer, partitions, adds } = enlistment;

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_peers::{PeerAnswer, PeerError};
 use ottla_replicas::partition::Marker;
@@ -42,14 +41,9 @@ pub(super) struct MarkerRequest {
 }
 
 /// The coordinator's side.
-impl<F: Files> Transactions<F> {
+impl Transactions {
     /// Writes the markers of a transaction and completes it. `prepared` is the log end offset after its prepare record.
-    pub(super) async fn finish(
-        self,
-        coordinator: Arc<Coordinator<F, HostedShard<F>>>,
-        ending: Ending,
-        prepared: Offset,
-    ) {
+    pub(super) async fn finish(self, coordinator: Arc<Coordinator<HostedShard>>, ending: Ending, prepared: Offset) {
         // Until the prepare record is committed, another coordinator could decide otherwise.
         if coordinator.partition.committed(Offset(prepared.0 - 1), coordinator.led_since).await.is_err() {
             return;
@@ -138,7 +132,7 @@ impl<F: Files> Transactions<F> {
 }
 
 /// The leader's side.
-impl<F: Files> Transactions<F> {
+impl Transactions {
     /// Writes markers to partitions that are led here, and returns a code for each once it is committed.
     pub async fn write_markers(&self, markers: Vec<(Marker, TopicPartition)>) -> Vec<ErrorCode> {
         let mut codes = Vec::with_capacity(markers.len());

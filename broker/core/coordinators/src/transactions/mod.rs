@@ -16,7 +16,6 @@ mod markers;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
-use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
@@ -44,13 +43,13 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The state behind [`Transactions`], and the components that it calls.
 #[derive(Debug)]
-struct Shared<F: Files> {
+struct Shared {
     view: Arc<ClusterView>,
-    replicas: Arc<Replicas<F>>,
-    groups: Arc<GroupCoordinators<F>>,
-    producer_ids: Arc<ProducerIds<F>>,
+    replicas: Arc<Replicas>,
+    groups: Arc<GroupCoordinators>,
+    producer_ids: Arc<ProducerIds>,
     disks: Disks,
-    coordinators: Host<F, HostedShard<F>>,
+    coordinators: Host<HostedShard>,
     enlistments: Arc<Batcher<Enlistment>>,
     markers: Arc<Batcher<MarkerRequest>>,
     gauges: Arc<Gauges>,
@@ -82,26 +81,20 @@ pub struct TransactionMetrics {
 }
 
 /// The part of a node that serves transactions.
-#[derive(Debug)]
-pub struct Transactions<F: Files> {
-    shared: Arc<Shared<F>>,
+#[derive(Clone, Debug)]
+pub struct Transactions {
+    shared: Arc<Shared>,
 }
 
-impl<F: Files> Clone for Transactions<F> {
-    fn clone(&self) -> Self {
-        Transactions { shared: Arc::clone(&self.shared) }
-    }
-}
-
-impl<F: Files> Transactions<F> {
+impl Transactions {
     pub(crate) fn new(
         view: Arc<ClusterView>,
-        replicas: Arc<Replicas<F>>,
-        groups: Arc<GroupCoordinators<F>>,
-        producer_ids: Arc<ProducerIds<F>>,
+        replicas: Arc<Replicas>,
+        groups: Arc<GroupCoordinators>,
+        producer_ids: Arc<ProducerIds>,
         peers: &Peers,
         disks: Disks,
-    ) -> Transactions<F> {
+    ) -> Transactions {
         let (config, gauges) = (view.config(), Arc::<Gauges>::default());
         let limits = Limits { load_bytes: config.transactions.load_buffer_bytes, commit_timeout: COMMIT_TIMEOUT };
         let shared = Arc::new_cyclic(|this| Shared {
@@ -123,7 +116,7 @@ impl<F: Files> Transactions<F> {
     }
 
     /// Coordinates the transactions of a partition that this node leads.
-    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
         self.shared.coordinators.lead(partition);
     }
 
@@ -142,7 +135,7 @@ impl<F: Files> Transactions<F> {
         let submit = |request| {
             let (id, client) = (id.clone(), client.clone());
             Arc::clone(&coordinator).submit(move |hosted, journal, to| {
-                hosted.step(journal, |shard, step: &mut Step<'_, '_, F>| {
+                hosted.step(journal, |shard, step: &mut Step<'_, '_>| {
                     shard.on_request(step, &id, request, client, to);
                 });
             })
@@ -205,15 +198,15 @@ impl<F: Files> Transactions<F> {
         TransactionMetrics { ids, ongoing, prepared, bytes, verification_failures }
     }
 
-    fn coordinator(&self, id: &TransactionalId) -> Result<Arc<Coordinator<F, HostedShard<F>>>, ErrorCode> {
+    fn coordinator(&self, id: &TransactionalId) -> Result<Arc<Coordinator<HostedShard>>, ErrorCode> {
         let found = locate(&self.shared.view.image(), id);
         found.and_then(|(index, _)| self.shared.coordinators.at(index)).ok_or(ErrorCode::NotCoordinator)
     }
 }
 
 /// Reads a coordinator's table, and returns the result once the state that it saw is committed.
-async fn look<F: Files, T: Send + 'static>(
-    coordinator: Arc<Coordinator<F, HostedShard<F>>>,
+async fn look<T: Send + 'static>(
+    coordinator: Arc<Coordinator<HostedShard>>,
     read: impl FnOnce(&Table) -> T + Send + 'static,
 ) -> Result<T, ErrorCode> {
     coordinator.submit(|hosted, journal, to| journal.reply(to, read(hosted.table()))).await

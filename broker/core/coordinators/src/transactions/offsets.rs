@@ -1,6 +1,5 @@
 //! Committing a group's offsets in a transaction. The group's partition of `__consumer_offsets` is enlisted like any other.
 
-use ottla_commit_log::Files;
 use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
 use ottla_replicas::partition::{Admission, FirstBatch, Partition};
@@ -10,7 +9,7 @@ use ottla_wire::ErrorCode;
 
 use super::{Enlistment, Transactions};
 
-impl<F: Files> Transactions<F> {
+impl Transactions {
     /// Commits offsets as part of a transaction. `index` is the group's partition; `None` while its topic does not exist.
     ///
     /// # Errors
@@ -28,7 +27,7 @@ impl<F: Files> Transactions<F> {
         let mut admission = Admission::Unchecked;
         if self.enlists(version) {
             let (first, now) = (FirstBatch { producer, sequence: Sequence(0), version }, disks.runtime().now().instant);
-            let asked = partition.soon(disks, move |partition: &Partition<F>| partition.admission(first, now));
+            let asked = partition.soon(disks, move |partition: &Partition| partition.admission(first, now));
             admission = asked.get().await.map_err(|_| ErrorCode::NotCoordinator)?;
         }
         if let Admission::Guarded(_) = admission {

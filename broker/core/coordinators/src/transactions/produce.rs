@@ -4,7 +4,6 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_records::{BatchHeader, BatchView};
 use ottla_replicas::partition::{Admission, FirstBatch, NotWritten, Partition};
 use ottla_replicas::produce::{ProduceOptions, Produced};
@@ -20,17 +19,17 @@ use super::{COMMIT_TIMEOUT, Enlistment, Transactions};
 const ADDS_PARTITIONS: i16 = 12;
 
 /// A batch that waits for its admission.
-struct Held<F: Files> {
+struct Held {
     /// Its index in the request.
     place: usize,
     topic: TopicId,
-    partition: Arc<Partition<F>>,
+    partition: Arc<Partition>,
     bytes: Waiting,
 }
 
 type Admitted = Result<Admission, NotWritten>;
 
-impl<F: Files> Transactions<F> {
+impl Transactions {
     /// Appends the batches of a request that has transactional ones, and returns them in order. Does not wait for their commits.
     pub fn produce(
         &self,
@@ -93,7 +92,7 @@ impl<F: Files> Transactions<F> {
     async fn admit(
         &self,
         mut enlistment: Enlistment,
-        held: &[Held<F>],
+        held: &[Held],
         admissions: Vec<MaybeReady<Admitted>>,
     ) -> Vec<Admitted> {
         let mut admitted =
@@ -114,7 +113,7 @@ impl<F: Files> Transactions<F> {
     }
 
     /// Appends a held batch, within the remaining time of a request that arrived at `received`.
-    fn release(&self, held: &Held<F>, admitted: Admitted, options: &ProduceOptions, received: Now) -> Produced {
+    fn release(&self, held: &Held, admitted: Admitted, options: &ProduceOptions, received: Now) -> Produced {
         let now = self.shared.disks.runtime().now();
         let timeout = options.timeout.saturating_sub(now.instant.since(received.instant));
         match admitted {

@@ -3,7 +3,6 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::image::features::TRANSACTION_VERSION;
 use ottla_transactions::table::{Counts, Table};
@@ -21,15 +20,15 @@ const IDS_BYTES_MAX: usize = 256 << 20;
 
 /// The state shared by all shards of a node.
 #[derive(Debug)]
-pub(super) struct Context<F: Files> {
+pub(super) struct Context {
     /// Weak, because it owns the shards.
-    shared: Weak<Shared<F>>,
+    shared: Weak<Shared>,
     settings: Settings,
     gauges: Arc<Gauges>,
 }
 
-impl<F: Files> Context<F> {
-    pub(super) fn new(shared: Weak<Shared<F>>, config: &BrokerConfig, gauges: Arc<Gauges>) -> Context<F> {
+impl Context {
+    pub(super) fn new(shared: Weak<Shared>, config: &BrokerConfig, gauges: Arc<Gauges>) -> Context {
         let settings = Settings {
             timeout_check_interval: config.transactions.timeout_check_interval,
             id_expiration: config.transactions.id_expiration,
@@ -43,15 +42,15 @@ impl<F: Files> Context<F> {
 
 /// The transactional ids of one partition.
 #[derive(Debug)]
-pub(super) struct HostedShard<F: Files> {
+pub(super) struct HostedShard {
     shard: Shard<To<Reply>>,
-    shared: Weak<Shared<F>>,
+    shared: Weak<Shared>,
     gauges: Arc<Gauges>,
     /// This shard's share of the gauges.
     counted: Counts,
 }
 
-impl<F: Files> HostedShard<F> {
+impl HostedShard {
     pub(super) fn table(&self) -> &Table {
         self.shard.table()
     }
@@ -59,8 +58,8 @@ impl<F: Files> HostedShard<F> {
     /// Runs a function on the shard. Returns `None` if the broker is gone.
     pub(super) fn step<T>(
         &mut self,
-        journal: &Journal<'_, F, Self>,
-        act: impl FnOnce(&mut Shard<To<Reply>>, &mut Step<'_, '_, F>) -> T,
+        journal: &Journal<'_, Self>,
+        act: impl FnOnce(&mut Shard<To<Reply>>, &mut Step<'_, '_>) -> T,
     ) -> Option<T> {
         let done = act(&mut self.shard, &mut Step { journal, shared: self.shared.upgrade()? });
         self.count(self.shard.table().counts());
@@ -76,16 +75,16 @@ impl<F: Files> HostedShard<F> {
     }
 }
 
-impl<F: Files> Drop for HostedShard<F> {
+impl Drop for HostedShard {
     fn drop(&mut self) {
         self.count(Counts::default());
     }
 }
 
-impl<F: Files> Hosted<F> for HostedShard<F> {
-    type Context = Context<F>;
+impl Hosted for HostedShard {
+    type Context = Context;
 
-    fn empty(context: &Context<F>) -> HostedShard<F> {
+    fn empty(context: &Context) -> HostedShard {
         let (shared, gauges) = (Weak::clone(&context.shared), Arc::clone(&context.gauges));
         HostedShard { shard: Shard::new(context.settings), shared, gauges, counted: Counts::default() }
     }
@@ -99,7 +98,7 @@ impl<F: Files> Hosted<F> for HostedShard<F> {
         Ok(Kind::Known)
     }
 
-    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+    fn start(&mut self, journal: &Journal<'_, Self>) {
         self.step(journal, |shard, step| shard.on_loaded(step));
     }
 
@@ -107,7 +106,7 @@ impl<F: Files> Hosted<F> for HostedShard<F> {
         (0 < self.shared.strong_count()).then(|| self.shard.next_due())
     }
 
-    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+    fn tick(&mut self, journal: &Journal<'_, Self>) {
         self.step(journal, |shard, step| {
             shard.set_wall_trusted(step.shared.replicas.wall_clock().is_trusted(journal.now));
             shard.on_time(step);
@@ -116,12 +115,12 @@ impl<F: Files> Hosted<F> for HostedShard<F> {
 }
 
 /// The shard's environment during one step.
-pub(super) struct Step<'j, 'c, F: Files> {
-    journal: &'j Journal<'c, F, HostedShard<F>>,
-    shared: Arc<Shared<F>>,
+pub(super) struct Step<'j, 'c> {
+    journal: &'j Journal<'c, HostedShard>,
+    shared: Arc<Shared>,
 }
 
-impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
+impl Host<To<Reply>> for Step<'_, '_> {
     fn now(&self) -> Now {
         self.journal.now
     }
@@ -162,7 +161,6 @@ impl<F: Files> Host<To<Reply>> for Step<'_, '_, F> {
 
 #[cfg(test)]
 mod tests {
-    use ottla_disk::Disk;
     use ottla_records::{BatchBuilder, BatchOptions, Decompressor, Header, batches};
     use ottla_vocabulary::{Duration, Principal, Timestamp};
     use ottla_wire::{TransactionLogValue, TransactionRecordValue};
@@ -191,8 +189,8 @@ mod tests {
         let (batch, mut decompressor) = (batches(&bytes).next().unwrap().unwrap(), Decompressor::new());
         let headers = batch.records(&mut decompressor, 1000).unwrap().next().unwrap().unwrap().headers;
 
-        let context = Context::<Disk> { shared: Weak::new(), settings: SETTINGS, gauges: Arc::default() };
-        let mut loaded = HostedShard::<Disk>::empty(&context);
+        let context = Context { shared: Weak::new(), settings: SETTINGS, gauges: Arc::default() };
+        let mut loaded = HostedShard::empty(&context);
         let entry = Entry::Record { offset: Offset::ZERO, producer: None, key: KEY, value, headers };
         assert_eq!(loaded.load(entry).unwrap(), Kind::Known);
 

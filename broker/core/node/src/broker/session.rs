@@ -5,7 +5,6 @@ mod unanswered;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, OWN_TIMEOUT};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::image::{Image, directory};
@@ -30,7 +29,7 @@ const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(10);
 /// gives a broker to reconnect, and keeps a proxy that closes every connection from causing a flood.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(100);
 
-impl<F: Files> Broker<F> {
+impl Broker {
     /// Registers and sends heartbeats until the broker stops.
     pub(crate) async fn live(self: Arc<Self>) {
         let mut logged = None; // a repeated error is logged only once

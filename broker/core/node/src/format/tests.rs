@@ -4,7 +4,9 @@
 #![allow(clippy::unwrap_used)]
 
 use std::path::Path;
+use std::sync::Arc;
 
+use ottla_commit_log::Files;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::Disk;
 use ottla_vocabulary::{Instant, Now, Timestamp};
@@ -18,7 +20,8 @@ fn begin(folder: &Path, text: &str) -> Result<Option<String>, BootError> {
     let text = format!("{SMALLEST}log.dirs={}\n{text}", folder.display());
     let config = BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0;
     let now = Now { instant: Instant::from_millis(0), wall: Timestamp(1_700_000_000_000) };
-    format_if_new(&Disk::new(64), &config, 7, now)
+    let files: Arc<dyn Files> = Arc::new(Disk::new(64));
+    format_if_new(&files, &config, 7, now)
 }
 
 fn check(listeners: &str, advertised: Option<&str>, quorum: &str, forms: bool) {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
-use ottla_commit_log::{CompactionBacklog, CompactionProgress, Files};
+use ottla_commit_log::{CompactionBacklog, CompactionProgress};
 use ottla_vocabulary::{Duration, Instant, TopicPartition};
 
 use crate::partition::Partition;
@@ -14,8 +14,8 @@ const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// The state of the cleaner.
 #[derive(Debug)]
-pub(crate) struct Schedule<F: Files> {
-    logs: BTreeMap<TopicPartition, Known<F>>,
+pub(crate) struct Schedule {
+    logs: BTreeMap<TopicPartition, Known>,
     /// Keyed by name, because a recreated topic uses the same files as its predecessor, whose pass may still be
     /// running.
     running: BTreeSet<TopicPartition>,
@@ -28,8 +28,8 @@ pub(crate) struct Schedule<F: Files> {
 
 /// A compacted log as of its last survey.
 #[derive(Debug)]
-struct Known<F: Files> {
-    partition: Weak<Partition<F>>,
+struct Known {
+    partition: Weak<Partition>,
     /// The index of its log directory.
     place: usize,
     backlog: CompactionBacklog,
@@ -56,8 +56,8 @@ pub struct CleanerMetrics {
     pub last_pass_time: Duration,
 }
 
-impl<F: Files> Schedule<F> {
-    pub(crate) fn new() -> Schedule<F> {
+impl Schedule {
+    pub(crate) fn new() -> Schedule {
         Schedule {
             logs: BTreeMap::new(),
             running: BTreeSet::new(),
@@ -69,13 +69,13 @@ impl<F: Files> Schedule<F> {
     }
 
     /// Begins the survey of a directory: forgets its logs that are gone or no longer compacted.
-    pub(super) fn keep_only(&mut self, place: usize, partitions: &[Arc<Partition<F>>], now: Instant) {
+    pub(super) fn keep_only(&mut self, place: usize, partitions: &[Arc<Partition>], now: Instant) {
         let names: BTreeSet<&TopicPartition> = partitions.iter().map(|partition| &partition.name).collect();
         self.logs.retain(|name, known| known.place != place || names.contains(name));
         self.surveyed_at = Some(now);
     }
 
-    pub(super) fn on_surveyed(&mut self, partition: &Arc<Partition<F>>, backlog: CompactionBacklog) {
+    pub(super) fn on_surveyed(&mut self, partition: &Arc<Partition>, backlog: CompactionBacklog) {
         let known = self.known(partition);
         // A pass has succeeded, or retention has removed the segments that could not be compacted.
         if known.backlog.first_dirty < backlog.first_dirty {
@@ -86,7 +86,7 @@ impl<F: Files> Schedule<F> {
 
     /// Chooses a log that is due, unless `passes_max` are running: the dirtiest, or one that has waited too long.
     /// [`Schedule::release`] must follow.
-    pub(super) fn claim_next(&mut self, passes_max: usize, now: Instant) -> Option<Arc<Partition<F>>> {
+    pub(super) fn claim_next(&mut self, passes_max: usize, now: Instant) -> Option<Arc<Partition>> {
         for (name, known) in &mut self.logs {
             let is_parked = known.parked_until.is_some_and(|until| now < until);
             let is_waiting = known.backlog.is_due && !is_parked && !self.running.contains(name);
@@ -122,7 +122,7 @@ impl<F: Files> Schedule<F> {
         }
     }
 
-    pub(super) fn park(&mut self, partition: &Arc<Partition<F>>, until: Instant) {
+    pub(super) fn park(&mut self, partition: &Arc<Partition>, until: Instant) {
         self.known(partition).parked_until = Some(until);
     }
 
@@ -153,7 +153,7 @@ impl<F: Files> Schedule<F> {
     }
 
     /// Returns the entry of a partition, after resetting it if it belonged to another partition or directory.
-    fn known(&mut self, partition: &Arc<Partition<F>>) -> &mut Known<F> {
+    fn known(&mut self, partition: &Arc<Partition>) -> &mut Known {
         let (weak, place) = (Arc::downgrade(partition), partition.directory().place);
         let new = || Known {
             partition: weak.clone(),
@@ -186,7 +186,8 @@ mod tests {
         let logs = [("busy", 99), ("quiet", 1)].map(|(topic, dirty_bytes)| {
             let folder = tempfile::tempdir().unwrap();
             let name = TopicPartition::new(TopicName::new(topic).unwrap(), PartitionIndex(0));
-            let partition = lone_partition(ottla_disk::Disk::new(64), folder.path(), &config, name, Now::default());
+            let partition =
+                lone_partition(Arc::new(ottla_disk::Disk::new(64)), folder.path(), &config, name, Now::default());
             let backlog = CompactionBacklog { clean_bytes: 100, dirty_bytes, is_due: true, ..Default::default() };
             (partition, backlog, folder)
         });

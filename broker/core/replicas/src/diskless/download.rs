@@ -4,7 +4,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_commit_log::Files;
 use ottla_parcels::{Direction, Download, ParcelId, Pointer, Stocked, ranges};
 use ottla_store::StoreError;
 use ottla_vocabulary::Offset;
@@ -16,7 +15,7 @@ use super::Courier;
 /// Only refused and duplicate batches stay that long.
 const STOCK_TIMEOUTS: u32 = 3;
 
-impl<F: Files> Courier<F> {
+impl Courier {
     /// Returns the verified run of each pointer, unless its download has failed.
     pub async fn obtain(self: &Arc<Self>, pointers: &[Pointer]) -> Vec<Option<Bytes>> {
         let stocked = self.stock.until(Offset::ZERO, |stock, _| stock.take(pointers)).await;

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use ottla_commit_log::Files;
 use ottla_parcels::{Direction, Parcel, ParcelId, Pointer, Run, pack};
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_waiting::{BoxFuture, MaybeReady, Woken, all, before};
@@ -20,14 +19,14 @@ use crate::partition::Partition;
 const UPLOADING_BYTES_MAX: u64 = 64 << 20;
 
 /// A partition during a packing.
-struct Packed<F: Files> {
-    partition: Arc<Partition<F>>,
+struct Packed {
+    partition: Arc<Partition>,
     epoch: LeaderEpoch,
     from: Offset,
     end: Offset,
 }
 
-impl<F: Files> Courier<F> {
+impl Courier {
     /// Uploads producers' batches in this order. Returns the pointer of each that is in the store.
     pub async fn ship(self: &Arc<Self>, batches: Vec<Bytes>) -> Vec<Option<Pointer>> {
         let mut pointers = vec![None; batches.len()];
@@ -45,7 +44,7 @@ impl<F: Files> Courier<F> {
     }
 
     /// Adds a partition to the next packing. If no task packs, the window begins now.
-    pub(crate) fn list(self: &Arc<Self>, partition: &Arc<Partition<F>>) {
+    pub(crate) fn list(self: &Arc<Self>, partition: &Arc<Partition>) {
         let is_first = {
             let mut listed = self.listed.lock();
             let is_first = listed.is_none();
@@ -67,23 +66,23 @@ impl<F: Files> Courier<F> {
         }
     }
 
-    fn take_listed(&self) -> Option<Vec<Arc<Partition<F>>>> {
+    fn take_listed(&self) -> Option<Vec<Arc<Partition>>> {
         let mut listed = self.listed.lock();
         listed.take_if(|partitions| partitions.is_empty());
         listed.as_mut().map(std::mem::take)
     }
 
-    async fn pack(self: &Arc<Self>, mut partitions: Vec<Arc<Partition<F>>>) {
+    async fn pack(self: &Arc<Self>, mut partitions: Vec<Arc<Partition>>) {
         // The runs that one follower needs then lie together, and it downloads few ranges.
         partitions.sort_by_cached_key(|partition| partition.replica_set());
         let now = self.now().instant;
-        let begin = |partition: Arc<Partition<F>>| {
+        let begin = |partition: Arc<Partition>| {
             let high_watermark = partition.read_and_mark().1.mark;
             let (epoch, from) = partition.with_ledger(|ledger| ledger.begin_packing(high_watermark, now));
             // The end is read last, so that it covers every fetch that has found the partition listed.
             Arc::new(Packed { epoch, from, end: partition.log_end(), partition })
         };
-        let packed: Vec<Arc<Packed<F>>> = partitions.into_iter().map(begin).collect();
+        let packed: Vec<Arc<Packed>> = partitions.into_iter().map(begin).collect();
         let parcels = pack(self.read(&packed).await, self.config().parcel_bytes_min, || self.new_id());
         for (one, offsets, pointer) in parcels.iter().flat_map(|parcel| &parcel.runs) {
             one.partition.with_ledger(|ledger| ledger.add(one.epoch, offsets.clone(), *pointer));
@@ -105,10 +104,10 @@ impl<F: Files> Courier<F> {
     }
 
     /// Reads the new batches. A slow disk delays the others by one window at most, and its records travel as bytes.
-    async fn read(&self, packed: &[Arc<Packed<F>>]) -> Vec<(Arc<Packed<F>>, Run)> {
+    async fn read(&self, packed: &[Arc<Packed>]) -> Vec<(Arc<Packed>, Run)> {
         let room = Arc::new(AtomicU64::new(UPLOADING_BYTES_MAX.saturating_sub(self.uploading_bytes())));
         let deadline = self.now().instant + self.config().window;
-        let read = |one: &Arc<Packed<F>>| -> BoxFuture<Vec<Run>> {
+        let read = |one: &Arc<Packed>| -> BoxFuture<Vec<Run>> {
             let (epoch, offsets, room) = (one.epoch, one.from..one.end, Arc::clone(&room));
             match one.partition.soon(&self.disks, move |partition| partition.read_runs(epoch, offsets, &room)) {
                 MaybeReady::Now(runs) => Box::pin(std::future::ready(runs)),
@@ -136,6 +135,6 @@ impl<F: Files> Courier<F> {
 }
 
 /// Wakes the fetches of all partitions together, so that a follower gets its pointers into a parcel in one response.
-fn wake<'a, F: Files>(packed: impl Iterator<Item = &'a Arc<Packed<F>>>) {
+fn wake<'a>(packed: impl Iterator<Item = &'a Arc<Packed>>) {
     drop(packed.map(|one| one.partition.wake_followers()).fold(Woken::default(), Woken::and));
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_parcels::{Pointer, Route};
 use ottla_waiting::Inbox;
 use ottla_wire::fetch_response::ParcelPointer;
@@ -15,10 +14,10 @@ use crate::replicas::Replicas;
 /// apply, because they suit a round trip of milliseconds and not that of a store.
 const POINTED_BYTES_MAX: u64 = 32 << 20;
 
-impl<F: Files> Session<F> {
+impl Session {
     /// Adds the pointers of partitions that were held back, and whose wake-up has not arrived yet. The partitions of a
     /// parcel are woken one by one, and each further response with pointers into it would cost another download.
-    pub(super) fn read_held(&mut self, replicas: &Replicas<F>, limits: Limits, progress: &mut Progress) {
+    pub(super) fn read_held(&mut self, replicas: &Replicas, limits: Limits, progress: &mut Progress) {
         let of_committed = if limits.reports_committed { &self.inbox } else { &self.quiet };
         for (key, position) in self.positions.iter_mut().filter(|(_, one)| one.is_held && !one.is_queued) {
             let Some(Ok(partition)) = position.partition.clone() else { continue };
@@ -31,12 +30,12 @@ impl<F: Files> Session<F> {
     }
 }
 
-impl<F: Files> Position<F> {
+impl Position {
     /// Like [`Position::read`]. Returns `None` if the records must be read and sent.
     pub(super) fn read_pointers(
         &mut self,
-        replicas: &Replicas<F>,
-        partition: &Arc<Partition<F>>,
+        replicas: &Replicas,
+        partition: &Arc<Partition>,
         limits: Limits,
         progress: &mut Progress,
         (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
@@ -69,7 +68,7 @@ impl<F: Files> Position<F> {
     }
 }
 
-impl<F: Files> PartitionAnswer<F> {
+impl PartitionAnswer {
     /// Returns its pointers as a response lists them.
     pub fn pointers(&self) -> impl Iterator<Item = ParcelPointer<'static>> {
         self.read.pointers.iter().filter_map(|&Pointer { parcel, position, length, checksum, header }| {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{NodeId, Offset};
 use ottla_waiting::{Disks, Inbox};
 use ottla_wire::ErrorCode;
@@ -23,7 +22,7 @@ struct Room {
     may_load: bool,
 }
 
-impl<F: Files> Position<F> {
+impl Position {
     pub(super) fn unwatch(&mut self) {
         let watches = [self.watch.take(), self.watch_committed.take()];
         if let Some(Ok(partition)) = &self.partition {
@@ -40,9 +39,9 @@ impl<F: Files> Position<F> {
     /// Reads the partition. Returns whether it stays queued, as when it has records.
     pub(super) fn read(
         &mut self,
-        replicas: &Replicas<F>,
+        replicas: &Replicas,
         (limits, near): (Limits, &[NodeId]),
-        find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
+        find: impl Fn(&Place) -> Result<Arc<Partition>, ErrorCode>,
         progress: &mut Progress,
         (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
     ) -> bool {
@@ -120,7 +119,7 @@ impl<F: Files> Position<F> {
     pub(super) fn on_follower(
         &mut self,
         disks: &Disks,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         follower: (Follower, Offset),
         read: &mut Read,
         (inbox, key): (&Arc<Inbox>, u32),
@@ -139,11 +138,11 @@ impl<F: Files> Position<F> {
     fn fetch(
         &mut self,
         disks: &Disks,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         scope: Scope,
         room: Room,
         notify: (&Arc<Inbox>, u32),
-    ) -> Option<Fetched<F>> {
+    ) -> Option<Fetched> {
         if !partition.reads_offloaded(&self.asked, scope) {
             let fetched = self.fetch_local(disks, partition, scope, room, notify)?;
             if fetched.read.code != ErrorCode::OffsetMovedToTieredStorage || scope.isolation == Isolation::Replicate {
@@ -157,11 +156,11 @@ impl<F: Files> Position<F> {
     fn fetch_local(
         &mut self,
         disks: &Disks,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         scope: Scope,
         Room { bytes_max, at_least_one, may_load }: Room,
         (inbox, key): (&Arc<Inbox>, u32),
-    ) -> Option<Fetched<F>> {
+    ) -> Option<Fetched> {
         if let Some(reading) = &self.reading {
             let (fetched, waited) = reading.take()?;
             self.waited = waited;

@@ -2,7 +2,6 @@
 //!
 //! Kafka's configured throttle and the broker's own throttle for [moves](crate::moves) both apply.
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{Duration, Offset};
 
 use crate::partition::{Follower, Partition};
@@ -16,11 +15,11 @@ pub(super) struct Allowance {
     pub(super) pause: Option<Duration>,
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns how much a reader may get from `offset` on, when its response already has `response_bytes`.
     pub(super) fn allowance(
         &self,
-        partition: &Partition<F>,
+        partition: &Partition,
         follower: Option<Follower>,
         offset: Offset,
         response_bytes: u64,
@@ -44,7 +43,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Counts the bytes of a partition in a fetch response.
-    pub(super) fn on_sent(&self, partition: &Partition<F>, follower: Option<Follower>, bytes: u64) {
+    pub(super) fn on_sent(&self, partition: &Partition, follower: Option<Follower>, bytes: u64) {
         // Replication does not count as bytes out.
         let bytes_out = if follower.is_some() { 0 } else { bytes };
         partition.counts.fetched(bytes_out);

@@ -1,6 +1,5 @@
 //! Creating, continuing and evicting sessions. Their responses are tested with whole nodes.
 
-use ottla_disk::Disk;
 use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex, Uuid};
 
 use super::*;
@@ -32,19 +31,19 @@ fn asked(partition: i32) -> PartitionRequest {
     }
 }
 
-fn sessions(slots_max: usize) -> Arc<FetchSessions<Disk>> {
+fn sessions(slots_max: usize) -> Arc<FetchSessions> {
     Arc::new(FetchSessions::new(slots_max, 7))
 }
 
 /// Creates a session with this many partitions. Returns its id, or 0 if the client gets no session.
-fn open(sessions: &Arc<FetchSessions<Disk>>, now: Instant, partitions: i32) -> i32 {
+fn open(sessions: &Arc<FetchSessions>, now: Instant, partitions: i32) -> i32 {
     let asked = (0..partitions).map(asked).collect();
     sessions.begin(now, &owner(), SessionFields { id: 0, epoch: 0 }, BY_ID, asked, &[]).unwrap().id
 }
 
 /// Continues a session and returns its partitions.
 fn resume(
-    sessions: &Arc<FetchSessions<Disk>>,
+    sessions: &Arc<FetchSessions>,
     id: i32,
     epoch: i32,
     asked: Vec<PartitionRequest>,

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_records::crc::crc32c;
@@ -39,27 +38,27 @@ pub(super) enum Traffic {
 
 /// The mailboxes of all lanes, and the memory that they share.
 #[derive(Debug)]
-pub(crate) struct Fetchers<F: Files> {
-    lanes: Lock<BTreeMap<Lane, Arc<Lock<Mailbox<F>>>>>,
+pub(crate) struct Fetchers {
+    lanes: Lock<BTreeMap<Lane, Arc<Lock<Mailbox>>>>,
     pub(super) growth: Arc<Growth>,
 }
 
 /// The state of a lane that outlives its fetcher.
 #[derive(Debug)]
-pub(super) struct Mailbox<F: Files> {
+pub(super) struct Mailbox {
     /// The partitions that have joined or left the lane, or have a new leader epoch.
-    pub(super) changed: BTreeMap<Key, Arc<Partition<F>>>,
+    pub(super) changed: BTreeMap<Key, Arc<Partition>>,
     /// Set while no fetcher runs. The next one replaces this session, so that the leader does not collect them.
     pub(super) ended_session: Option<i32>,
 }
 
-impl<F: Files> Fetchers<F> {
-    pub(crate) fn new() -> Fetchers<F> {
+impl Fetchers {
+    pub(crate) fn new() -> Fetchers {
         Fetchers { lanes: Lock::new(ranks::TABLE, BTreeMap::new()), growth: Arc::default() }
     }
 
     /// Sets the lane in which a partition belongs during a leader epoch, or takes it out of all lanes.
-    pub(crate) fn assign(&self, topic: TopicId, partition: &Arc<Partition<F>>, lane: Option<(Lane, LeaderEpoch)>) {
+    pub(crate) fn assign(&self, topic: TopicId, partition: &Arc<Partition>, lane: Option<(Lane, LeaderEpoch)>) {
         for lane in partition.seat.assign(lane) {
             let empty =
                 || Arc::new(Lock::new(ranks::TABLE, Mailbox { changed: BTreeMap::new(), ended_session: Some(0) }));
@@ -69,9 +68,9 @@ impl<F: Files> Fetchers<F> {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Chooses the lane of a partition after its role or its settings have changed.
-    pub(crate) fn route(&self, config: &BrokerConfig, image: &Image, topic: TopicId, partition: &Arc<Partition<F>>) {
+    pub(crate) fn route(&self, config: &BrokerConfig, image: &Image, topic: TopicId, partition: &Arc<Partition>) {
         let (role, settings) = (partition.status().role, partition.settings.load());
         let rack = |node: NodeId| image.cluster.broker(node)?.rack.as_deref().filter(|rack| !rack.is_empty());
         let is_far = || role.leader.and_then(rack).zip(rack(config.node_id)).is_some_and(|(its, own)| its != own);

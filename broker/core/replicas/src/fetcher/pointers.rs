@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_parcels::{ParcelId, Pointer, unpack};
 use ottla_vocabulary::{Duration, PartitionIndex, TopicId};
 use ottla_wire::FetchResponse;
@@ -14,7 +13,7 @@ use super::{Fetcher, Key};
 /// second attempt at it would delay their producers by another timeout.
 const BYTES_AFTER_FAILURE: Duration = Duration::from_secs(1);
 
-impl<F: Files> Fetcher<F> {
+impl Fetcher {
     /// Returns whether the next fetch accepts pointers.
     pub(super) fn accepts_pointers(&self) -> bool {
         self.lane.traffic == Traffic::Diskless

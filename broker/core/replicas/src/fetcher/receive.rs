@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
 use ottla_waiting::MaybeReady;
 use ottla_wire::fetch_response::PartitionData;
@@ -11,10 +10,10 @@ use ottla_wire::{ErrorCode, Records};
 use crate::partition::{Copied, Partition, Wanted};
 use crate::replicas::Replicas;
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns how long a throttle delays the next fetch of a partition. In-sync replicas are never throttled, because
     /// producers would wait for them.
-    pub(super) fn throttle_pause(&self, partition: &Partition<F>, now: Instant) -> Option<Duration> {
+    pub(super) fn throttle_pause(&self, partition: &Partition, now: Instant) -> Option<Duration> {
         let is_configured = self.throttles.follower.rate().is_some()
             && partition.settings.load().throttled_from_leader.contains(partition.index())
             && !partition.has_in_sync(self.view.identity.node_id);
@@ -25,7 +24,7 @@ impl<F: Files> Replicas<F> {
     /// Passes the leader's response to a partition. Returns false if its replication must pause.
     pub(super) fn take(
         self: &Arc<Self>,
-        partition: &Arc<Partition<F>>,
+        partition: &Arc<Partition>,
         asked: Wanted,
         received: &PartitionData<'_>,
     ) -> MaybeReady<bool> {

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_commit_log::files::{Durability, read_whole, replace_whole};
 use ottla_vocabulary::{PartitionIndex, TopicId, Uuid};
 use ottla_waiting::Lock;
@@ -34,7 +33,7 @@ const ENTRY_BYTES: usize = 16 + 4 + AVERAGES_BYTES;
 /// The averages that were read at startup, until their replicas exist.
 pub(crate) type SavedLoads = Lock<BTreeMap<(TopicId, PartitionIndex), Averages>>;
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns the loads that a follower's fetch asks for.
     pub fn hand_over_loads(&self, request: &FetchRequest<'_>) -> Vec<PartitionLoad<'static>> {
         let asked = request.loads_of.iter().take(LOADS_MAX);
@@ -70,7 +69,7 @@ impl<F: Files> Replicas<F> {
         let path = self.directories[place].path.join(FILE);
         if !bytes.is_empty()
             && self.directories[place].failure().is_none()
-            && let Err(error) = replace_whole(&self.files, &path, &bytes, Durability::Unsynced)
+            && let Err(error) = replace_whole(&*self.files, &path, &bytes, Durability::Unsynced)
         {
             tracing::warn!("cannot save the load of replicas: {error}");
         }
@@ -79,7 +78,7 @@ impl<F: Files> Replicas<F> {
     /// Reads the saved loads of a directory, and removes the file, which would be outdated after a crash.
     pub(crate) fn read_loads(&self, place: usize) {
         let path = self.directories[place].path.join(FILE);
-        let Ok(Some(bytes)) = read_whole(&self.files, &path, FILE_BYTES_MAX) else { return };
+        let Ok(Some(bytes)) = read_whole(&*self.files, &path, FILE_BYTES_MAX) else { return };
         if let Err(error) = self.files.remove(&path) {
             tracing::warn!("cannot remove the saved load of replicas: {error}");
         }
@@ -87,13 +86,13 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Gives a replica the load that it had before startup, if that was saved.
-    pub(crate) fn restore_load(&self, topic: TopicId, partition: &Partition<F>) {
+    pub(crate) fn restore_load(&self, topic: TopicId, partition: &Partition) {
         if let Some(averages) = self.saved_loads.with(|saved| saved.remove(&(topic, partition.index()))) {
             partition.load.restore(averages);
         }
     }
 
-    fn averages_of(&self, partition: &Partition<F>) -> Averages {
+    fn averages_of(&self, partition: &Partition) -> Averages {
         partition.load.averages(partition.duty(), self.disks.runtime().now().instant)
     }
 }

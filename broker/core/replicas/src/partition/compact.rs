@@ -1,11 +1,11 @@
 //! Compacts a partition's log, on leaders and followers alike. The log is locked only between the steps of a pass.
 
-use ottla_commit_log::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, FileError, Files};
+use ottla_commit_log::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, FileError};
 use ottla_vocabulary::{Now, Timestamp};
 
 use super::Partition;
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns the log's backlog, after rolling the active segment if it is due for compaction.
     pub(crate) fn compaction_backlog(&self, wall: Option<Timestamp>, now: Now) -> Result<CompactionBacklog, FileError> {
         let (backlog, _woken) = self.log.with(|slot| {
@@ -24,7 +24,7 @@ impl<F: Files> Partition<F> {
         &self,
         limits: CompactionLimits,
         wall: Option<Timestamp>,
-    ) -> Result<Option<Compaction<F>>, FileError> {
+    ) -> Result<Option<Compaction>, FileError> {
         let begun = self.with_log(|log| {
             let directory = self.directory();
             let Some(recovery_points) = &directory.recovery_points else { return Ok(None) };
@@ -35,7 +35,7 @@ impl<F: Files> Partition<F> {
 
     /// Runs the next step of a pass, given the free space of the volume if that is known. Returns whether there are
     /// more steps.
-    pub(crate) fn compact(&self, pass: &mut Compaction<F>, free_bytes: Option<u64>) -> Result<bool, CompactionError> {
+    pub(crate) fn compact(&self, pass: &mut Compaction, free_bytes: Option<u64>) -> Result<bool, CompactionError> {
         let mut step = || {
             if self.directory().health.failure().is_some() {
                 return Err(CompactionError::Interrupted);

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_commit_log::{Files, Log, NewBatch, ReadLimits};
+use ottla_commit_log::{Log, NewBatch, ReadLimits};
 use ottla_parcels::{Ledger, PARCEL_BYTES_MAX, Pointer, Route, Run};
 use ottla_records::{BatchHeader, HEADER_BYTES};
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset};
@@ -16,12 +16,12 @@ use crate::produce::Relayed;
 use crate::replicas::Replicas;
 use crate::settings::TopicSettings;
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Decides how the records that a follower asks for travel, and lists new ones for the next packing. Also returns
     /// a read without records, and the state to watch from. Returns `None` if the store has no part in this fetch.
     pub(crate) fn route(
         self: &Arc<Self>,
-        replicas: &Replicas<F>,
+        replicas: &Replicas,
         asked: &PartitionRequest,
     ) -> Option<(Route, Read, Seen)> {
         let appended = self.appended.seen(); // taken first, so that no later append or upload is missed
@@ -67,7 +67,7 @@ impl<F: Files> Partition<F> {
     /// Spares a relayed batch, which has just been appended at an offset, a second window and a second upload.
     pub(super) fn offer_relayed(
         &self,
-        log: &Log<F>,
+        log: &Log,
         (batch, base_offset, epoch): (NewBatch<'_>, Offset, LeaderEpoch),
         relayed: &Relayed,
         now: Instant,

@@ -1,6 +1,6 @@
 //! The rules for topics with `ottla.import=true`, whose offsets belong to the program that imports them.
 
-use ottla_commit_log::{Appended, Files, Log};
+use ottla_commit_log::{Appended, Log};
 use ottla_config::catalogue::IMPORT_KEY;
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{Offset, Timestamp, TopicName};
@@ -23,7 +23,7 @@ pub(super) fn mismatch(topic: &TopicName, imports: bool) -> NotWritten {
 
 /// Returns the result for a marker that ends no transaction in this log, and is not written. A transactional producer
 /// whose batch was rejected still aborts, and its marker would take the offset of the next imported record.
-pub(super) fn skip_marker<F: Files>(log: &Log<F>, header: &BatchHeader) -> Option<Appended> {
+pub(super) fn skip_marker(log: &Log, header: &BatchHeader) -> Option<Appended> {
     let is_open = log.producers().get(header.producer_id).is_some_and(|entry| entry.transaction_start.is_some());
     // A repeated marker must still wait until the original is committed.
     let last_offset = Offset(log.log_end().0 - 1);

@@ -4,7 +4,6 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ottla_commit_log::Files;
 use ottla_records::stored_batches;
 use ottla_vocabulary::{Instant, NodeId, Offset};
 
@@ -30,7 +29,7 @@ impl Moving {
     }
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Counts the moves and the shrinks of the ISR of the partition.
     pub(crate) fn census(&self) -> Census {
         self.followers.with(|followers| followers.census())
@@ -59,7 +58,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// The leader's side.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns the bytes that a follower may fetch free of charge, or `None` if it is not throttled. One that has
     /// reached the high watermark joins the maximal ISR with this fetch.
     pub(crate) fn credit_of(&self, node: NodeId, offset: Offset) -> Option<u64> {
@@ -74,7 +73,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// The follower's side.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns whether the next fetch must wait for the throttle.
     pub(crate) fn is_throttled_move(&self) -> bool {
         self.with_account(None, |account| !account.is_exempt).unwrap_or(false)

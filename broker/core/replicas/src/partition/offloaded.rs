@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_commit_log::offload::Offloaded;
-use ottla_commit_log::{FileError, Files, Log, ReadLimits};
+use ottla_commit_log::{FileError, Log, ReadLimits};
 use ottla_tiering::Lineage;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset};
 use ottla_waiting::Inbox;
@@ -17,7 +17,7 @@ use super::{
 };
 use crate::tiered::{Batches, Miss, Notify, Tiered};
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns whether an offset is only in tiered storage.
     pub fn is_offloaded(&self, offset: Offset) -> bool {
         self.status.read(|status| (status.log_start..status.local_start).contains(&offset))
@@ -34,7 +34,7 @@ impl<F: Files> Partition<F> {
         isolation: Isolation,
         limits: ReadLimits,
         notify: (&Arc<Inbox>, u32),
-    ) -> Result<Option<Outline<F>>, ErrorCode> {
+    ) -> Result<Option<Outline>, ErrorCode> {
         let found = match self.read_offloaded(Offset(wanted.start), limits, notify) {
             Ok(Some(found)) => found,
             Ok(None) | Err(Miss::Loading) => return Ok(None),
@@ -66,7 +66,7 @@ impl<F: Files> Partition<F> {
         bytes_max: u32,
         at_least_one: bool,
         notify: Notify<'_>,
-    ) -> Option<Fetched<F>> {
+    ) -> Option<Fetched> {
         let (status, seen) = self.read_and_mark();
         let mut read = status.empty(seen.mark);
         let upper_bound = self.upper_bound(&read, isolation);
@@ -87,7 +87,7 @@ impl<F: Files> Partition<F> {
         offset: Offset,
         limits: ReadLimits,
         notify: Notify<'_>,
-    ) -> Result<Option<Batches<F>>, Miss> {
+    ) -> Result<Option<Batches>, Miss> {
         if offset < self.status().log_start {
             return Err(Miss::Failed(ErrorCode::OffsetOutOfRange));
         }
@@ -101,7 +101,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Publishes the offloaded part of the log, if one of its bounds has moved.
-    pub(super) fn show_offloaded(&self, before: &PartitionStatus, log: &Log<F>) {
+    pub(super) fn show_offloaded(&self, before: &PartitionStatus, log: &Log) {
         if let Some(remote) = &self.remote
             && (before.log_start, before.local_start) != (log.partition_start(), log.log_start())
         {
@@ -122,7 +122,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Returns the first offset that is not known to be in tiered storage, if the topic is tiered.
-    pub(crate) fn first_unstored(&self, log: &Log<F>) -> Option<Offset> {
+    pub(crate) fn first_unstored(&self, log: &Log) -> Option<Offset> {
         let remote = self.remote.as_ref().filter(|_| self.settings.load().tiering.is_enabled)?;
         let end = log.high_watermark();
         Some(remote.catalog().stored_end(&Lineage { epochs: log.epochs_before(end), end }, log.log_start()))

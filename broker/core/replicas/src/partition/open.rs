@@ -3,19 +3,19 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{FileError, Files, Log};
+use ottla_commit_log::{FileError, Log};
 use ottla_vocabulary::Offset;
 
 use super::{Guards, LogState, Partition, Phase};
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns whether the partition is neither open nor closed.
     pub(crate) fn needs_log(&self) -> bool {
         matches!(self.status().phase, Phase::Opening | Phase::Refused)
     }
 
     /// Opens the log with a function, unless the partition was opened or closed meanwhile.
-    pub(crate) fn open_with(&self, open: impl FnOnce() -> Result<Log<F>, FileError>) {
+    pub(crate) fn open_with(&self, open: impl FnOnce() -> Result<Log, FileError>) {
         self.opening.with(|()| match self.needs_log().then(open) {
             Some(Ok(log)) => self.open(log),
             Some(Err(error)) => {
@@ -36,14 +36,14 @@ impl<F: Files> Partition<F> {
     }
 
     /// Closes the partition and returns its log, for a deletion or a shutdown.
-    pub(crate) fn close(&self) -> Option<Log<F>> {
+    pub(crate) fn close(&self) -> Option<Log> {
         self.opening.with(|()| self.enter(Phase::Closed));
         self.log.with(Option::take).map(|state| state.log)
     }
 
     /// Installs the opened log. If records must be synced before they are read, those found after an unclean stop are
     /// synced first.
-    pub(crate) fn open(&self, mut log: Log<F>) {
+    pub(crate) fn open(&self, mut log: Log) {
         let found_end = log.log_end();
         let mut is_due = self.log.with(|slot| {
             // The settings may have changed while the log was recovered.

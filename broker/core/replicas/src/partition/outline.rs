@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_commit_log::{AbortedTransaction, Files, Log, ReadError, ReadLimits, SpanOf};
+use ottla_commit_log::{AbortedTransaction, Log, ReadError, ReadLimits, Span};
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_waiting::{Inbox, Seen, Ticket};
@@ -30,9 +30,9 @@ pub struct Readable {
 
 /// A span of the log, and its first batches.
 #[derive(Debug)]
-pub struct Outline<F: Files> {
+pub struct Outline {
     /// The span.
-    pub span: SpanOf<F>,
+    pub span: Span,
     /// The batches at its start.
     pub batches: Vec<BatchOutline>,
 }
@@ -48,9 +48,9 @@ pub struct BatchOutline {
     pub is_visible: bool,
 }
 
-impl<F: Files> Outline<F> {
+impl Outline {
     /// Returns the part of the span whose batches overlap these offsets.
-    pub fn into_span(mut self, offsets: &Range<i64>) -> SpanOf<F> {
+    pub fn into_span(mut self, offsets: &Range<i64>) -> Span {
         self.span.length = 0;
         for batch in self.batches.iter().take_while(|batch| batch.offsets.start < offsets.end) {
             if batch.offsets.end <= offsets.start {
@@ -63,7 +63,7 @@ impl<F: Files> Outline<F> {
     }
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns the readable offsets, without touching the disk.
     ///
     /// # Errors
@@ -106,7 +106,7 @@ impl<F: Files> Partition<F> {
         wanted: Range<i64>,
         isolation: Isolation,
         limits: ReadLimits,
-    ) -> Result<Option<Outline<F>>, ErrorCode> {
+    ) -> Result<Option<Outline>, ErrorCode> {
         self.serve(LeaderEpoch::NONE, |state, _| {
             if (state.log.partition_start()..state.log.log_start()).contains(&Offset(wanted.start)) {
                 return Err(ErrorCode::OffsetMovedToTieredStorage);
@@ -122,12 +122,12 @@ impl<F: Files> Partition<F> {
     }
 }
 
-fn outline<F: Files>(
-    log: &mut Log<F>,
+fn outline(
+    log: &mut Log,
     wanted: Range<i64>,
     isolation: Isolation,
     limits: ReadLimits,
-) -> Result<Option<Outline<F>>, ReadError> {
+) -> Result<Option<Outline>, ReadError> {
     let from = Offset(wanted.start);
     let Some(span) = log.read(from, limits)? else { return Ok(None) };
     let (mut headers, mut left) = (Vec::new(), wanted.end - wanted.start);

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Weak};
 
-use ottla_commit_log::{Files, Prefetch};
+use ottla_commit_log::Prefetch;
 use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Account, BoxFuture, Disks, Inbox, Work};
 use parking_lot::Mutex;
@@ -15,11 +15,11 @@ use parking_lot::Mutex;
 use super::{Fetched, Partition, PartitionRequest, Scope};
 
 /// The reads of one partition, oldest first. Exactly one job is on its way to the disk unless this is empty.
-pub(super) type QueuedReads<F> = VecDeque<Weak<QueuedRead<F>>>;
+pub(super) type QueuedReads = VecDeque<Weak<QueuedRead>>;
 
 /// A call of [`Partition::fetch`] that runs later. Dropping it cancels the read.
 #[derive(Debug)]
-pub(crate) struct QueuedRead<F: Files> {
+pub(crate) struct QueuedRead {
     asked: PartitionRequest,
     scope: Scope,
     bytes_max: u32,
@@ -28,7 +28,7 @@ pub(crate) struct QueuedRead<F: Files> {
     notify: (Arc<Inbox>, u32),
     account: Option<Account>,
     queued_at: Instant,
-    result: Mutex<Option<(Fetched<F>, Duration)>>,
+    result: Mutex<Option<(Fetched, Duration)>>,
     loading: Loading,
 }
 
@@ -42,19 +42,19 @@ impl fmt::Debug for Loading {
     }
 }
 
-impl<F: Files> QueuedRead<F> {
+impl QueuedRead {
     /// Returns whether the read may find nothing although there are records, because of its byte limit.
     pub(crate) fn may_fall_short(&self) -> bool {
         !self.at_least_one
     }
 
     /// Takes the result and the time that it has waited for the disk, if the read has finished.
-    pub(crate) fn take(&self) -> Option<(Fetched<F>, Duration)> {
+    pub(crate) fn take(&self) -> Option<(Fetched, Duration)> {
         self.result.lock().take()
     }
 
     /// Reads now if the records are cached, and otherwise on a thread that no append or cached read waits for.
-    fn start(self: Arc<Self>, partition: Arc<Partition<F>>, disks: &Disks) {
+    fn start(self: Arc<Self>, partition: Arc<Partition>, disks: &Disks) {
         let Some(prefetch) = partition.uncached(&self.asked, self.bytes_max, self.at_least_one) else {
             return self.run(&partition, disks);
         };
@@ -68,7 +68,7 @@ impl<F: Files> QueuedRead<F> {
         *self.loading.0.lock() = Some(loading);
     }
 
-    fn run(&self, partition: &Partition<F>, disks: &Disks) {
+    fn run(&self, partition: &Partition, disks: &Disks) {
         let start = disks.runtime().now().instant;
         let fetched = partition.fetch(&self.asked, self.scope, self.bytes_max, self.at_least_one);
         *self.result.lock() = Some((fetched, disks.runtime().now().instant.since(self.queued_at)));
@@ -79,9 +79,9 @@ impl<F: Files> QueuedRead<F> {
     }
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns the prefetch for a read whose lookups are not in the page cache.
-    pub(crate) fn uncached(&self, asked: &PartitionRequest, bytes_max: u32, at_least_one: bool) -> Option<Prefetch<F>> {
+    pub(crate) fn uncached(&self, asked: &PartitionRequest, bytes_max: u32, at_least_one: bool) -> Option<Prefetch> {
         if bytes_max == 0 && !at_least_one {
             return None;
         }
@@ -98,7 +98,7 @@ impl<F: Files> Partition<F> {
         bytes_max: u32,
         at_least_one: bool,
         notify: (Arc<Inbox>, u32),
-    ) -> Arc<QueuedRead<F>> {
+    ) -> Arc<QueuedRead> {
         let (account, result, loading) = (Account::current(), Mutex::new(None), Loading::default());
         let queued_at = disks.runtime().now().instant;
         let read =

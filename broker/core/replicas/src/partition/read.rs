@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::producer_state::ProducerEntry;
-use ottla_commit_log::{Files, Log, ReadError, ReadLimits, SpanOf};
+use ottla_commit_log::{Log, ReadError, ReadLimits, Span};
 use ottla_parcels::Pointer;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, Timestamp, TopicPartition, Uuid};
 use ottla_waiting::{Inbox, Seen, Ticket};
@@ -155,16 +155,16 @@ pub(crate) enum Watch {
 
 /// The result of a fetch from one partition.
 #[derive(Debug)]
-pub(crate) struct Fetched<F: Files> {
+pub(crate) struct Fetched {
     pub(crate) read: Read,
-    pub(crate) span: Option<SpanOf<F>>,
+    pub(crate) span: Option<Span>,
     /// The state to watch from for further data.
     pub(crate) seen: Seen,
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Serves a fetch that is already at the end of the log, without touching the disk. This is the most common case.
-    pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched<F>> {
+    pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched> {
         let isolation = scope.isolation;
         let appended = self.appended.seen(); // taken first, so that no later append is missed
         let (status, seen) = self.status.read_and_mark(|status, _| *status);
@@ -243,13 +243,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Reads from the partition.
-    pub(crate) fn fetch(
-        &self,
-        asked: &PartitionRequest,
-        scope: Scope,
-        bytes_max: u32,
-        at_least_one: bool,
-    ) -> Fetched<F> {
+    pub(crate) fn fetch(&self, asked: &PartitionRequest, scope: Scope, bytes_max: u32, at_least_one: bool) -> Fetched {
         let isolation = scope.isolation;
         self.log.with(|slot| {
             let appended = self.appended.seen();
@@ -331,7 +325,7 @@ impl<F: Files> Partition<F> {
             };
             let at = |offset: Offset, epoch: LeaderEpoch| ListedOffset { offset, epoch, ..ListedOffset::NOTHING };
             let knows_end = self.status().knows_end(found_end, log.high_watermark());
-            let of_record = |log: &Log<F>, found: Option<ottla_commit_log::TimestampOffset>| match found {
+            let of_record = |log: &Log, found: Option<ottla_commit_log::TimestampOffset>| match found {
                 Some(found) if found.offset < end => Ok(ListedOffset {
                     offset: found.offset,
                     timestamp: found.timestamp,
@@ -412,24 +406,20 @@ impl PartitionStatus {
 
 /// Returns the largest epoch not above `epoch` in the log of the leader of `current`, with its end offset. An epoch
 /// that left no records here ended before this leader began.
-pub(super) fn end_of_epoch<F: Files>(
-    log: &Log<F>,
-    epoch: LeaderEpoch,
-    current: LeaderEpoch,
-) -> Option<(LeaderEpoch, Offset)> {
+pub(super) fn end_of_epoch(log: &Log, epoch: LeaderEpoch, current: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
     let is_known = LeaderEpoch(0) <= epoch && epoch <= current;
     let latest = || log.last_epoch().unwrap_or(epoch);
     log.epoch_end_offset(epoch).or_else(|| is_known.then(|| (latest(), log.log_end())))
 }
 
-fn read<F: Files>(
-    log: &mut Log<F>,
+fn read(
+    log: &mut Log,
     current: LeaderEpoch,
     asked: &PartitionRequest,
     isolation: Isolation,
     bytes_max: u32,
     at_least_one: bool,
-) -> Result<(Read, Option<SpanOf<F>>), ReadError> {
+) -> Result<(Read, Option<Span>), ReadError> {
     let last_stable = log.last_stable_offset();
     let mut told =
         Read { high_watermark: log.high_watermark(), last_stable, log_start: log.partition_start(), ..Read::default() };

@@ -3,9 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{
-    AppendError, Descriptor, FileError, Files, Log, LogCopy, ReadError, ReadLimits, Replaced, Span, SpanOf,
-};
+use ottla_commit_log::{AppendError, FileError, Log, LogCopy, ReadError, ReadLimits, Replaced, Span};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Uuid};
 
 use super::read::end_of_epoch;
@@ -42,11 +40,7 @@ pub(crate) enum NotRelocated {
 }
 
 /// Returns the next step for a copy that ends at `end` with a record of `epoch`.
-fn lacking<F: Files>(
-    log: &mut Log<F>,
-    (epoch, end): (LeaderEpoch, Offset),
-    bytes_max: u32,
-) -> Result<Lacking<SpanOf<F>>, ReadError> {
+fn lacking(log: &mut Log, (epoch, end): (LeaderEpoch, Offset), bytes_max: u32) -> Result<Lacking<Span>, ReadError> {
     if epoch != LeaderEpoch::NONE {
         match end_of_epoch(log, epoch, LeaderEpoch(i32::MAX)) {
             Some((known, known_end)) if known < epoch || known_end < end => return Ok(Lacking::Cut(known, known_end)),
@@ -61,7 +55,7 @@ fn lacking<F: Files>(
     Ok(log.read(end, limits)?.map_or(Lacking::Nothing, Lacking::Records))
 }
 
-impl<D: Descriptor> Lacking<Span<D>> {
+impl Lacking<Span> {
     fn read(self) -> Result<Lacking<Vec<u8>>, FileError> {
         Ok(match self {
             Lacking::Nothing => Lacking::Nothing,
@@ -73,12 +67,12 @@ impl<D: Descriptor> Lacking<Span<D>> {
 }
 
 /// Returns the last epoch and the end offset of a copy, for [`Partition::lacking`].
-pub(crate) fn end_of<F: Files>(copy: &Log<F>) -> (LeaderEpoch, Offset) {
+pub(crate) fn end_of(copy: &Log) -> (LeaderEpoch, Offset) {
     (copy.epochs().latest().map_or(LeaderEpoch::NONE, |latest| latest.epoch), copy.log_end())
 }
 
 /// Applies a step to a copy.
-pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>, now: Now) -> Result<(), AppendError> {
+pub(crate) fn follow(copy: &mut LogCopy, lacking: &Lacking<Vec<u8>>, now: Now) -> Result<(), AppendError> {
     match lacking {
         Lacking::Nothing => {}
         Lacking::Records(records) => copy.append(records, now)?,
@@ -91,7 +85,7 @@ pub(crate) fn follow<F: Files>(copy: &mut LogCopy<F>, lacking: &Lacking<Vec<u8>>
     Ok(())
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Reads the next step for a copy. May block on the disk.
     pub(crate) fn lacking(&self, end: (LeaderEpoch, Offset), bytes_max: u32) -> Result<Lacking<Vec<u8>>, NotRelocated> {
         let found = self.with_log(|log| {
@@ -120,8 +114,8 @@ impl<F: Files> Partition<F> {
     /// should be small. The syncs take 4 ms on an idle SSD and 36 ms on a saturated one.
     pub(crate) fn relocate(
         &self,
-        mut copy: LogCopy<F>,
-        to: &Arc<Directory<F>>,
+        mut copy: LogCopy,
+        to: &Arc<Directory>,
         unique: Uuid,
         now: Now,
     ) -> Result<Replaced, NotRelocated> {

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{FileError, Files, Log};
+use ottla_commit_log::{FileError, Log};
 use ottla_vocabulary::Now;
 use ottla_waiting::{Disks, Woken};
 
 use super::{LogState, Partition};
 use crate::agenda::Chore;
 
-impl<F: Files> Partition<F> {
-    pub(super) fn schedule_repair(&self, log: &Log<F>) {
+impl Partition {
+    pub(super) fn schedule_repair(&self, log: &Log) {
         if log.failure().is_some() {
             self.schedule(Chore::Repair);
         }
@@ -43,7 +43,7 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    fn reopen(&self, state: &mut LogState<F>, now: Now) -> Result<Woken, FileError> {
+    fn reopen(&self, state: &mut LogState, now: Now) -> Result<Woken, FileError> {
         let directory = self.directory();
         let recovery_points = directory.recovery_points.as_ref().expect("the directory of an open log was opened");
         recovery_points.reopen(&self.name, &mut state.log, now)?;

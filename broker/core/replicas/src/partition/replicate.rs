@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{AppendError, Files, Log};
+use ottla_commit_log::{AppendError, Log};
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
 use ottla_waiting::{BoxFuture, Disks, Seen, Work};
@@ -45,7 +45,7 @@ impl Copied<'_> {
 }
 
 /// The follower's side.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns what to fetch from this leader; `None` if another broker leads, or the log cannot be written now.
     pub(crate) fn wanted(&self, leader: NodeId) -> Option<Wanted> {
         let is_taking = self.is_taking(); // read first, or the status could be from before that work
@@ -167,7 +167,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// The leader's side.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark. The follower
     /// has caught up when it reaches `offered_end` or the log end.
     pub(crate) fn on_follower(
@@ -244,7 +244,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// Returns where the log diverges from the leader's, given the end of an epoch in the leader's log.
-pub(super) fn divergence_point<F: Files>(log: &Log<F>, (epoch, end): (LeaderEpoch, Offset)) -> Offset {
+pub(super) fn divergence_point(log: &Log, (epoch, end): (LeaderEpoch, Offset)) -> Offset {
     match log.epoch_end_offset(epoch) {
         Some((ours, our_end)) if ours != epoch => our_end,
         Some((_, our_end)) => our_end.min(end),

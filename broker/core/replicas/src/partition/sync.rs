@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{FileError, Files, FlushOutcome, FlushWork, Log};
+use ottla_commit_log::{FileError, FlushOutcome, FlushWork, Log};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
 use ottla_waiting::{Disks, Woken, Work};
 use ottla_wire::ErrorCode;
@@ -11,9 +11,9 @@ use ottla_wire::ErrorCode;
 use super::{Partition, PartitionStatus, Phase};
 use crate::agenda::Chore;
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns whether so many records are unsynced that the next acknowledgement must wait for a sync.
-    pub(super) fn is_sync_due(&self, log: &Log<F>) -> bool {
+    pub(super) fn is_sync_due(&self, log: &Log) -> bool {
         let unsynced = log.log_end().0 - log.recovery_point().0;
         0 < unsynced && self.settings.load().flush_messages <= unsynced && log.failure().is_none()
     }
@@ -70,10 +70,7 @@ impl<F: Files> Partition<F> {
     }
 
     /// Syncs the log up to its end without holding its lock. Returns whether another sync is already due.
-    fn flush(
-        &self,
-        begin: impl FnOnce(&mut Log<F>) -> Result<Option<FlushWork<F>>, FileError>,
-    ) -> Result<bool, FileError> {
+    fn flush(&self, begin: impl FnOnce(&mut Log) -> Result<Option<FlushWork>, FileError>) -> Result<bool, FileError> {
         let (begun, since) = self.log.with(|slot| {
             let Some(state) = slot else { return (Ok(None), None) };
             state.rolled = false;

@@ -12,13 +12,13 @@ use ottla_waiting::simulation::Simulated;
 use super::*;
 use crate::testing::lone_partition;
 
-fn open(folder: &Path) -> (Simulated, Disks, Arc<Partition<ottla_disk::Disk>>) {
+fn open(folder: &Path) -> (Simulated, Disks, Arc<Partition>) {
     let runtime = Simulated::new(1);
     let text = "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\
                 controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:9093\n";
     let (config, _) = BrokerConfig::load(&Properties::parse(text).unwrap()).unwrap();
     let name = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
-    let partition = lone_partition(ottla_disk::Disk::new(64), folder, &config, name, runtime.now());
+    let partition = lone_partition(Arc::new(ottla_disk::Disk::new(64)), folder, &config, name, runtime.now());
     (runtime.clone(), Disks::new(Arc::new(runtime)), partition)
 }
 

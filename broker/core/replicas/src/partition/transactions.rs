@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_commit_log::producer_state::{ProducerEntry, ProducerState};
-use ottla_commit_log::{Files, NewBatch, Origin};
+use ottla_commit_log::{NewBatch, Origin};
 use ottla_records::control::control_batch;
 use ottla_records::{BatchHeader, BatchOptions, BatchView, ControlRecordType, EndTransactionMarker, TimestampType};
 use ottla_transactions::{Outcome, Producer, TransactionVersion};
@@ -176,7 +176,7 @@ pub struct FirstBatch {
     pub version: TransactionVersion,
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Returns the condition for appending a transactional batch. With a guard, the coordinator must be asked first.
     ///
     /// # Errors

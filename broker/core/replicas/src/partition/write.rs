@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, Log, NewBatch, Origin, ProducerRefusal};
+use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Log, NewBatch, Origin, ProducerRefusal};
 use ottla_records::validate::Problem;
 use ottla_records::{
     BatchError, BatchHeader, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_import,
@@ -129,12 +129,12 @@ pub struct Appended {
     pub led_since: LeaderEpoch,
 }
 
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Validates and appends a producer's batch. Returns `None` if it has an unknown schema id, unless the schemas were
     /// read for this batch.
     pub(crate) fn produce(
         self: &Arc<Self>,
-        replicas: &Arc<Replicas<F>>,
+        replicas: &Arc<Replicas>,
         bytes: &[u8],
         options: &ProduceOptions,
         has_read_schemas: bool,
@@ -301,7 +301,7 @@ impl<F: Files> Partition<F> {
     /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another broker.
     fn check_opened(
         &self,
-        log: &Log<F>,
+        log: &Log,
         header: &BatchHeader,
         FromClient { refused_openings: refused, is_routed, relayed, .. }: FromClient<'_>,
         (role, acks): (Role, Acks),
@@ -339,10 +339,10 @@ impl<F: Files> Partition<F> {
     }
 
     /// Runs a function that may advance the log start, and publishes the new start before the log is unlocked.
-    pub(crate) fn trim<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
+    pub(crate) fn trim<T>(&self, act: impl FnOnce(&mut Log) -> T) -> Option<T> {
         let (result, woken) = self.log.with(|slot| {
             let state = slot.as_mut()?;
-            let starts = |log: &Log<F>| (log.partition_start(), log.log_start());
+            let starts = |log: &Log| (log.partition_start(), log.log_start());
             let before = starts(&state.log);
             let result = act(&mut state.log);
             let shown = (before != starts(&state.log)).then(|| self.show(state).1);
@@ -393,7 +393,7 @@ impl<F: Files> Partition<F> {
 }
 
 /// Disk errors.
-impl<F: Files> Partition<F> {
+impl Partition {
     /// Fails if the log directory is offline.
     fn check_writable(&self) -> Result<(), ErrorCode> {
         self.directory().health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{Checkpoint, FileError, FileOperation, Files, Log, LogPositions, past_incarnations};
+use ottla_commit_log::{Checkpoint, FileError, FileOperation, Log, LogPositions, past_incarnations};
 use ottla_vocabulary::{BrokerEpoch, TopicPartition};
 use ottla_waiting::{BoxFuture, Team, Work, all};
 
@@ -29,7 +29,7 @@ impl ClosedLogs {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Prevents any further partition from being created.
     pub fn refuse_more(&self) {
         self.is_closing.store(true, Ordering::Release);
@@ -75,7 +75,7 @@ impl<F: Files> Replicas<F> {
         let team = Team::new(&self.disks, directory.disk, self.view.config().log.recovery_threads);
         // Logs may still be queued for creation or deletion.
         self.disks.later(directory.disk, Work::Arrange, || ()).await;
-        let begin = |partition: Arc<Partition<F>>| (partition.name.clone(), partition.close().map(Log::begin_close));
+        let begin = |partition: Arc<Partition>| (partition.name.clone(), partition.close().map(Log::begin_close));
         let (mut closed, mut closing) = (ClosedLogs::default(), Vec::new());
         for (name, begun) in Arc::clone(&team).map(self.of_directory(place), begin).await {
             match begun {
@@ -128,7 +128,7 @@ impl<F: Files> Replicas<F> {
         for place in self.opened_directories() {
             let (files, path) = (self.files.clone(), self.directories[place].path.clone());
             self.disks.queue(self.directories[place].disk, Work::Arrange, move || {
-                let _refused = past_incarnations::forget(&files, &path);
+                let _refused = past_incarnations::forget(&*files, &path);
             });
         }
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::layout::stray_folder;
-use ottla_commit_log::{FileError, Files, FoundLog, Log, LogDirectory};
+use ottla_commit_log::{FileError, FoundLog, Log, LogDirectory};
 use ottla_controller::metadata_partition;
 use ottla_vocabulary::{TopicId, TopicPartition};
 use ottla_waiting::{Team, Work};
@@ -16,19 +16,19 @@ use super::Replicas;
 use crate::partition::{Partition, Phase};
 
 /// A partition's log after its folder was looked for.
-enum Located<F: Files> {
+enum Located {
     /// The log existed at startup, and may need a long recovery.
-    Found(FoundLog<F>),
-    Created(Box<Log<F>>),
+    Found(FoundLog),
+    Created(Box<Log>),
 }
 
-impl<F: Files> Replicas<F> {
-    pub(super) fn queue_open(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
+impl Replicas {
+    pub(super) fn queue_open(self: &Arc<Self>, partition: &Arc<Partition>, topic: TopicId) {
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
         self.disks.queue(partition.disk(), Work::Arrange, move || this.open(partition, topic));
     }
 
-    fn open(self: Arc<Self>, partition: Arc<Partition<F>>, topic: TopicId) {
+    fn open(self: Arc<Self>, partition: Arc<Partition>, topic: TopicId) {
         if !partition.needs_log() {
             return;
         }
@@ -45,7 +45,7 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    fn recover(&self, partition: &Partition<F>, log: FoundLog<F>) {
+    fn recover(&self, partition: &Partition, log: FoundLog) {
         partition.open_with(|| {
             let settings = Arc::clone(&partition.settings.load().log);
             let (log, recovery) = log.open(settings, self.disks.runtime().now())?;
@@ -64,10 +64,10 @@ impl<F: Files> Replicas<F> {
     /// Finds a partition's log if the directory has it, and creates it otherwise.
     fn locate(
         &self,
-        directory: &mut LogDirectory<F>,
-        partition: &Partition<F>,
+        directory: &mut LogDirectory,
+        partition: &Partition,
         topic: TopicId,
-    ) -> Result<Located<F>, FileError> {
+    ) -> Result<Located, FileError> {
         let name = &partition.name;
         let is_there = self.files.facts(&directory.path().join(name.to_string()))?.is_some();
         if is_there && directory.has_found(name, topic) {
@@ -108,7 +108,7 @@ impl<F: Files> Replicas<F> {
         self.files.rename(&folder, &stray)
     }
 
-    pub(super) fn delete_files(self: &Arc<Self>, partition: &Partition<F>, topic: TopicId) {
+    pub(super) fn delete_files(self: &Arc<Self>, partition: &Partition, topic: TopicId) {
         let (log, unique) = (partition.close(), self.entropy.uuid());
         let directory = partition.directory();
         let deleted = directory.files.with(|files| {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use ottla_commit_log::layout::UNREPORTED;
-use ottla_commit_log::{FileError, Files, Log};
+use ottla_commit_log::{FileError, Log};
 use ottla_vocabulary::{Offset, TopicPartition};
 use ottla_waiting::{Disk, Work};
 
@@ -28,7 +28,7 @@ impl Held {
     }
 }
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns the partitions whose logs this broker still has, or may have in a directory that it could not open. Returns
     /// `None` after [`Replicas::on_registered`].
     pub fn held(&self) -> Option<BTreeSet<TopicPartition>> {
@@ -63,7 +63,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Marks a log that was created before the registration. If this process ends first, the next one finds the folder.
-    pub(super) fn on_created(&self, partition: &Partition<F>, log: &Log<F>) -> Result<(), FileError> {
+    pub(super) fn on_created(&self, partition: &Partition, log: &Log) -> Result<(), FileError> {
         if self.held.with(|held| held.is_some()) {
             self.files.create(&log.folder().join(UNREPORTED))?;
             self.note_unreported(partition, log);
@@ -72,12 +72,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Leaves a log out of the list if it was found without any of its records.
-    pub(super) fn on_recovered(
-        &self,
-        partition: &Partition<F>,
-        log: &Log<F>,
-        lost_synced: bool,
-    ) -> Result<(), FileError> {
+    pub(super) fn on_recovered(&self, partition: &Partition, log: &Log, lost_synced: bool) -> Result<(), FileError> {
         let is_marked = || self.files.facts(&log.folder().join(UNREPORTED)).map(|mark| mark.is_some());
         if (lost_synced && log.log_start() == log.log_end()) || (log.log_end() == Offset::ZERO && is_marked()?) {
             self.note_unreported(partition, log);
@@ -85,7 +80,7 @@ impl<F: Files> Replicas<F> {
         Ok(())
     }
 
-    fn note_unreported(&self, partition: &Partition<F>, log: &Log<F>) {
+    fn note_unreported(&self, partition: &Partition, log: &Log) {
         let mark = (partition.disk(), log.folder().join(UNREPORTED));
         self.held.with(|held| {
             if let Some(held) = held {

@@ -2,7 +2,6 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 
 use super::Replicas;
@@ -14,7 +13,7 @@ const FULL_PERCENTS: [u8; 2] = [80, 90];
 /// A full directory is avoided only in favor of one that is emptier by this many points, as the controller does for brokers.
 const EMPTIER_PERCENT_MIN: u8 = 5;
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Returns how full the emptiest directory is that takes new replicas, if that can be measured.
     pub fn used_percent(&self) -> Option<u8> {
         let config = self.view.config();
@@ -48,7 +47,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Returns whether a directory has failed, is cordoned, and has been emptied.
-    fn objections(&self, directory: &Directory<F>, config: &BrokerConfig) -> [bool; 3] {
+    fn objections(&self, directory: &Directory, config: &BrokerConfig) -> [bool; 3] {
         let is_emptied = config.ottla.emptied.has_directory(self.own, &directory.path);
         [directory.failure().is_some(), directory.is_cordoned(config), is_emptied]
     }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_vocabulary::{Map, PartitionIndex, TopicId};
 use parking_lot::RwLock;
 
@@ -14,31 +13,31 @@ const SHARDS: usize = 256;
 type Key = (TopicId, PartitionIndex);
 
 /// The partitions by topic id and index.
-pub(super) struct Table<F: Files>(Vec<Shard<F>>);
+pub(super) struct Table(Vec<Shard>);
 
 /// Aligned, so that two shards never share a cache line.
 #[repr(align(128))]
-struct Shard<F: Files>(RwLock<Map<Key, Arc<Partition<F>>>>);
+struct Shard(RwLock<Map<Key, Arc<Partition>>>);
 
-impl<F: Files> Table<F> {
-    pub(super) fn new() -> Table<F> {
+impl Table {
+    pub(super) fn new() -> Table {
         Table((0..SHARDS).map(|_| Shard(RwLock::default())).collect())
     }
 
-    pub(super) fn get(&self, key: Key) -> Option<Arc<Partition<F>>> {
+    pub(super) fn get(&self, key: Key) -> Option<Arc<Partition>> {
         self.shard(key).read().get(&key).cloned()
     }
 
-    pub(super) fn insert(&self, key: Key, partition: Arc<Partition<F>>) {
+    pub(super) fn insert(&self, key: Key, partition: Arc<Partition>) {
         self.shard(key).write().insert(key, partition);
     }
 
-    pub(super) fn remove(&self, key: Key) -> Option<Arc<Partition<F>>> {
+    pub(super) fn remove(&self, key: Key) -> Option<Arc<Partition>> {
         self.shard(key).write().remove(&key)
     }
 
     /// Maps and filters the partitions. `select` must not use the table.
-    pub(super) fn select<T>(&self, mut select: impl FnMut(TopicId, &Arc<Partition<F>>) -> Option<T>) -> Vec<T> {
+    pub(super) fn select<T>(&self, mut select: impl FnMut(TopicId, &Arc<Partition>) -> Option<T>) -> Vec<T> {
         let mut selected = Vec::new();
         for shard in &self.0 {
             selected.extend(shard.0.read().iter().filter_map(|((topic, _), partition)| select(*topic, partition)));
@@ -47,7 +46,7 @@ impl<F: Files> Table<F> {
     }
 
     /// Topic ids are random, and the partitions of one topic take consecutive shards.
-    fn shard(&self, (topic, index): Key) -> &RwLock<Map<Key, Arc<Partition<F>>>> {
+    fn shard(&self, (topic, index): Key) -> &RwLock<Map<Key, Arc<Partition>>> {
         &self.0[usize::from(topic.0.0[15]).wrapping_add(index.0 as usize) % SHARDS].0
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
-use ottla_commit_log::{Files, LogFile};
+use ottla_commit_log::Descriptor;
 use ottla_records::BatchHeader;
 use ottla_tiering::Index;
 use ottla_vocabulary::{Duration, Instant};
@@ -42,23 +42,23 @@ impl Miss {
 
 /// The outcome of a load.
 #[derive(Clone)]
-pub(super) enum Loaded<F: Files> {
-    Chunk(Arc<CachedChunk<F>>),
+pub(super) enum Loaded {
+    Chunk(Arc<CachedChunk>),
     Index(Arc<Index>),
     /// It failed, or it was a listing. The entry delays the next attempt.
     Nothing,
 }
 
-pub(super) struct CachedChunk<F: Files> {
-    pub(super) file: <F::File as LogFile>::Descriptor,
+pub(super) struct CachedChunk {
+    pub(super) file: Arc<dyn Descriptor>,
     pub(super) headers: Vec<BatchHeader>,
     /// The position of each batch, and then the file's length.
     pub(super) positions: Vec<u32>,
 }
 
-pub(super) struct Cache<F: Files> {
+pub(super) struct Cache {
     bytes_max: u64,
-    entries: BTreeMap<String, Entry<F>>,
+    entries: BTreeMap<String, Entry>,
     /// The running loads, each with its expected share.
     loading: BTreeMap<String, u64>,
     waiters: Vec<(Weak<Inbox>, u32)>,
@@ -66,8 +66,8 @@ pub(super) struct Cache<F: Files> {
     waiting: BTreeSet<(usize, u32)>,
 }
 
-struct Entry<F: Files> {
-    loaded: Loaded<F>,
+struct Entry {
+    loaded: Loaded,
     share: u64,
     used: Instant,
     /// Its last reader has moved on, so it is evicted first.
@@ -77,8 +77,8 @@ struct Entry<F: Files> {
 /// The sum of the shares in a full cache.
 const FULL: u64 = 1 << 20;
 
-impl<F: Files> Cache<F> {
-    pub(super) fn new(bytes_max: u64) -> Cache<F> {
+impl Cache {
+    pub(super) fn new(bytes_max: u64) -> Cache {
         Cache {
             bytes_max,
             entries: BTreeMap::new(),
@@ -105,7 +105,7 @@ impl<F: Files> Cache<F> {
         disk.max(memory).clamp(FULL / ENTRIES_MAX, FULL / 4)
     }
 
-    fn get(&mut self, key: &str, now: Instant) -> Option<Loaded<F>> {
+    fn get(&mut self, key: &str, now: Instant) -> Option<Loaded> {
         let entry = self.entries.get_mut(key)?;
         if matches!(entry.loaded, Loaded::Nothing) {
             return (now < entry.used + RETRY).then_some(Loaded::Nothing);
@@ -121,7 +121,7 @@ impl<F: Files> Cache<F> {
     }
 
     /// Stores the outcome of a load, and returns the evicted entries.
-    fn insert(&mut self, key: String, loaded: Loaded<F>, now: Instant) -> Vec<Entry<F>> {
+    fn insert(&mut self, key: String, loaded: Loaded, now: Instant) -> Vec<Entry> {
         let share = match &loaded {
             Loaded::Chunk(chunk) => self.share(chunk.positions[chunk.headers.len()], size_of_val(&*chunk.headers)),
             Loaded::Index(index) => self.share(0, index.memory_bytes()),
@@ -138,17 +138,17 @@ impl<F: Files> Cache<F> {
     }
 }
 
-impl<F: Files> Tiered<F> {
+impl Tiered {
     /// Looks up an object of some size on the disk, and loads it if needed. Without `notify`, this reads ahead.
     pub(super) fn cached<L>(
         &self,
         key: String,
         bytes: u32,
         notify: Option<Notify<'_>>,
-        load: impl FnOnce(Tiered<F>) -> L,
-    ) -> Result<Loaded<F>, Miss>
+        load: impl FnOnce(Tiered) -> L,
+    ) -> Result<Loaded, Miss>
     where
-        L: Future<Output = Result<Loaded<F>, Failure>> + Send + 'static,
+        L: Future<Output = Result<Loaded, Failure>> + Send + 'static,
     {
         let (now, reads_max) = (self.tier.now().instant, self.tier.config(|config| config.reads_max));
         let mut cache = self.tier.cache.lock();
@@ -172,7 +172,7 @@ impl<F: Files> Tiered<F> {
         Err(Miss::Loading)
     }
 
-    fn on_loaded(&self, key: String, loaded: Result<Loaded<F>, Failure>) {
+    fn on_loaded(&self, key: String, loaded: Result<Loaded, Failure>) {
         let loaded = loaded.inspect_err(|failure| self.report("read from", failure)).unwrap_or(Loaded::Nothing);
         let now = self.tier.now().instant;
         let mut cache = self.tier.cache.lock();

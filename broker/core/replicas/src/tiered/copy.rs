@@ -3,7 +3,7 @@
 //! An interrupted copy needs no cleaning up. The next attempt writes the same objects again.
 
 use ottla_commit_log::offload::{LocalSegment, crc};
-use ottla_commit_log::{Files, Log, ReadLimits};
+use ottla_commit_log::{Log, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, stored_batches};
 use ottla_tiering::{Chunk, Index, Lineage, Retention, Run, Segment};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
@@ -14,7 +14,7 @@ use super::{Failure, Tiered};
 /// How many chunks of a partition are in memory and in flight at a time.
 const CHUNKS_AT_ONCE: usize = 2;
 
-impl<F: Files> Tiered<F> {
+impl Tiered {
     /// Copies the next segment as the leader of an epoch, and returns whether there was one.
     pub(super) async fn copy_next(&self, epoch: LeaderEpoch) -> Result<bool, Failure> {
         let next = self.on_disk(|this| this.with_log(|log| this.decide_copy(log))).await?;
@@ -44,7 +44,7 @@ impl<F: Files> Tiered<F> {
     }
 
     /// Returns the next run that is due, the time of its segment, and its index without the chunks.
-    fn decide_copy(&self, log: &mut Log<F>) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
+    fn decide_copy(&self, log: &mut Log) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
         let Some(from) = self.partition.first_unstored(log) else { return Ok(None) };
         let Some(segment) = log.local_segment(from)? else { return Ok(None) };
         let end = segment.offsets.end;

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Files;
 use ottla_peers::PeerError;
 use ottla_tiering::{Lineage, Segment};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
@@ -19,9 +18,9 @@ use crate::replicas::Replicas;
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Handles OFFSET_MOVED_TO_TIERED_STORAGE in the background. `start` is the leader's log start offset.
-    pub(crate) fn skip_offloaded(self: &Arc<Self>, partition: &Arc<Partition<F>>, asked: Wanted, start: Offset) {
+    pub(crate) fn skip_offloaded(self: &Arc<Self>, partition: &Arc<Partition>, asked: Wanted, start: Offset) {
         // With metadata that lags behind the leader's, the next round would take the topic for disabled.
         let tiered = Tiered::of(partition).filter(|_| partition.settings.load().tiering.is_enabled);
         let Some(tiered) = tiered.filter(|one| !one.remote.is_skipping.swap(true, Ordering::AcqRel)) else { return };
@@ -35,7 +34,7 @@ impl<F: Files> Replicas<F> {
         }));
     }
 
-    async fn try_skip(&self, tiered: &Tiered<F>, asked: Wanted, start: Offset) -> Result<(), Failure> {
+    async fn try_skip(&self, tiered: &Tiered, asked: Wanted, start: Offset) -> Result<(), Failure> {
         let (remote, partition) = (&tiered.remote, &tiered.partition);
         let (local_start, _) = self.ask_leader(partition, asked.leader_epoch, EARLIEST_LOCAL).await?;
         let (last, epoch) = self.ask_leader(partition, asked.leader_epoch, LATEST_TIERED).await?;
@@ -59,7 +58,7 @@ impl<F: Files> Replicas<F> {
 
     async fn ask_leader(
         &self,
-        partition: &Partition<F>,
+        partition: &Partition,
         epoch: LeaderEpoch,
         timestamp: i64,
     ) -> Result<(Offset, LeaderEpoch), PeerError> {

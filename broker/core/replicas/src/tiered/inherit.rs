@@ -4,8 +4,8 @@
 //! A leader indexes them from the newest to the oldest, because an index also lists the transactions that were aborted
 //! after its segment. All progress is in the store, so the next leader continues there.
 
+use ottla_commit_log::AbortedTransaction;
 use ottla_commit_log::offload::Offloaded;
-use ottla_commit_log::{AbortedTransaction, Files};
 use ottla_tiering::plugin::{self, INDEXES, Indexes, LOG, Listed, MANIFEST, Manifest, Source};
 use ottla_tiering::{Chunk, Index, Lineage, Run};
 use ottla_vocabulary::{LeaderEpoch, Offset};
@@ -18,7 +18,7 @@ use super::{Failure, Tiered};
 /// The most segments that one turn indexes, so that other partitions get theirs.
 const SEGMENTS_MAX: usize = 64;
 
-impl<F: Files> Tiered<F> {
+impl Tiered {
     /// Indexes some of the plug-in's segments as the leader of an epoch, and returns whether more are waiting.
     pub(super) async fn inherit(&self, epoch: LeaderEpoch) -> Result<bool, Failure> {
         if *self.remote.inherited_in.lock() == Some(epoch) {
@@ -71,9 +71,8 @@ impl<F: Files> Tiered<F> {
         let Some(end) = runs.last().map(|last| last.end) else { return Ok(false) };
         let (key, described) = (self.plugin_key(name, INDEXES), manifest.clone());
         let bytes = tier.store.get(&key).await?;
-        let parse = move |_: &Tiered<F>| {
-            bytes.and_then(|bytes| Indexes::parse(&described, &bytes)).ok_or(Failure::Damaged(key))
-        };
+        let parse =
+            move |_: &Tiered| bytes.and_then(|bytes| Indexes::parse(&described, &bytes)).ok_or(Failure::Damaged(key));
         let mut indexes = self.on_disk(parse).await?;
         // The log may have lost the rest of the segment, with its markers.
         indexes.aborted.retain(|one| one.last_offset < end);

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_commit_log::offload::crc;
-use ottla_commit_log::{AbortedTransaction, Files, LogFile, ReadLimits, Span, SpanOf};
+use ottla_commit_log::{AbortedTransaction, ReadLimits, Span};
 use ottla_records::{BatchHeader, stored_batches};
 use ottla_tiering::{Chunk, Index, Lineage, Piece, Run, Segment};
 use ottla_vocabulary::Offset;
@@ -18,14 +18,14 @@ use super::{Failure, Miss, Notify, Tiered};
 const CHUNKS_AHEAD_MAX: u64 = 32;
 
 /// Consecutive batches of a cached chunk; at least one.
-pub(crate) struct Batches<F: Files> {
-    pub(crate) span: SpanOf<F>,
-    chunk: Arc<CachedChunk<F>>,
+pub(crate) struct Batches {
+    pub(crate) span: Span,
+    chunk: Arc<CachedChunk>,
     places: Range<usize>,
     index: Arc<Index>,
 }
 
-impl<F: Files> Batches<F> {
+impl Batches {
     pub(crate) fn headers(&self) -> &[BatchHeader] {
         &self.chunk.headers[self.places.clone()]
     }
@@ -37,14 +37,9 @@ impl<F: Files> Batches<F> {
     }
 }
 
-impl<F: Files> Tiered<F> {
+impl Tiered {
     /// Returns the batches from an offloaded offset on, or `None` if there are none within the limits.
-    pub(crate) fn read(
-        &self,
-        offset: Offset,
-        limits: ReadLimits,
-        notify: Notify<'_>,
-    ) -> Result<Option<Batches<F>>, Miss> {
+    pub(crate) fn read(&self, offset: Offset, limits: ReadLimits, notify: Notify<'_>) -> Result<Option<Batches>, Miss> {
         if limits.bytes_max == 0 && !limits.at_least_one {
             return Ok(None);
         }
@@ -126,7 +121,7 @@ impl<F: Files> Tiered<F> {
         index: &Arc<Index>,
         chunk: Chunk,
         notify: Option<Notify<'_>>,
-    ) -> Result<Arc<CachedChunk<F>>, Miss> {
+    ) -> Result<Arc<CachedChunk>, Miss> {
         let index = Arc::clone(index);
         let loaded = self.cached(self.remote.folder.chunk(run, &chunk), chunk.bytes, notify, |this| async move {
             let (tier, key) = (Arc::clone(&this.tier), this.remote.folder.chunk(run, &chunk));
@@ -146,7 +141,7 @@ impl<F: Files> Tiered<F> {
     }
 
     /// Writes a chunk to the partition's disk. If a crash leaves the file's name behind, the next start removes it.
-    fn save(&self, name: &str, bytes: &[u8]) -> Result<CachedChunk<F>, Failure> {
+    fn save(&self, name: &str, bytes: &[u8]) -> Result<CachedChunk, Failure> {
         let (mut headers, mut positions) = (Vec::new(), vec![0]);
         for batch in stored_batches(bytes) {
             let header = *batch.map_err(|_| Failure::Damaged(format!("a batch of chunk {name}")))?.header();

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_commit_log::times::first_in;
-use ottla_commit_log::{Files, Span, TimestampOffset};
+use ottla_commit_log::{Span, TimestampOffset};
 use ottla_tiering::{Lineage, Piece};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_waiting::{Inbox, Work, before};
@@ -37,9 +37,9 @@ impl Search {
     }
 
     /// Searches some offsets of a chunk. Blocks on the disk.
-    fn scan<F: Files>(
+    fn scan(
         mut self,
-        chunk: &CachedChunk<F>,
+        chunk: &CachedChunk,
         offsets: &Range<Offset>,
         record_bytes_max: i32,
     ) -> Result<Search, ErrorCode> {
@@ -64,7 +64,7 @@ impl Search {
     }
 }
 
-impl<F: Files> Tiered<F> {
+impl Tiered {
     /// Looks up a time or the highest timestamp, on the disk and in the store.
     pub(crate) async fn search(
         self,

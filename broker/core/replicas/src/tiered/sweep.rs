@@ -4,7 +4,6 @@
 //! A topic that an image lacks may also be newer than the image. So its folder has a mark with a metadata offset at
 //! which it existed, and only an image from there on proves that it was deleted.
 
-use ottla_commit_log::Files;
 use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Offset, TopicId, TopicName};
 
@@ -14,7 +13,7 @@ use crate::diskless;
 const MARK: &str = "exists";
 const INHERITED: &str = "inherited";
 
-impl<F: Files> Tier<F> {
+impl Tier {
     /// Returns a function that writes the mark of an existing topic.
     pub(super) fn mark_of(&self, topic: TopicId) -> Option<impl Fn() -> Stored<()>> {
         let image = self.view.image();

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{Files, Log};
+use ottla_commit_log::Log;
 use ottla_tiering::{Deletion, Lineage, Retention, Run};
 use ottla_vocabulary::{Instant, LeaderEpoch, Offset, Timestamp};
 use ottla_waiting::{BoxFuture, all};
@@ -19,7 +19,7 @@ use crate::replicas::Replicas;
 /// The most segments that one turn inspects while it holds the log's lock.
 const EXPIRED_MAX: usize = 1024;
 
-impl<F: Files> Replicas<F> {
+impl Replicas {
     /// Starts the tasks of tiered storage, if the broker has it.
     pub fn start_tiering(self: &Arc<Self>) {
         let Some(tier) = self.tier.clone() else { return };
@@ -69,7 +69,7 @@ impl<F: Files> Replicas<F> {
     }
 }
 
-impl<F: Files> Tiered<F> {
+impl Tiered {
     /// Does the work that is due, and returns whether more may be waiting. The steps fail separately, so a store
     /// that forbids deletions can still be filled.
     async fn take_turn(&self, wall: Option<Timestamp>) -> bool {
@@ -113,7 +113,7 @@ impl<F: Files> Tiered<F> {
     }
 
     /// Gives up the offloaded records that have expired or were deleted. Followers learn of retention from their leader.
-    fn advance_start(&self, log: &mut Log<F>, wall: Option<Timestamp>) -> Result<(), Failure> {
+    fn advance_start(&self, log: &mut Log, wall: Option<Timestamp>) -> Result<(), Failure> {
         let (catalog, settings) = (self.remote.catalog(), self.partition.settings.load());
         // A replica that was elected from outside the ISR may not know what its predecessor deleted.
         let mut start = catalog.deleted_end(&committed(log));
@@ -174,7 +174,7 @@ impl<F: Files> Tiered<F> {
         });
         let Some(expired) = expired.await? else { return Ok(()) };
         let catalog = self.remote.list().await?;
-        let offload = move |this: &Tiered<F>, log: &mut Log<F>| {
+        let offload = move |this: &Tiered, log: &mut Log| {
             // Whichever replica leads, a new follower must find a segment after which it can continue.
             let stored =
                 catalog.continuations(&committed(log), log.log_start()).next_back().map(|segment| segment.run.end);
@@ -191,7 +191,7 @@ impl<F: Files> Tiered<F> {
     /// Returns the end of the segments beyond the local retention. Rolls if the active one is among them.
     fn seal_expired(
         &self,
-        log: &mut Log<F>,
+        log: &mut Log,
         retention: Retention,
         wall: Option<Timestamp>,
     ) -> Result<Option<Offset>, Failure> {
@@ -212,6 +212,6 @@ impl<F: Files> Tiered<F> {
     }
 }
 
-pub(super) fn committed<F: Files>(log: &Log<F>) -> Lineage {
+pub(super) fn committed(log: &Log) -> Lineage {
     Lineage { epochs: log.epochs_before(log.high_watermark()), end: log.high_watermark() }
 }

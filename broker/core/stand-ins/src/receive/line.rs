@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Poll;
 
-use ottla_commit_log::Files;
 use ottla_replicas::partition::{Acks, Admission};
 use ottla_replicas::produce::{Expansion, ProduceOptions, Produced, Relayed};
 use ottla_vocabulary::{Duration, Instant, TopicPartition};
@@ -19,7 +18,7 @@ use crate::intake::Intake;
 use crate::produce::{Batch, Produce, Receipt, RequestFields};
 use crate::stand_ins::StandIns;
 
-impl<F: Files> StandIns<F> {
+impl StandIns {
     pub(super) async fn run_line(self: Arc<Self>, intake: Arc<Watched<Intake>>, connection: u32) {
         while let Some((stream, number, produce)) = intake.update(|intake| intake.pop(connection)) {
             let (produced, appending) = self.timed(self.append(&produce)).await;

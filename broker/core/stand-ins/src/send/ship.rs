@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_channel::oneshot;
-use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_parcels::Pointer;
 use ottla_vocabulary::{Duration, NodeId};
@@ -19,7 +18,7 @@ use crate::{choice, messages};
 /// download takes about this long, so a replica that does not answer delays little.
 const ANNOUNCEMENT_WAIT: Duration = Duration::from_millis(50);
 
-impl<F: Files> StandIns<F> {
+impl StandIns {
     pub(super) async fn ship_until_idle(self: Arc<Self>) {
         loop {
             self.disks.sleep(self.view.config().ottla.diskless.window).await;

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerError, Peers};
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, NodeId, Offset};
@@ -24,14 +23,14 @@ const IDLE_MAX: Duration = Duration::from_secs(30);
 /// The time for a leader's answer, besides that for its downloads.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
-struct Stream<'a, F: Files> {
-    stand_ins: &'a Arc<StandIns<F>>,
+struct Stream<'a> {
+    stand_ins: &'a Arc<StandIns>,
     leader: NodeId,
     id: StreamId,
     peers: Peers,
 }
 
-impl<F: Files> StandIns<F> {
+impl StandIns {
     /// Runs a stream until it is idle or has failed.
     pub(super) async fn run_stream(self: Arc<Self>, leader: NodeId, serial: i64) {
         let broker_epoch = self.view.broker_epoch().unwrap_or(BrokerEpoch(-1));
@@ -62,7 +61,7 @@ impl<F: Files> StandIns<F> {
     }
 }
 
-impl<F: Files> Stream<'_, F> {
+impl Stream<'_> {
     async fn deliver_until_idle(&self) -> Result<(), Refusal> {
         let StandIns { outbox, disks, replicas, .. } = &**self.stand_ins;
         let bytes_max = self.stand_ins.delivery_bytes_max();

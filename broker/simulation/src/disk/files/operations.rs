@@ -2,9 +2,13 @@
 
 use std::io::IoSlice;
 use std::ops::Range;
+use std::os::fd::BorrowedFd;
 use std::path::Path;
+use std::sync::Arc;
 
-use ottla_commit_log::{Descriptor, Entry, FileError, FileFault, FileMetadata, FileOperation, Files, LogFile};
+use ottla_commit_log::{
+    Descriptor, Entry, FileError, FileFault, FileMetadata, FileOperation, Files, HeldLock, LogFile,
+};
 use ottla_vocabulary::Timestamp;
 
 use super::{SimulatedDescriptor, SimulatedDisk, SimulatedFile, SimulatedLock};
@@ -12,14 +16,11 @@ use crate::disk::fault::Fault;
 use crate::disk::image::Name;
 
 impl Files for SimulatedDisk {
-    type File = SimulatedFile;
-    type Lock = SimulatedLock;
-
-    fn file(&self, path: &Path) -> SimulatedFile {
-        SimulatedFile { disk: self.clone(), path: path.to_owned() }
+    fn file(&self, path: &Path) -> Arc<dyn LogFile> {
+        Arc::new(SimulatedFile { disk: self.clone(), path: path.into() })
     }
 
-    fn create(&self, path: &Path) -> Result<SimulatedFile, FileError> {
+    fn create(&self, path: &Path) -> Result<Arc<dyn LogFile>, FileError> {
         self.change(FileOperation::Create, path, |state, fault| {
             let has_folder = path.parent().is_none_or(|folder| state.image.name(folder) == Some(Name::Folder));
             if !has_folder {
@@ -105,30 +106,32 @@ impl Files for SimulatedDisk {
         })
     }
 
-    fn sync_together(&self, _lock: &SimulatedLock, folders: &[&Path]) -> Result<bool, FileError> {
-        if self.state.lock().memory.is_multiple_of(2) {
-            return Ok(false); // half of all machines cannot
-        }
-        // Each step is an operation of its own, so that a fault can interrupt the call anywhere.
-        for folder in folders {
-            self.list(folder)?.iter().try_for_each(|entry| self.file(&folder.join(&entry.name)).sync())?;
-            folder.ancestors().take(2).try_for_each(|folder| self.sync_folder(folder))?;
-        }
-        Ok(true)
-    }
-
     fn memory(&self) -> Option<String> {
         Some(self.state.lock().memory.to_string())
     }
 
-    fn lock(&self, path: &Path) -> Result<SimulatedLock, FileError> {
+    fn lock(&self, path: &Path) -> Result<Box<dyn HeldLock>, FileError> {
         if self.facts(path)?.is_none() {
             self.create(path)?;
         }
         if !self.state.lock().locks.insert(path.to_owned()) {
             return Err(FileError::new(FileOperation::Lock, path, FileFault::Locked));
         }
-        Ok(SimulatedLock { disk: self.clone(), path: path.to_owned() })
+        Ok(Box::new(SimulatedLock { disk: self.clone(), path: path.to_owned() }))
+    }
+}
+
+impl HeldLock for SimulatedLock {
+    fn sync_together(&self, folders: &[&Path]) -> Result<bool, FileError> {
+        if self.disk.state.lock().memory.is_multiple_of(2) {
+            return Ok(false); // half of all machines cannot
+        }
+        // Each step is an operation of its own, so that a fault can interrupt the call anywhere.
+        for folder in folders {
+            self.disk.list(folder)?.iter().try_for_each(|entry| self.disk.file(&folder.join(&entry.name)).sync())?;
+            folder.ancestors().take(2).try_for_each(|folder| self.disk.sync_folder(folder))?;
+        }
+        Ok(true)
     }
 }
 
@@ -138,11 +141,18 @@ impl Drop for SimulatedLock {
     }
 }
 
-impl LogFile for SimulatedFile {
-    type Descriptor = SimulatedDescriptor;
+impl SimulatedFile {
+    fn open(&self) -> Result<SimulatedDescriptor, FileError> {
+        let inode = self
+            .disk
+            .look(FileOperation::Open, &self.path, |state| state.image.inode(&self.path).ok_or(FileFault::NotFound))?;
+        Ok(SimulatedDescriptor { disk: self.disk.clone(), path: self.path.clone(), inode })
+    }
+}
 
+impl LogFile for SimulatedFile {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        self.descriptor()?.read_at(position, buffer)
+        self.open()?.read_at(position, buffer)
     }
 
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
@@ -159,7 +169,7 @@ impl LogFile for SimulatedFile {
     }
 
     fn forget_cached(&self, from: u64) -> Result<(), FileError> {
-        let inode = self.descriptor()?.inode;
+        let inode = self.open()?.inode;
         self.disk.state.lock().image.forget_cached(inode, from as usize);
         Ok(())
     }
@@ -184,21 +194,18 @@ impl LogFile for SimulatedFile {
     fn unreadable(&self) -> Option<Range<u64>> {
         let state = self.disk.state.lock();
         let (path, stretch, is_known) = state.faults.spoiled.as_ref()?;
-        (*is_known && *path == self.path).then(|| stretch.clone())
+        (*is_known && *path == *self.path).then(|| stretch.clone())
     }
 
-    fn descriptor(&self) -> Result<SimulatedDescriptor, FileError> {
-        let inode = self
-            .disk
-            .look(FileOperation::Open, &self.path, |state| state.image.inode(&self.path).ok_or(FileFault::NotFound))?;
-        Ok(SimulatedDescriptor { disk: self.disk.clone(), path: self.path.clone(), inode })
+    fn descriptor(&self) -> Result<Arc<dyn Descriptor>, FileError> {
+        Ok(Arc::new(self.open()?))
     }
 }
 
 impl Descriptor for SimulatedDescriptor {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
         if let Some((path, stretch, is_known)) = &mut self.disk.state.lock().faults.spoiled
-            && *path == self.path
+            && *path == *self.path
             && stretch.start < position + buffer.len() as u64
             && position < stretch.end
         {
@@ -224,5 +231,9 @@ impl Descriptor for SimulatedDescriptor {
 
     fn sync(&self) -> Result<(), FileError> {
         self.disk.sync_inode(&self.path, |_| Some(self.inode))
+    }
+
+    fn fd(&self) -> Option<BorrowedFd<'_>> {
+        None
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use ottla_commit_log::{LogCopy, LogDirectory, NewBatch, Origin};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
-use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Offset, TopicId, Uuid};
 
 use super::{Table, Writer, settings};
@@ -13,8 +12,8 @@ use crate::check::contents;
 use crate::script::{now, partition};
 
 /// Copies all batches of the log to another directory.
-fn copy_of(table: &mut Table) -> LogCopy<SimulatedDisk> {
-    let other = LogDirectory::open(table.disk.clone(), Path::new("/other")).unwrap();
+fn copy_of(table: &mut Table) -> LogCopy {
+    let other = LogDirectory::open(Arc::new(table.disk.clone()), Path::new("/other")).unwrap();
     let begun = other.begin_copy(&partition(), TopicId(Uuid::ONE), Arc::new(settings()), Uuid([2; 16]), now(0));
     let mut copy = begun.unwrap();
     for batch in contents(&mut table.log, "copied") {

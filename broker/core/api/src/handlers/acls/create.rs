@@ -1,7 +1,6 @@
 //! CreateAcls: adds access rules. Needs Alter on the cluster.
 
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_acls::decide_create_acls;
@@ -12,12 +11,12 @@ use ottla_wire::{Budget, CreateAclsRequest, CreateAclsResponse};
 use super::refusal;
 use crate::call::{Context, Decided, Encoded, Failure, Head};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &CreateAclsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (head, count) = (context.head, request.creations.len());
     budget.charge::<(Rule, AclCreationResult<'_>)>(count)?;
     if let Some(refusal) = refusal(context, Operation::Alter) {

@@ -1,7 +1,6 @@
 //! DeleteAcls: removes the access rules that match filters. Needs Alter on the cluster.
 
 use ottla_authorization::{Code, Filter, Operation, PatternType, Permission, ResourceType, Rule};
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::delete_acls::{Selected, decide_delete_acls};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
@@ -12,12 +11,12 @@ use ottla_wire::{Budget, DeleteAclsRequest, DeleteAclsResponse, ErrorCode};
 use super::refusal;
 use crate::call::{Context, Decided, Encoded, Failure, Head, error_fields};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &DeleteAclsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (head, count) = (context.head, request.filters.len());
     budget.charge::<(Filter, DeleteAclsFilterResult<'_>)>(count)?;
     let refusal = refusal(context, Operation::Alter).or_else(|| {

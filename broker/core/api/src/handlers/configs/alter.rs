@@ -8,7 +8,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use ottla_commit_log::Files;
 use ottla_config::dynamic::{Scope, validate_dynamic_configs};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_controller::Controller;
@@ -33,12 +32,12 @@ type Checked<T> = Result<T, Refusal>;
 /// result is a `Refusal` with `ErrorCode::None`.
 pub(crate) type Sorted<T> = (Vec<(Resource, T)>, Vec<(Resource, Refusal)>);
 
-pub(crate) fn handle_incremental<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle_incremental(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (recorded, refused) = sort_incremental(context, request, budget)?;
     let decision = controller.decide(context.view.config, |cluster, _| {
         decide_incremental_alter_configs(cluster, &recorded, request.validate_only, true)
@@ -75,12 +74,12 @@ pub(crate) fn sort_incremental(
     Ok((recorded, refused))
 }
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterConfigsRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (recorded, refused) = sort(context, request, budget)?;
     let decision = controller.decide(context.view.config, |cluster, _| {
         decide_alter_configs(cluster, &recorded, request.validate_only, true)
@@ -120,13 +119,13 @@ pub(crate) fn sort(
 }
 
 /// Appends the records for the `tried` resources, and answers for both those and the refused ones.
-fn conclude<F: Files, T>(
-    controller: &mut Controller<F>,
+fn conclude<T>(
+    controller: &mut Controller,
     context: &Context<'_>,
     tried: Vec<(Resource, T)>,
     refused: Vec<(Resource, Refusal)>,
     decision: Option<Decision<Vec<Checked<()>>>>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     // Log levels need no active controller.
     if tried.is_empty() {

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_peers::network::Address;
 use ottla_quotas::Kind;
 use ottla_replicas::fetch_sessions::PartitionAnswer;
@@ -15,7 +14,7 @@ use ottla_wire::fetch_response::{
 };
 use ottla_wire::{ErrorCode, FetchResponse, Records};
 
-use crate::call::{Answer, Context, DescriptorOf, Encoded, Failure, topics};
+use crate::call::{Answer, Context, Encoded, Failure, topics};
 
 /// The first version whose responses include the current leader, the diverging epoch and the snapshot id.
 const LEADERS: i16 = 12;
@@ -32,12 +31,12 @@ pub(super) fn refuse(context: &Context<'_>, code: ErrorCode) -> Result<Encoded, 
 }
 
 /// Builds a consumer's response. The records in files are already charged to its quota, and this charges all other bytes.
-pub(super) fn answer_consumer<F: Files>(
+pub(super) fn answer_consumer(
     context: &Context<'_>,
     session_id: i32,
-    answers: Vec<PartitionAnswer<F>>,
+    answers: Vec<PartitionAnswer>,
     copied: &Copied,
-) -> Answer<DescriptorOf<F>> {
+) -> Answer {
     let answer = answer(context, FetchResponse { session_id, ..FetchResponse::default() }, answers, copied, None);
     if let (Answer::Reply(reply), Some(quota)) = (&answer, context.quota(Kind::Fetch)) {
         quota.add(reply.bytes.len() as f64, context.now.instant);
@@ -47,13 +46,13 @@ pub(super) fn answer_consumer<F: Files>(
 
 /// Builds the response, with consecutive partitions of a topic grouped. `head` has the fields that do not depend on
 /// them. `controller` is the leader of the metadata log, for fetches of that log.
-pub(super) fn answer<F: Files>(
+pub(super) fn answer(
     context: &Context<'_>,
     head: FetchResponse<'static>,
-    answers: Vec<PartitionAnswer<F>>,
+    answers: Vec<PartitionAnswer>,
     copied: &Copied,
     controller: Option<(NodeId, Address)>,
-) -> Answer<DescriptorOf<F>> {
+) -> Answer {
     let mut leaders: Vec<NodeId> = Vec::new();
     let mut responses: Vec<(TopicKey, Vec<PartitionData<'_>>)> = Vec::new();
     let mut spans = Vec::new();
@@ -105,7 +104,7 @@ pub(super) fn answer<F: Files>(
         ..head
     });
     match encoded {
-        Ok(encoded) => Answer::Reply(encoded.with_spans::<F>(spans)),
+        Ok(encoded) => Answer::Reply(encoded.with_spans(spans)),
         Err(failure) => Answer::Close(failure.close(context.head)),
     }
 }

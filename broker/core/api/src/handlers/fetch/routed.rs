@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_metadata::image::Topic;
 use ottla_peers::{PeerAnswer, PeerError};
 use ottla_replicas::fetch_sessions::{BorrowedSession, PartitionAnswer};
@@ -18,9 +17,7 @@ use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
 use super::response::{Copied, answer_consumer};
-use crate::call::{
-    Answer, Apis, Context, DescriptorOf, OwnedContext, PartitionWork, Referral, Referrals, TopicWork, topics,
-};
+use crate::call::{Answer, Apis, Context, OwnedContext, PartitionWork, Referral, Referrals, TopicWork, topics};
 
 /// The most bytes to read from one leader, unless its first batch is larger. Unlike local records, they pass through memory.
 const COPIED_BYTES_MAX: u32 = 1 << 20;
@@ -35,7 +32,7 @@ pub(super) struct Routed {
 }
 
 /// Returns whether sessions must check their partitions again, although the metadata has not changed.
-pub(super) fn has_silent_leader<F: Files>(apis: &Apis<F>) -> bool {
+pub(super) fn has_silent_leader(apis: &Apis) -> bool {
     apis.node.stand_ins.as_ref().is_some_and(|stand_ins| !stand_ins.silent_leaders().is_empty())
 }
 
@@ -45,9 +42,9 @@ impl Routed {
     }
 
     /// Fails unless this broker may serve a partition. A follower that lags would keep the consumer waiting.
-    pub(super) fn check<F: Files>(
+    pub(super) fn check(
         self,
-        apis: &Apis<F>,
+        apis: &Apis,
         context: &Context<'_>,
         id: TopicId,
         index: PartitionIndex,
@@ -69,13 +66,13 @@ impl Routed {
     }
 
     /// Builds the response, once the leaders have answered for the partitions in doubt.
-    pub(super) fn answer<F: Files>(
+    pub(super) fn answer(
         self,
-        apis: &Arc<Apis<F>>,
+        apis: &Arc<Apis>,
         context: &Context<'_>,
-        session: &BorrowedSession<F>,
-        mut answers: Vec<PartitionAnswer<F>>,
-    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+        session: &BorrowedSession,
+        mut answers: Vec<PartitionAnswer>,
+    ) -> MaybeReady<Answer> {
         let mut referrals = Referrals::new(apis, context);
         for (position, PartitionAnswer { place, read, .. }) in answers.iter_mut().enumerate() {
             let Some(topic) = topics::of_key(context, &place.topic) else { continue };
@@ -135,12 +132,7 @@ impl Referral for Routed {
 }
 
 /// Returns whether a read would reset a consumer that may take this follower for the leader.
-fn is_in_doubt<F: Files>(
-    apis: &Apis<F>,
-    context: &Context<'_>,
-    (topic, index): (&Topic, PartitionIndex),
-    read: &Read,
-) -> bool {
+fn is_in_doubt(apis: &Apis, context: &Context<'_>, (topic, index): (&Topic, PartitionIndex), read: &Read) -> bool {
     (read.code == ErrorCode::OffsetOutOfRange || read.diverging.is_some())
         && topic.partition(index).is_some_and(|partition| partition.leader != Some(context.view.node_id))
         && apis.node.stand_ins.as_ref().is_some_and(|stand_ins| stand_ins.concerns(topic.id, index))

@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::change::{Partitions, by_topic};
 use ottla_groups::consumer::describe::{DescribedMember, Description};
 use ottla_groups::consumer::request::Refusal;
@@ -19,16 +18,16 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED,
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ConsumerGroupDescribeRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (groups, asked) = describable(context, check_consumer_groups(context), &request.group_ids, budget)?;
     let operations = request.include_authorized_operations;
     if asked.is_empty() {
-        return answer(context, groups, operations, Vec::new()).map(now::<F>);
+        return answer(context, groups, operations, Vec::new()).map(now);
     }
     let questions = asked.into_iter().map(|group| (group.clone(), Request::ConsumerDescribe { group }));
     apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))

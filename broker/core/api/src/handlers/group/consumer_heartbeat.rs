@@ -4,7 +4,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
 use ottla_groups::consumer::request::{Answer, Heartbeat, JOIN, LEAVE, LEAVE_TEMPORARILY, Refusal, Resolved};
 use ottla_groups::{PatternError, Reply, Request};
@@ -21,14 +20,14 @@ const OWN_MEMBER_ID: i16 = 1;
 /// The rebalance timeout of a request that leaves it unchanged.
 const UNCHANGED: i32 = -1;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ConsumerGroupHeartbeatRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if let Err(refusal) = authorize(context, request).and_then(|()| validate(context, request)) {
-        return answer(context, Ok(refused(refusal))).map(now::<F>);
+        return answer(context, Ok(refused(refusal))).map(now);
     }
     let heartbeat = read(context, request, budget)?;
     let (this, late) = (Arc::clone(apis), OwnedContext::of(context));

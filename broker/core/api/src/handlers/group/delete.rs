@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::{Reply, Request};
 use ottla_wire::delete_groups_response::DeletableGroupResult;
 use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
@@ -10,16 +9,16 @@ use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
 use super::{GroupReply, Groups, named, partitions};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DeleteGroupsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (groups, asked) = named(context, Operation::Delete, &request.groups_names, budget)?;
     context.ensure_decided()?;
     if asked.is_empty() {
-        return answer(context, groups, Vec::new()).map(now::<F>);
+        return answer(context, groups, Vec::new()).map(now);
     }
     let (node, partition_of) = (Arc::clone(&apis.node), partitions(context.view.image));
     let questions = asked.clone().into_iter().map(move |group| (partition_of(&group), Request::Delete { group }));

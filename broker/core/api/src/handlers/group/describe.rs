@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::describe::Description;
 use ottla_groups::{Reply, Request};
 use ottla_wire::describe_groups_response::{DescribedGroup, DescribedGroupMember};
@@ -14,16 +13,16 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED,
 /// The first version in which a missing group is an error. Earlier versions report it as Dead.
 const GROUP_NOT_FOUND: i16 = 6;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DescribeGroupsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (groups, asked) = named(context, Operation::Describe, &request.groups, budget)?;
     let operations = request.include_authorized_operations;
     if asked.is_empty() {
-        return answer(context, groups, operations, Vec::new()).map(now::<F>);
+        return answer(context, groups, operations, Vec::new()).map(now);
     }
     let questions = asked.into_iter().map(|group| (group.clone(), Request::Describe { group }));
     apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::Identity;
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
@@ -11,13 +10,9 @@ use ottla_wire::{ErrorCode, HeartbeatRequest, HeartbeatResponse};
 use super::{GroupReply, may};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
-    context: &Context<'_>,
-    request: &HeartbeatRequest<'_>,
-) -> Answered<F> {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &HeartbeatRequest<'_>) -> Answered {
     if let Err(code) = may(context, Operation::Read, &request.group_id) {
-        return answer(context, Err(code)).map(now::<F>);
+        return answer(context, Err(code)).map(now);
     }
     let group = GroupId::new(&request.group_id);
     let who = Identity {

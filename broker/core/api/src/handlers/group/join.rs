@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::{Join, Joined, Protocol};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
@@ -12,16 +11,16 @@ use ottla_wire::{Budget, ErrorCode, JoinGroupRequest, JoinGroupResponse};
 use super::{GroupReply, may};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, millis, now};
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &JoinGroupRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let member = MemberId::new(&request.member_id);
     if let Err(code) = may(context, Operation::Read, &request.group_id) {
         let member = if code == ErrorCode::GroupAuthorizationFailed { MemberId::new("") } else { member };
-        return answer(context, member, Err(code)).map(now::<F>);
+        return answer(context, member, Err(code)).map(now);
     }
     budget.charge::<Protocol>(request.protocols.len())?;
     let protocols = request.protocols.iter();

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::Leaving;
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
@@ -15,14 +14,14 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 /// The first version with several members per request, each with its own result.
 const MANY_MEMBERS: i16 = 3;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &LeaveGroupRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if let Err(code) = may(context, Operation::Read, &request.group_id) {
-        return answer(context, Err(code)).map(now::<F>);
+        return answer(context, Err(code)).map(now);
     }
     let members = if context.version() < MANY_MEMBERS {
         vec![Leaving { member: MemberId::new(&request.member_id), instance: None }]

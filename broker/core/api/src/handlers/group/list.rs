@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::{Reply, Request};
 use ottla_wire::list_groups_response::ListedGroup;
 use ottla_wire::{Budget, ErrorCode, ListGroupsRequest, ListGroupsResponse};
@@ -18,12 +17,12 @@ pub(super) struct Filter {
     types: BTreeSet<String>,
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ListGroupsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     budget.charge::<String>(request.states_filter.len() + request.types_filter.len())?;
     let filter = Filter {
         // Kafka lists one state of streams groups as "NotReady", but filters for it as "not_ready".

@@ -22,7 +22,6 @@ pub(crate) mod sync;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::OFFSETS_TOPIC;
 use ottla_groups::{Reply, Request};
 use ottla_metadata::Image;
@@ -36,7 +35,7 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 /// A coordinator's reply, or why there is none: `NotCoordinator`, `CoordinatorLoadInProgress`, …
 pub(crate) type GroupReply = Result<Reply, ErrorCode>;
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Sends a request to a group's coordinator, and answers with its reply.
     fn call_group(
         self: &Arc<Self>,
@@ -44,7 +43,7 @@ impl<F: Files> Apis<F> {
         group: &GroupId,
         request: Request,
         answer: impl FnOnce(&Context<'_>, GroupReply) -> Result<Encoded, Failure> + Send + 'static,
-    ) -> Answered<F> {
+    ) -> Answered {
         let (groups, partition) = (Arc::clone(&self.node.groups), partitions(context.view.image)(group));
         Ok(self.answer_later(context, async move { groups.handle(partition, request).await }, answer))
     }
@@ -56,7 +55,7 @@ impl<F: Files> Apis<F> {
         context: &Context<'_>,
         questions: impl Iterator<Item = (GroupId, Request)> + Send + 'static,
         answer: impl FnOnce(&Context<'_>, Vec<GroupReply>) -> Result<Encoded, Failure> + Send + 'static,
-    ) -> Answered<F> {
+    ) -> Answered {
         let (groups, partition_of) = (Arc::clone(&self.node.groups), partitions(context.view.image));
         let questions = questions.map(move |(group, request)| (partition_of(&group), request));
         Ok(self.answer_later(context, async move { groups.handle_each(questions).await }, answer))

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::{Commit, Identity, OffsetCommit, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, TopicId, Uuid};
@@ -76,12 +75,12 @@ impl Offsets {
     }
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &OffsetCommitRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let mut read = Offsets::new(may(context, Operation::Read, &request.group_id), BY_ID <= context.version());
     for topic in &request.topics {
         let commits = topic.partitions.iter().map(|partition| {
@@ -97,7 +96,7 @@ pub(crate) fn handle<F: Files>(
     context.ensure_decided()?;
     let (topics, offsets) = read.finish();
     if offsets.is_empty() {
-        return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now::<F>);
+        return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now);
     }
     let group = GroupId::new(&request.group_id);
     let commit = OffsetCommit {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::Partition;
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicId};
@@ -16,14 +15,14 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 /// The request's topics, with the errors that are known without the coordinator.
 type Topics = Vec<(String, Vec<(PartitionIndex, Option<ErrorCode>)>)>;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &OffsetDeleteRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if let Err(code) = may(context, Operation::Delete, &request.group_id) {
-        return answer(context, Topics::new(), Err(code)).map(now::<F>);
+        return answer(context, Topics::new(), Err(code)).map(now);
     }
     let (mut topics, mut wanted) = (Topics::new(), Vec::new());
     for topic in &request.topics {

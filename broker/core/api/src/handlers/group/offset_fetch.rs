@@ -4,7 +4,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::{Committed, Fetched, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, TopicId, TopicName, Uuid};
@@ -59,15 +58,15 @@ struct Topic {
     partitions: Vec<PartitionIndex>,
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &OffsetFetchRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (groups, questions) = read(context, request, budget)?;
     if questions.is_empty() {
-        return answer(context, groups, Vec::new()).map(now::<F>);
+        return answer(context, groups, Vec::new()).map(now);
     }
     let require_stable = request.require_stable;
     let questions = questions.into_iter().map(move |Question { group, partitions, requester }| {

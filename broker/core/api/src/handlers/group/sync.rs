@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::request::{Identity, Sync, Synced};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
@@ -11,12 +10,12 @@ use ottla_wire::{Budget, ErrorCode, SyncGroupRequest, SyncGroupResponse};
 use super::{GroupReply, may};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &SyncGroupRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     // From version 5 on, a member must send the protocol type and name that it expects (KIP-559).
     let lacks_protocol = 5 <= context.version() && (request.protocol_type.is_none() || request.protocol_name.is_none());
     let refusal = if lacks_protocol {
@@ -25,7 +24,7 @@ pub(crate) fn handle<F: Files>(
         may(context, Operation::Read, &request.group_id)
     };
     if let Err(code) = refusal {
-        return answer(context, Err(code)).map(now::<F>);
+        return answer(context, Err(code)).map(now);
     }
     budget.charge::<(MemberId, Vec<u8>)>(request.assignments.len())?;
     let group = GroupId::new(&request.group_id);

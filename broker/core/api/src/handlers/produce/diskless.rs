@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_records::crc::crc32c_of_two;
 use ottla_replicas::produce::ProduceOptions;
 use ottla_stand_ins::{Held, RequestFields, StandIns};
@@ -26,8 +25,8 @@ type Batches<'a> = Vec<TopicWork<'a, Job<&'a [u8]>>>;
 
 /// Returns the outcomes of a request, and its weight if the next request may overlap with it. `write` does the same for
 /// the batches that are not held.
-pub(super) fn hold<'a, F: Files>(
-    stand_ins: &Arc<StandIns<F>>,
+pub(super) fn hold<'a>(
+    stand_ins: &Arc<StandIns>,
     context: &Context<'_>,
     mut topics: Batches<'a>,
     (transactional_id, options): (Option<&str>, &ProduceOptions),
@@ -65,7 +64,7 @@ pub(super) fn hold<'a, F: Files>(
 }
 
 /// Tells a routed client where to send the batches that have missed their leader.
-pub(super) fn hint_stand_ins<F: Files>(apis: &Apis<F>, context: &Context<'_>, topics: &mut [TopicWork<'_, Outcome>]) {
+pub(super) fn hint_stand_ins(apis: &Apis, context: &Context<'_>, topics: &mut [TopicWork<'_, Outcome>]) {
     for TopicWork { id, partitions, .. } in topics {
         for PartitionWork { index, work } in partitions {
             if let Err(refused) = work

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_delivery::sessions::CLOSE;
 use ottla_metadata::decide::Refusal;
 use ottla_vocabulary::{PartitionIndex, TopicId};
@@ -15,15 +14,15 @@ use ottla_wire::{Budget, ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 use super::{Acknowledged, Leaders, Named, Rights, lock_millis, member};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, error_fields, now};
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ShareAcknowledgeRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let member = match member(context, request.group_id.as_deref(), request.member_id.as_deref()) {
         Ok(member) => member,
-        Err(refusal) => return refuse(context, &refusal).map(now::<F>),
+        Err(refusal) => return refuse(context, &refusal).map(now),
     };
     let mut named = Named::default();
     for topic in &request.topics {
@@ -36,7 +35,7 @@ pub(crate) fn handle<F: Files>(
     }
     let (rights, queues) = (Rights::check(context, named.topics())?, &apis.node.queues);
     if let Err(code) = queues.sessions.with(|sessions| sessions.advance(&member, request.share_session_epoch)) {
-        return refuse(context, &Refusal::silent(code)).map(now::<F>);
+        return refuse(context, &Refusal::silent(code)).map(now);
     }
     let (saved, lock_millis) = (named.apply(apis, context, &member, &rights), lock_millis(apis, &member));
     if request.share_session_epoch == CLOSE {

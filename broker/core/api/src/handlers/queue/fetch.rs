@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_delivery::Demand;
 use ottla_delivery::sessions::{CLOSE, Member, OPEN, Place, Turn};
 use ottla_metadata::decide::Refusal;
@@ -19,24 +18,24 @@ use ottla_wire::{Budget, ErrorCode, Records, ShareFetchRequest, ShareFetchRespon
 use super::{Acknowledged, Leaders, Named, Rights, lock_millis, member};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
-    Answer, Answered, Apis, Context, DescriptorOf, Encoded, Failure, Operation, OwnedContext, Reply, Resource,
-    error_fields, millis, now, topics,
+    Answer, Answered, Apis, Context, Encoded, Failure, Operation, OwnedContext, Reply, Resource, error_fields, millis,
+    now, topics,
 };
 
 /// The acquire mode in which `max_records` is strict (KIP-1206). The only other one is 0.
 const RECORD_LIMIT: i8 = 1;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ShareFetchRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let ((mut named, forgotten), queues) = (partitions(request, budget)?, &apis.node.queues);
     let member = member(context, request.group_id.as_deref(), request.member_id.as_deref());
     let member = match member.and_then(|member| validate(request, &named).map(|()| member)) {
         Ok(member) => member,
-        Err(refusal) => return refuse(context, &refusal).map(now::<F>),
+        Err(refusal) => return refuse(context, &refusal).map(now),
     };
     apis.on_share_client(context);
     let rights =
@@ -59,7 +58,7 @@ pub(crate) fn handle<F: Files>(
             let pause = apis.node.runtime().sleep_until(context.now.instant + millis(request.max_wait_ms));
             return Ok(apis.answer_later(context, pause, move |context, ()| refuse(context, &Refusal::silent(code))));
         }
-        Err(code) => return refuse(context, &Refusal::silent(code)).map(now::<F>),
+        Err(code) => return refuse(context, &Refusal::silent(code)).map(now),
     };
     if !named.has_acknowledgements() {
         named = Named::default();
@@ -68,7 +67,7 @@ pub(crate) fn handle<F: Files>(
     if request.share_session_epoch == CLOSE {
         queues.close(&member);
     }
-    let mut fetched = Fetched::<F>::new();
+    let mut fetched = Fetched::new();
     turn.places
         .retain(|place| rights.resolve(context, *place).map_err(|code| fetched.insert(*place, Err(code))).is_ok());
     let (added, lock_millis) = (turn.added.clone(), lock_millis(apis, &member));
@@ -153,13 +152,13 @@ fn refuse(context: &Context<'_>, refusal: &Refusal) -> Result<Encoded, Failure> 
 }
 
 /// Builds the response for the partitions in `acknowledged`.
-fn answer<F: Files>(
-    apis: &Apis<F>,
+fn answer(
+    apis: &Apis,
     context: &Context<'_>,
     acknowledged: Acknowledged,
-    mut fetched: Fetched<F>,
+    mut fetched: Fetched,
     lock_millis: i32,
-) -> Result<Reply<DescriptorOf<F>>, Failure> {
+) -> Result<Reply, Failure> {
     let (mut topics, mut leaders, mut spans) = (BTreeMap::<TopicId, Vec<_>>::new(), Leaders::default(), Vec::new());
     for (place, result) in acknowledged {
         let mut data =
@@ -205,5 +204,5 @@ fn answer<F: Files>(
         node_endpoints: endpoints.collect(),
         ..Default::default()
     })?;
-    Ok(encoded.with_spans::<F>(spans))
+    Ok(encoded.with_spans(spans))
 }

@@ -7,7 +7,6 @@ pub(crate) mod fetch;
 
 use std::collections::BTreeMap;
 
-use ottla_commit_log::Files;
 use ottla_delivery::sessions::{Member, Place};
 use ottla_delivery::{AcknowledgeError, Acknowledgements};
 use ottla_metadata::decide::Refusal;
@@ -103,13 +102,13 @@ impl Named {
     }
 
     /// Applies the acknowledgements at once. The returned future completes when they are durable.
-    fn apply<F: Files>(
+    fn apply(
         self,
-        apis: &Apis<F>,
+        apis: &Apis,
         context: &Context<'_>,
         member: &Member,
         rights: &Rights,
-    ) -> impl Future<Output = Acknowledged> + Send + use<F> {
+    ) -> impl Future<Output = Acknowledged> + Send + use<> {
         let (mut results, mut saves) = (Acknowledged::new(), Vec::new());
         for (place, named) in self.0 {
             let applied = named.map_err(|error| Refusal::new(error.code(), error.to_string())).and_then(|named| {
@@ -156,6 +155,6 @@ impl<'a> Leaders<'a> {
 }
 
 /// Returns the value of the field `acquisition_lock_timeout_ms`.
-fn lock_millis<F: Files>(apis: &Apis<F>, member: &Member) -> i32 {
+fn lock_millis(apis: &Apis, member: &Member) -> i32 {
     apis.node.queues.rules(&member.group).lock_duration.as_millis() as i32
 }

@@ -1,6 +1,5 @@
 //! BeginQuorumEpoch: a newly elected leader announces its epoch.
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event};
 use ottla_vocabulary::{LeaderEpoch, NodeId};
@@ -10,11 +9,11 @@ use ottla_wire::{BeginQuorumEpochRequest, BeginQuorumEpochResponse, ErrorCode};
 use super::{Sender, addressee, code_of, leader_and_epoch, leader_endpoint, only, refusal};
 use crate::call::{Context, Decided, Failure};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &BeginQuorumEpochRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let refuse =
         |code: ErrorCode| BeginQuorumEpochResponse { error_code: code.code(), ..BeginQuorumEpochResponse::default() };
     let topic = only(request.topics.iter()).filter(|topic| topic.topic_name == METADATA_TOPIC);

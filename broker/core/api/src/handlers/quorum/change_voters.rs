@@ -4,7 +4,6 @@
 
 use std::borrow::Cow;
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, VoterChange};
 use ottla_metadata::decide::Refusal;
 use ottla_quorum::{Endpoint, ReplicaKey, Voter};
@@ -18,12 +17,12 @@ use ottla_wire::{
 use super::{Sender, refusal};
 use crate::call::{Context, Decided, Encoded, Failure, Head, error_fields, millis};
 
-pub(crate) fn add<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn add(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &AddRaftVoterRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let encode = |head: Head, refusal: Option<&Refusal>| {
         let (error_code, error_message) = error_fields(refusal);
         head.encode(&AddRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
@@ -36,12 +35,12 @@ pub(crate) fn add<F: Files>(
     decide(controller, context, (Sender::Administrator, request.cluster_id.as_deref()), &change, timeout, encode)
 }
 
-pub(crate) fn update<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn update(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &UpdateRaftVoterRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let (leader, epoch) = controller.leader_and_epoch();
     let (host, port) =
         controller.leader_endpoint().map(|(_, address)| (address.host, address.port)).unwrap_or_default();
@@ -70,11 +69,11 @@ pub(crate) fn update<F: Files>(
     decide(controller, context, (sender, request.cluster_id.as_deref()), &change, timeout, encode)
 }
 
-pub(crate) fn remove<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn remove(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &RemoveRaftVoterRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let encode = |head: Head, refusal: Option<&Refusal>| {
         let (error_code, error_message) = error_fields(refusal);
         head.encode(&RemoveRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
@@ -85,14 +84,14 @@ pub(crate) fn remove<F: Files>(
 }
 
 /// Changes the voters. Replies once the change is committed or, if `timeout` is `None`, as soon as it is appended.
-fn decide<F: Files>(
-    controller: &mut Controller<F>,
+fn decide(
+    controller: &mut Controller,
     context: &Context<'_>,
     (sender, cluster_id): (Sender, Option<&str>),
     change: &VoterChange,
     timeout: Option<Duration>,
     encode: impl Fn(Head, Option<&Refusal>) -> Result<Encoded, Failure> + Send + 'static,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let head = context.head;
     if let Some(code) = refusal(context, sender, cluster_id) {
         return encode(head, Some(&Refusal::of(code))).map(Decided::from);

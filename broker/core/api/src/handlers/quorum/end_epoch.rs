@@ -1,6 +1,5 @@
 //! EndQuorumEpoch: a leader resigns and names its preferred successors.
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event, ReplicaKey};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
@@ -10,12 +9,12 @@ use ottla_wire::{Budget, EndQuorumEpochRequest, EndQuorumEpochResponse, ErrorCod
 use super::{Sender, code_of, leader_and_epoch, leader_endpoint, only, refusal};
 use crate::call::{Context, Decided, Failure};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &EndQuorumEpochRequest<'_>,
     budget: &mut Budget,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let refuse =
         |code: ErrorCode| EndQuorumEpochResponse { error_code: code.code(), ..EndQuorumEpochResponse::default() };
     let topic = only(request.topics.iter()).filter(|topic| topic.topic_name == METADATA_TOPIC);

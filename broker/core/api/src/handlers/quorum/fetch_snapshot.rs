@@ -1,6 +1,5 @@
 //! FetchSnapshot: sends a snapshot to a replica whose next offset is no longer in the metadata log (KIP-630).
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::SnapshotId;
 use ottla_quorum::ReplicaKey;
@@ -13,11 +12,11 @@ use ottla_wire::{ErrorCode, FetchSnapshotRequest, FetchSnapshotResponse, Records
 use super::{Sender, leader_endpoint, only, refusal};
 use crate::call::{Context, Decided, Failure};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &FetchSnapshotRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let refuse =
         |code: ErrorCode| FetchSnapshotResponse { error_code: code.code(), ..FetchSnapshotResponse::default() };
     if let Some(code) = refusal(context, Sender::of_fetch(NodeId(request.replica_id)), request.cluster_id.as_deref()) {

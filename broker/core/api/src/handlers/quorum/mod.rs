@@ -7,7 +7,6 @@ pub(crate) mod end_epoch;
 pub(crate) mod fetch_snapshot;
 pub(crate) mod vote;
 
-use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_peers::network::Address;
 use ottla_quorum::{EpochState, Refusal};
@@ -60,7 +59,7 @@ fn only<T>(mut elements: impl Iterator<Item = T>) -> Option<T> {
 
 /// Returns the leader and its address, so that a node with a stale voter list can find it. Version 0 has no field for
 /// them.
-fn leader_endpoint<F: Files>(controller: &Controller<F>, context: &Context<'_>) -> Option<(NodeId, Address)> {
+fn leader_endpoint(controller: &Controller, context: &Context<'_>) -> Option<(NodeId, Address)> {
     controller.leader_endpoint().filter(|_| 1 <= context.version())
 }
 

@@ -1,6 +1,5 @@
 //! Vote: a candidate requests a vote or a pre-vote (KIP-996).
 
-use ottla_commit_log::Files;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event, LogEnd, ReplicaKey, VoteRequest as Asked};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
@@ -10,11 +9,11 @@ use ottla_wire::{ErrorCode, VoteRequest, VoteResponse};
 use super::{Sender, addressee, code_of, leader_and_epoch, leader_endpoint, only, refusal};
 use crate::call::{Context, Decided, Failure};
 
-pub(crate) fn handle<F: Files>(
-    controller: &mut Controller<F>,
+pub(crate) fn handle(
+    controller: &mut Controller,
     context: &Context<'_>,
     request: &VoteRequest<'_>,
-) -> Result<Decided<F>, Failure> {
+) -> Result<Decided, Failure> {
     let refuse = |code: ErrorCode| VoteResponse { error_code: code.code(), ..VoteResponse::default() };
     let topic = only(request.topics.iter()).filter(|topic| topic.topic_name == METADATA_TOPIC);
     let asked = topic.and_then(|topic| only(topic.partitions.iter()).filter(|one| one.partition_index == 0));

@@ -100,17 +100,17 @@ impl Session {
 
 /// The result of passing one frame to a login.
 #[derive(Debug)]
-pub enum Step<D> {
+pub enum Step {
     /// Send this reply; the login continues.
-    Next(Reply<D>),
+    Next(Reply),
     /// Validate these credentials, call [`PendingLogin::on_validated`], and pass the same frame again.
     Validate(Unvalidated),
     /// Call [`Apis::await_token`](crate::Apis::await_token) with this id, and pass the same frame again.
     AwaitToken(String),
     /// Send this reply; the client is logged in.
-    Done(Reply<D>, Session),
+    Done(Reply, Session),
     /// Send the reply, if there is one, and close the connection.
-    Refused(Option<Reply<D>>, String),
+    Refused(Option<Reply>, String),
 }
 
 /// Credentials that the shell has to validate.

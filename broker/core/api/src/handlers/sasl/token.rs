@@ -3,7 +3,6 @@
 //! A client may use a token as soon as one broker has it. So a broker that does not know the token waits for its
 //! metadata before it refuses the login, which clients do not retry.
 
-use ottla_commit_log::Files;
 use ottla_sasl::scram::server::First;
 use ottla_vocabulary::{Duration, Now, SaslMechanism};
 use ottla_waiting::before;
@@ -16,7 +15,7 @@ use crate::handlers::delegation_tokens::login::ValidTokens;
 /// The refusal of a revoked token takes this long too.
 const ARRIVAL_MAX: Duration = Duration::from_secs(2);
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Waits briefly until this node's metadata has a token.
     pub async fn await_token(&self, id: &String) {
         let runtime = self.node.runtime();
@@ -33,12 +32,7 @@ impl<F: Files> Apis<F> {
 
 impl Attempt<'_> {
     /// Returns the step that the shell must take before a message can be handled, if there is one.
-    pub(super) fn detour<D>(
-        &self,
-        login: &mut PendingLogin,
-        mechanism: SaslMechanism,
-        message: &[u8],
-    ) -> Option<Step<D>> {
+    pub(super) fn detour(&self, login: &mut PendingLogin, mechanism: SaslMechanism, message: &[u8]) -> Option<Step> {
         if !matches!((&login.state, mechanism), (State::Chosen(_), SaslMechanism::Scram(_))) {
             return self.unvalidated(login, mechanism, message).map(Step::Validate);
         }

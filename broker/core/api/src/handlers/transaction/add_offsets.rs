@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::OFFSETS_TOPIC;
 use ottla_transactions::{Producer, Reply, Request, TransactionVersion};
 use ottla_vocabulary::group::coordinator_partition;
@@ -17,11 +16,7 @@ use crate::handlers::group;
 /// The first version that knows PRODUCER_FENCED.
 const PRODUCER_FENCED: i16 = 2;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
-    context: &Context<'_>,
-    request: &AddOffsetsToTxnRequest<'_>,
-) -> Answered<F> {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &AddOffsetsToTxnRequest<'_>) -> Answered {
     let allowed = may(context, Operation::Write, &request.transactional_id)
         .and_then(|()| group::may(context, Operation::Read, &request.group_id));
     let add = allowed.map(|()| Request::Add {

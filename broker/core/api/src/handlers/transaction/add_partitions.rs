@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::Enlistment;
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
@@ -32,12 +31,12 @@ struct Asked {
     topics: Vec<(String, Vec<(i32, ErrorCode)>)>,
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &AddPartitionsToTxnRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let mut read = Vec::new();
     if context.version() < BETWEEN_BROKERS {
         let transaction = AddPartitionsToTxnTransaction {
@@ -55,7 +54,7 @@ pub(crate) fn handle<F: Files>(
     } else {
         let (throttle_time_ms, error_code) = (context.head.throttle(), ErrorCode::ClusterAuthorizationFailed.code());
         let refusal = AddPartitionsToTxnResponse { throttle_time_ms, error_code, ..Default::default() };
-        return context.head.encode(&refusal).map(now::<F>);
+        return context.head.encode(&refusal).map(now);
     }
     context.ensure_decided()?;
     let results = read.into_iter().map(|(mut asked, enlistment)| {

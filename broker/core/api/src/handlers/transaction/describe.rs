@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_transactions::transaction::by_topic;
 use ottla_transactions::{Transaction, TransactionalId};
 use ottla_wire::describe_transactions_response::{TopicData, TransactionState};
@@ -17,12 +16,12 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 /// A requested id, with its error if it was refused before reaching the coordinator.
 type Named = (TransactionalId, Option<ErrorCode>);
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DescribeTransactionsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     budget.charge::<(Named, Transaction)>(request.transactional_ids.len())?;
     let ids = topics::once(request.transactional_ids.collect(budget)?, Ord::cmp, budget)?;
     let named = ids.iter().map(|id| {

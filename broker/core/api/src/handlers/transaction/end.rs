@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_transactions::{Outcome, Producer, Reply, Request, TransactionVersion};
 use ottla_wire::{EndTxnRequest, EndTxnResponse, ErrorCode};
 
@@ -16,7 +15,7 @@ const PRODUCER_FENCED: i16 = 2;
 /// From this version on the producer gets a new epoch (KIP-890).
 const EPOCH_BUMP: i16 = 5;
 
-pub(crate) fn handle<F: Files>(apis: &Arc<Apis<F>>, context: &Context<'_>, request: &EndTxnRequest<'_>) -> Answered<F> {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &EndTxnRequest<'_>) -> Answered {
     let end = may(context, Operation::Write, &request.transactional_id).map(|()| Request::End {
         producer: Producer::new(request.producer_id, request.producer_epoch),
         outcome: Outcome::of(request.committed),

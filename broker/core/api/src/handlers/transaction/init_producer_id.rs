@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_transactions::{Producer, Reply, Request};
 use ottla_waiting::MaybeReady;
 use ottla_wire::{ErrorCode, InitProducerIdRequest, InitProducerIdResponse};
@@ -15,11 +14,7 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 /// The first version that knows PRODUCER_FENCED.
 const PRODUCER_FENCED: i16 = 4;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
-    context: &Context<'_>,
-    request: &InitProducerIdRequest<'_>,
-) -> Answered<F> {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &InitProducerIdRequest<'_>) -> Answered {
     if let Some(id) = request.transactional_id.as_deref() {
         let request = may(context, Operation::Write, id).and_then(|()| transactional(context, id, request));
         return apis.call_transaction(context, id, request, answer);

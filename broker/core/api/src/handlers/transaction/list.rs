@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::Pattern;
 use ottla_transactions::{State, Transaction, TransactionalId};
 use ottla_vocabulary::ProducerId;
@@ -23,15 +22,15 @@ const WORK_MAX: usize = 1 << 30;
 
 type Listed = (TransactionalId, ProducerId, State);
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ListTransactionsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let Ok(pattern) = pattern.map(|text| IdPattern::compile(text).ok_or(())).transpose() else {
-        return answer(context, Vec::new(), None, Err(ErrorCode::InvalidRegularExpression)).map(now::<F>);
+        return answer(context, Vec::new(), None, Err(ErrorCode::InvalidRegularExpression)).map(now);
     };
     budget.charge::<String>(request.state_filters.len())?;
     let mut names: BTreeSet<String> = request.state_filters.iter().map(|name| name.into_owned()).collect();

@@ -12,13 +12,12 @@ pub(crate) mod write_markers;
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_transactions::{Reply, Request, TransactionalId};
 use ottla_wire::ErrorCode;
 
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Sends a request to the coordinator of a transactional id, unless it is already refused, and answers with the
     /// reply.
     fn call_transaction(
@@ -27,12 +26,12 @@ impl<F: Files> Apis<F> {
         id: &str,
         request: Result<Request, ErrorCode>,
         answer: fn(&Context<'_>, Reply) -> Result<Encoded, Failure>,
-    ) -> Answered<F> {
+    ) -> Answered {
         context.ensure_decided()?;
         let request = match request {
-            Ok(_) if id.is_empty() => return answer(context, Err(ErrorCode::InvalidRequest)).map(now::<F>),
+            Ok(_) if id.is_empty() => return answer(context, Err(ErrorCode::InvalidRequest)).map(now),
             Ok(request) => request,
-            Err(code) => return answer(context, Err(code)).map(now::<F>),
+            Err(code) => return answer(context, Err(code)).map(now),
         };
         let (transactions, id) = (self.node.transactions.clone(), TransactionalId::new(id));
         let client = Some(context.peer.principal.clone());

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::Reply;
 use ottla_groups::request::{Commit, Identity, OffsetCommit};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
@@ -25,12 +24,12 @@ const ADDS_PARTITION: i16 = 5;
 /// From this version on topics are named by their ids, and errors are those of OffsetCommit (KIP-1319).
 const BY_ID: i16 = 6;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &TxnOffsetCommitRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let allowed = may(context, Operation::Write, &request.transactional_id)
         .and_then(|()| group::may(context, Operation::Read, &request.group_id));
     let mut read = Offsets::new(allowed, BY_ID <= context.version());
@@ -48,10 +47,10 @@ pub(crate) fn handle<F: Files>(
     context.ensure_decided()?;
     let (topics, offsets) = read.finish();
     if offsets.is_empty() {
-        return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now::<F>);
+        return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now);
     }
     if request.group_id.is_empty() {
-        return answer(context, topics, Err(ErrorCode::InvalidGroupId)).map(now::<F>);
+        return answer(context, topics, Err(ErrorCode::InvalidGroupId)).map(now);
     }
     let who = Identity {
         group: GroupId::new(&request.group_id),

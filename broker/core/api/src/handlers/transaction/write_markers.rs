@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_peers::{PeerAnswer, PeerError};
 use ottla_replicas::partition::Marker;
 use ottla_transactions::{Outcome, Producer, TransactionVersion};
@@ -28,12 +27,12 @@ struct Topic {
     partitions: Vec<i32>,
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &WriteTxnMarkersRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let is_allowed = context.allows_quietly(Operation::Alter, Resource::Cluster)
         || context.allows(Operation::ClusterAction, Resource::Cluster);
     let (mut asked, mut markers, mut referrals) = (Vec::new(), Vec::new(), Referrals::new(apis, context));

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Outcome, Request};
 use ottla_vocabulary::{Offset, PartitionIndex, TopicId};
@@ -23,14 +22,14 @@ struct Topic {
     partitions: Vec<(PartitionIndex, Option<Refusal>)>,
 }
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &AlterShareGroupOffsetsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if let Err(code) = check_change(context, Operation::Read, &request.group_id) {
-        return answer(context, Vec::new(), Err(code.into())).map(now::<F>);
+        return answer(context, Vec::new(), Err(code.into())).map(now);
     }
     let (mut asked, mut starts) = (Vec::new(), BTreeMap::new());
     budget.charge::<Topic>(request.topics.len())?;

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Outcome, Request};
 use ottla_vocabulary::{TopicId, Uuid};
@@ -17,14 +16,14 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now, top
 /// The name of a requested topic, and its id or why it was refused.
 type Topic = (String, Result<TopicId, ErrorCode>);
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DeleteShareGroupOffsetsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if let Err(code) = check_change(context, Operation::Delete, &request.group_id) {
-        return answer(context, Vec::new(), Err(code.into())).map(now::<F>);
+        return answer(context, Vec::new(), Err(code.into())).map(now);
     }
     budget.charge::<(Topic, ResponseTopic<'_>)>(request.topics.len())?;
     let find = |name: &str| (name.to_owned(), topics::of_name(context, Operation::Read, name).map(|found| found.id));

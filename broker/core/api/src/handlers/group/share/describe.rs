@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::change::by_topic;
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Answer, Description};
@@ -16,12 +15,12 @@ use super::check_enabled;
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource};
 use crate::handlers::group::{GroupReply, Groups, describable, shortened};
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ShareGroupDescribeRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
     let describe = |group| Request::Share { group, request: Box::new(share::request::Request::Describe) };
     let questions = asked.into_iter().map(move |group| (group.clone(), describe(group)));

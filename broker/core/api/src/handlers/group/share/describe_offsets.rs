@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::{ShareGroups, ShareProgress};
 use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
 use ottla_groups::share::request::{Answer, Request};
@@ -40,12 +39,12 @@ struct Topic {
 
 type Progress = BTreeMap<PartitionId, Result<ShareProgress, ErrorCode>>;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DescribeShareGroupOffsetsRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (mut groups, mut whole) = (Vec::new(), BTreeSet::new());
     budget.charge::<(Group, ResponseGroup<'_>)>(request.groups.len())?;
     for group in &request.groups {
@@ -85,11 +84,7 @@ pub(crate) fn handle<F: Files>(
     }))
 }
 
-async fn look_up<F: Files>(
-    shares: &Arc<ShareGroups<F>>,
-    group: &Group,
-    deadline: Instant,
-) -> Result<Progress, ErrorCode> {
+async fn look_up(shares: &Arc<ShareGroups>, group: &Group, deadline: Instant) -> Result<Progress, ErrorCode> {
     group.allowed?;
     // No group has an empty id, and a share coordinator would not answer for it.
     if group.id.as_str().is_empty() {

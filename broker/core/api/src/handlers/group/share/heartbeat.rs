@@ -4,7 +4,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::consumer::change::by_topic;
 use ottla_groups::consumer::request::{JOIN, LEAVE, Refusal};
 use ottla_groups::share::request::{Answer, Heartbeat, Request};
@@ -18,14 +17,14 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 /// The length of a UUID with hyphens, which is Kafka's limit.
 const MEMBER_ID_LENGTH_MAX: usize = 36;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &ShareGroupHeartbeatRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     if let Err(refusal) = check(context, request) {
-        return answer(context, Err(refusal)).map(now::<F>);
+        return answer(context, Err(refusal)).map(now);
     }
     apis.on_share_client(context);
     let topics = request.subscribed_topic_names.as_ref();

@@ -9,7 +9,6 @@ pub(crate) mod heartbeat;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_coordinators::SHARE_STATE_TOPIC;
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Answer, Outcome, Request};
@@ -21,14 +20,14 @@ use super::{may, shortened};
 use crate::call::{Apis, Context, Operation};
 use crate::handlers::auto_create;
 
-impl<F: Files> Apis<F> {
+impl Apis {
     /// Sends a request to a share group. The first one that needs `__share_group_state` creates it.
     fn call_share_group(
         &self,
         context: &Context<'_>,
         group: &str,
         request: Request,
-    ) -> impl Future<Output = Result<Answer, Refusal>> + use<F> {
+    ) -> impl Future<Output = Result<Answer, Refusal>> + use<> {
         if matches!(request, Request::Heartbeat(_) | Request::AlterOffsets(_))
             && context.view.image.topics.by_text(SHARE_STATE_TOPIC).is_none()
             && let Ok(name) = TopicName::new(SHARE_STATE_TOPIC)

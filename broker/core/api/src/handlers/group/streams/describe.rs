@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::streams::ASSIGNOR;
 use ottla_groups::streams::change::{Role, Tasks, by_subtopology};
 use ottla_groups::streams::describe::{DescribedMember, Description};
@@ -24,12 +23,12 @@ use crate::handlers::group::{GroupReply, describable, shortened};
 const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &StreamsGroupDescribeRequest<'_>,
     budget: &mut Budget,
-) -> Answered<F> {
+) -> Answered {
     let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
     let operations = request.include_authorized_operations;
     let status = if request.include_topology_description { NOT_STORED } else { NOT_REQUESTED };

@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::streams::change::{Endpoint, Role, TaskId, Tasks, add_tasks, by_subtopology};
 use ottla_groups::streams::request::{Accepted, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal, Served, TaskOffsets};
 use ottla_groups::streams::topology::{SUBTOPOLOGY_ID_BYTES_MAX, Topology, invalid};
@@ -22,20 +21,20 @@ use crate::handlers::group::{may, shortened};
 /// The rebalance timeout of a request that leaves it unchanged.
 const UNCHANGED: i32 = -1;
 
-pub(crate) fn handle<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(crate) fn handle(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &StreamsGroupHeartbeatRequest<'_>,
     budget: &mut Budget,
-    submit: impl Submit<F>,
-) -> Answered<F> {
+    submit: impl Submit,
+) -> Answered {
     if let Err(code) = check_enabled(context).and_then(|()| may(context, Operation::Read, &request.group_id)) {
-        return refuse(context, code.into()).map(now::<F>);
+        return refuse(context, code.into()).map(now);
     }
     let topology = request.topology.as_ref().map(|topology| topology::read(topology, budget)).transpose()?;
     let authorized = topology.iter().try_for_each(|topology| topology::check_topics(context, topology));
     if let Err(refusal) = authorized.and_then(|()| validate(request, topology.as_ref())) {
-        return refuse(context, refusal).map(now::<F>);
+        return refuse(context, refusal).map(now);
     }
     let heartbeat = read(context, request, topology, budget)?;
     let (this, group, member) = (Arc::clone(apis), heartbeat.group.clone(), heartbeat.member.clone());

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_groups::streams::layout::summarize;
 use ottla_groups::streams::request::{Accepted, Status};
 use ottla_groups::streams::topology::InternalTopic;
@@ -20,11 +19,11 @@ use crate::handlers::auto_create::create_as_client;
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Starts creating the missing topics of an answer, and adds earlier failures to its status.
-pub(super) fn create<F: Files>(
-    apis: &Arc<Apis<F>>,
+pub(super) fn create(
+    apis: &Arc<Apis>,
     context: &Context<'_>,
     accepted: &mut Accepted,
-    submit: impl Submit<F>,
+    submit: impl Submit,
 ) -> Result<(), Failure> {
     let Some((_, detail)) = accepted.statuses.iter_mut().find(|(one, _)| *one == Status::MissingInternalTopics) else {
         return Ok(());
