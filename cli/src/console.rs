@@ -89,7 +89,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         let finding =
             local::watch(PathBuf::from(state), |all| console.set_found(all.into_iter().filter(is_chosen).collect()));
         tokio::select! {
-            served = Box::pin(console.serve(socket)) => served,
+            served = console.serve(socket) => served,
             ended = Box::pin(finding), if is_local => ended,
         }
     }));

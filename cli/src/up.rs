@@ -110,7 +110,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             }
         };
         tokio::select! {
-            done = ottla_local::run(folder, options, input, stop) => Ok(done?),
+            done = ottla_local::run(folder, options, input, Box::pin(stop)) => Ok(done?),
             () = reporting => Ok(()),
         }
     })

@@ -26,6 +26,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use futures::future::LocalBoxFuture;
 use ottla_console_kubernetes::Found;
 use ottla_http::fair::Turns;
 pub use ottla_http::program::Arguments;
@@ -98,7 +99,7 @@ async fn serve(properties: Properties, stop: Stop) -> Result<()> {
         Box::pin(ottla_console_kubernetes::watch(settings, move |found| console.set_found(found))).await
     };
     tokio::select! {
-        served = Box::pin(console.serve(socket)) => served,
+        served = console.serve(socket) => served,
         ended = finding => ended,
     }
 }
@@ -145,7 +146,12 @@ impl Console {
     ///
     /// # Errors
     /// If the certificates cannot be used, or the management port is taken.
-    pub async fn serve(self: &Arc<Self>, socket: TcpListener) -> Result<()> {
+    pub fn serve(self: &Arc<Self>, socket: TcpListener) -> LocalBoxFuture<'_, Result<()>> {
+        // Without the box, each crate that polls this future would compile all screens again.
+        Box::pin(self.serve_until_stopped(socket))
+    }
+
+    async fn serve_until_stopped(self: &Arc<Self>, socket: TcpListener) -> Result<()> {
         let server = Server {
             limits: Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() },
             tls: self.config.tls.clone().map(Tls::load).transpose()?,

@@ -14,6 +14,7 @@ mod workers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -123,7 +124,17 @@ struct Supervisor {
 ///
 /// # Errors
 /// When the folder cannot be used. If the manifests become unusable, the clusters keep running unchanged.
-pub async fn run(
+pub fn run<'a>(
+    folder: Folder,
+    options: Options,
+    input: Input,
+    stop: Pin<Box<dyn Future<Output = ()> + 'a>>,
+) -> Pin<Box<dyn Future<Output = Result<(), LocalError>> + 'a>> {
+    // Without the boxes, the supervisor would be compiled in the caller's crate, at that crate's level of optimization.
+    Box::pin(supervise(folder, options, input, stop))
+}
+
+async fn supervise(
     folder: Folder,
     options: Options,
     input: Input,
