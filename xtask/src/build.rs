@@ -40,7 +40,7 @@ pub static PLATFORMS: [Platform; 2] = [
     },
 ];
 
-/// The variable that names cargo's profile for these builds. Without it, they use `release`.
+/// The variable that names the profile of these builds: `release`, which is the default, or another of cargo's profiles.
 pub const PROFILE: &str = "OTTLA_PROFILE";
 
 /// The variable that names a directory of dynamically linked programs, which are used instead of building any.
@@ -189,7 +189,7 @@ impl Target {
     }
 }
 
-/// Returns cargo's profile for these builds.
+/// Returns the profile of these builds, as [`PROFILE`] names it.
 pub fn profile() -> String {
     std::env::var(PROFILE).unwrap_or_else(|_| "release".to_owned())
 }
@@ -264,13 +264,15 @@ fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target
     let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
     target.ensure_linker()?;
     let profile = profile();
+    // Cargo's own `release` is tuned for the time of `cargo install`, and not for the programs that we publish.
+    let profile = if profile == "release" { "dist" } else { profile.as_str() };
     let what = format!("build {} for {} ({profile})", binaries.join(", "), target.architecture());
     let mut step = progress::step(what.clone());
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
     // are reported as JSON, and compiler errors as text.
     let mut cargo = Command::new("cargo");
     cargo
-        .args(["build", "--profile", &profile, "--locked"])
+        .args(["build", "--profile", profile, "--locked"])
         .args(binaries.iter().flat_map(|binary| ["--bin", binary]))
         .args(packages.iter().flat_map(|package| ["--package", package]))
         .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
