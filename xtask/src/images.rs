@@ -24,6 +24,7 @@ use anyhow::{Context, Result, bail};
 use ottla_harness::cache;
 use serde_json::Value;
 
+pub use self::debian::copy_libraries;
 use self::java::Root;
 pub use self::java::ensure_java;
 pub use self::postgres::postgres;
@@ -382,10 +383,7 @@ fn adapt_to_test_programs(context: &Path, programs: &[PathBuf], has_libraries: b
     let (path, libraries) = (context.join("Dockerfile"), context.join("libraries"));
     let mut text = fs::read_to_string(&path)? + &format!("ENV RUST_MIN_STACK={}\n", crate::test::STACK_BYTES);
     if !has_libraries {
-        fs::create_dir_all(&libraries)?;
-        let needed = system::System::host().libraries(context, programs.iter().cloned());
-        program::run(Command::new("cp").args(["--parents", "--dereference"]).args(needed).arg(&libraries))?;
-        debian::chmod(&libraries, "a+rX", &["."])?;
+        copy_libraries(programs, &libraries)?;
         text += "COPY libraries/ /\n";
     }
     fs::write(&path, text).with_context(|| format!("write {}", path.display()))

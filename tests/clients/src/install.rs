@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use anyhow::{Context, Result, ensure};
 use ottla_harness::cache;
@@ -10,6 +11,12 @@ use ottla_harness::cache;
 /// Makes Go compile faster: no debug information and no inlining. The clients and the programs of Kubernetes share these flags, so
 /// that the standard library is compiled once.
 pub const GO_COMPILER_FLAGS: &str = "-gcflags=all=-dwarf=false -l";
+
+/// The path and version of this machine's Python. An environment works only with the interpreter that made it.
+static PYTHON: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let output = Command::new("python3").args(["-c", "import sys; print(sys.base_prefix, sys.version)"]).output();
+    output.map(|output| output.stdout).unwrap_or_default()
+});
 
 /// The folder of the programs in the source tree.
 pub fn sources() -> &'static Path {
@@ -46,7 +53,7 @@ pub fn schemathesis() -> Result<PathBuf> {
 /// # Errors
 /// When Python, its venv module or a package cannot be installed.
 pub fn python_with(name: &str, pins: &Path) -> Result<PathBuf> {
-    let folder = installed(name, &[pins.to_owned()], |folder| {
+    let folder = installed(name, &PYTHON, &[pins.to_owned()], |folder| {
         run(
             Command::new("python3").args(["-m", "venv"]).arg(folder),
             "make a Python environment; apt-get install python3-venv",
@@ -67,7 +74,7 @@ pub fn python_with(name: &str, pins: &Path) -> Result<PathBuf> {
 pub fn javascript() -> Result<PathBuf> {
     let files = ["package.json", "package-lock.json"];
     let pins = files.map(|file| sources().join("javascript").join(file));
-    installed("javascript", &pins, |folder| {
+    installed("javascript", &[], &pins, |folder| {
         std::fs::create_dir_all(folder)?;
         for (file, source) in files.iter().zip(&pins) {
             std::fs::copy(source, folder.join(file))?;
@@ -97,7 +104,7 @@ pub fn go() -> Result<PathBuf> {
         "serializer/main.go",
     ]
     .map(|file| module.join(file));
-    installed("go", &files, |folder| {
+    installed("go", &[], &files, |folder| {
         std::fs::create_dir_all(folder)?;
         let mut go = Command::new("go");
         go.args(["build", "-trimpath", GO_COMPILER_FLAGS, "-o"]).env("GOGC", "300");
@@ -124,8 +131,8 @@ pub fn rust_serializer() -> Result<PathBuf> {
 
 fn rust_program(name: &str, program: &str) -> Result<PathBuf> {
     let package = sources().join(name);
-    let files = ["Cargo.lock", "src/main.rs"].map(|file| package.join(file));
-    let folder = installed(name, &files, |folder| {
+    let files = ["Cargo.toml", "Cargo.lock", "src/main.rs"].map(|file| package.join(file));
+    let folder = installed(name, &[], &files, |folder| {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(["build", "--locked", "--target-dir"]).arg(folder).current_dir(&package);
         run(&mut cargo, &format!("build {program}; apt-get install build-essential"))
@@ -133,23 +140,13 @@ fn rust_program(name: &str, program: &str) -> Result<PathBuf> {
     Ok(folder.join("debug").join(program))
 }
 
-/// Returns the cache folder `clients/<name>`. `make` rebuilds it unless it was built from the same files.
-fn installed(name: &str, made_from: &[PathBuf], make: impl Fn(&Path) -> Result<()>) -> Result<PathBuf> {
-    let folder = cache::folder("clients")?.join(name);
-    let _filling = cache::fill(&folder)?;
-    let mut wanted = Vec::new();
-    for file in made_from {
-        wanted.extend(std::fs::read(file).with_context(|| format!("read {}", file.display()))?);
+/// Returns the cache folder `clients/<name>`. `make` rebuilds it unless it was built for the same runtime, from the same files.
+fn installed(name: &str, runtime: &[u8], files: &[PathBuf], make: impl Fn(&Path) -> Result<()>) -> Result<PathBuf> {
+    let mut inputs = runtime.to_vec();
+    for file in files {
+        inputs.extend(std::fs::read(file).with_context(|| format!("read {}", file.display()))?);
     }
-    let mark = folder.join("made-from");
-    if std::fs::read(&mark).ok().as_ref() != Some(&wanted) {
-        if folder.exists() {
-            std::fs::remove_dir_all(&folder).with_context(|| format!("empty {}", folder.display()))?;
-        }
-        make(&folder)?;
-        std::fs::write(&mark, wanted).with_context(|| format!("write {}", mark.display()))?;
-    }
-    Ok(folder)
+    cache::made_from(cache::folder("clients")?.join(name), &inputs, make)
 }
 
 fn run(command: &mut Command, what: &str) -> Result<()> {

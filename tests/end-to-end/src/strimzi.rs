@@ -157,7 +157,7 @@ fn load_jars(release: Release) -> Result<String> {
     }
     fs::write(context.path().join("Dockerfile"), "FROM scratch\nCOPY --chmod=644 *.jar /\n")?;
     let mut hasher = DefaultHasher::new();
-    fs::read(jars.join("pom.xml"))?.hash(&mut hasher);
+    fs::read(jars.join("made-from"))?.hash(&mut hasher);
     let image = format!("localhost/ottla/test-kafka:{}-{:x}", release.version, hasher.finish());
     kubernetes().build_image(context.path(), &image)?;
     Ok(image)

@@ -98,16 +98,9 @@ impl Jars {
     /// # Errors
     /// When Maven is missing or cannot fetch a file.
     pub fn folder(self) -> Result<PathBuf> {
-        let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join("java").join(format!("{}.xml", self.name()));
-        let folder = cache::folder("java")?.join(self.name());
-        let _filling = cache::fill(&folder)?;
-        let made_from = folder.join("pom.xml");
+        let pom = self.pom();
         let wanted = std::fs::read(&pom).with_context(|| format!("read {}", pom.display()))?;
-        // The POM is copied last, so its presence marks the folder as complete.
-        if std::fs::read(&made_from).ok().as_deref() != Some(&wanted) {
-            if folder.exists() {
-                std::fs::remove_dir_all(&folder).with_context(|| format!("empty {}", folder.display()))?;
-            }
+        cache::made_from(cache::folder("java")?.join(self.name()), &wanted, |folder| {
             let options = format!("{} {}", SHORT_RUN.join(" "), std::env::var("MAVEN_OPTS").unwrap_or_default());
             let output = Command::new("mvn")
                 .env("MAVEN_OPTS", options)
@@ -125,9 +118,12 @@ impl Jars {
                     String::from_utf8_lossy(&output.stdout)
                 );
             }
-            std::fs::write(&made_from, wanted).with_context(|| format!("write {}", made_from.display()))?;
-        }
-        Ok(folder)
+            Ok(())
+        })
+    }
+
+    fn pom(self) -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("java").join(format!("{}.xml", self.name()))
     }
 }
 
@@ -197,7 +193,7 @@ pub fn compiled(jars: Jars, sources: &[PathBuf], main: &str) -> Result<Command> 
     let class_path = jars.class_path()?;
     let mut hasher = DefaultHasher::new();
     class_path.hash(&mut hasher);
-    for source in sources {
+    for source in sources.iter().chain([&jars.pom()]) {
         std::fs::read(source).with_context(|| format!("read {}", source.display()))?.hash(&mut hasher);
     }
     let classes = cache::folder("java")?.join(format!("classes-{main}-{:016x}", hasher.finish()));
@@ -206,6 +202,8 @@ pub fn compiled(jars: Jars, sources: &[PathBuf], main: &str) -> Result<Command> 
     if !complete.exists() {
         let output = Command::new("javac")
             .args(SHORT_RUN.map(|option| format!("-J{option}")))
+            // The classes then run on every supported JVM, whichever JDK has filled the cache.
+            .args(["-source", "17", "-target", "17"])
             .args(["-nowarn", "-cp", &class_path, "-d"])
             .arg(&classes)
             .args(sources)

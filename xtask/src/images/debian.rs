@@ -54,6 +54,15 @@ pub(super) fn install(system: &System, root: &Path, mut files: BTreeSet<PathBuf>
     Ok(files)
 }
 
+/// Copies the shared libraries that `programs` need from this machine into `root`, for all users. A static program needs none.
+pub fn copy_libraries(programs: &[PathBuf], root: &Path) -> Result<()> {
+    fs::create_dir_all(root).with_context(|| format!("make {}", root.display()))?;
+    for library in System::host().libraries(root, programs.iter().cloned()) {
+        program::run(Command::new("cp").args(["--parents", "--dereference"]).arg(library).arg(root))?;
+    }
+    chmod(root, "a+rX", &["."])
+}
+
 /// Makes everything readable by all users, and only the folders for temporary files writable.
 pub(super) fn set_permissions(root: &Path) -> Result<()> {
     chmod(root, "u+w,go-w,a+rX", &["."])?;

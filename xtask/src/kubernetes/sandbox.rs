@@ -1,14 +1,15 @@
 //! The two images that a cluster needs before it can run any other: the sandbox that holds a pod's namespaces, and a
-//! small shell for the pods that make and remove volumes. Both are Debian's static programs on an empty base, built once.
+//! small shell for the pods that make and remove volumes. Each is one of this machine's programs, with its
+//! libraries, on an empty base.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use ottla_harness::cache;
 
 use crate::build::Target;
-use crate::images::build_archive;
+use crate::images::{build_archive, copy_libraries};
 use crate::{program, progress};
 
 /// Holds a pod's namespaces and reaps its orphans.
@@ -20,43 +21,33 @@ pub const SHELL: &str = "localhost/ottla/shell:1";
 const APPLETS: [&str; 12] =
     ["sh", "mkdir", "rm", "cat", "ls", "chmod", "sleep", "nslookup", "wget", "nc", "id", "touch"];
 
-/// The archives of both images, built when they are missing.
+/// Returns the archives of both images.
 pub fn archives() -> Result<[PathBuf; 2]> {
-    let directory = cache::folder("kubernetes/images")?;
-    let pause = directory.join("pause-1.tar");
-    let shell = directory.join("shell-1.tar");
-    if !pause.exists() {
-        let step = progress::step("build the sandbox image");
-        let context = directory.join("pause");
-        copy_program("catatonit", &context.join("catatonit"))?;
-        fs::write(
-            context.join("Dockerfile"),
-            "FROM scratch\nCOPY catatonit /catatonit\nENTRYPOINT [\"/catatonit\", \"-P\"]\n",
-        )?;
-        build_archive(&context, PAUSE, &pause, &Target::host()?)?;
-        step.done();
-    }
-    if !shell.exists() {
-        let step = progress::step("build the shell image");
-        let context = directory.join("shell");
-        let programs = context.join("bin");
-        copy_program("busybox", &programs.join("busybox"))?;
-        for applet in APPLETS {
-            let link = programs.join(applet);
-            if !link.is_symlink() {
-                std::os::unix::fs::symlink("busybox", &link).with_context(|| format!("link {}", link.display()))?;
-            }
-        }
-        fs::write(context.join("Dockerfile"), "FROM scratch\nCOPY bin /bin\n")?;
-        build_archive(&context, SHELL, &shell, &Target::host()?)?;
-        step.done();
-    }
-    Ok([pause, shell])
+    Ok([
+        archive(PAUSE, "catatonit", &[], r#"ENTRYPOINT ["/bin/catatonit", "-P"]"#)?,
+        archive(SHELL, "busybox", &APPLETS, "")?,
+    ])
 }
 
-fn copy_program(name: &str, to: &Path) -> Result<()> {
-    let from = program::find(name).with_context(|| format!("{name} is not installed"))?;
-    fs::create_dir_all(to.parent().expect("a file lies in a directory")).context("make the build context")?;
-    fs::copy(&from, to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
-    Ok(())
+/// Returns the archive of an image with the program `name`, and builds it if the program or the recipe has changed.
+fn archive(reference: &str, name: &str, links: &[&str], instruction: &str) -> Result<PathBuf> {
+    let program = program::find(name).with_context(|| format!("{name} is not installed"))?;
+    let dockerfile = format!("FROM scratch\nCOPY files /\n{instruction}\n");
+    let mut inputs = fs::read(&program).with_context(|| format!("read {}", program.display()))?;
+    inputs.extend(format!("{reference} {links:?} {dockerfile}").bytes());
+    let folder = cache::made_from(cache::folder("kubernetes/images")?.join(name), &inputs, |context| {
+        let step = progress::step(format!("build {reference}"));
+        let programs = context.join("files/bin");
+        fs::create_dir_all(&programs).with_context(|| format!("make {}", programs.display()))?;
+        fs::copy(&program, programs.join(name)).with_context(|| format!("copy {}", program.display()))?;
+        for link in links {
+            std::os::unix::fs::symlink(name, programs.join(link)).with_context(|| format!("link {link}"))?;
+        }
+        copy_libraries(&[program], &context.join("files"))?;
+        fs::write(context.join("Dockerfile"), dockerfile)?;
+        build_archive(context, reference, &context.join("image.tar"), &Target::host()?)?;
+        step.done();
+        Ok(())
+    })?;
+    Ok(folder.join("image.tar"))
 }
