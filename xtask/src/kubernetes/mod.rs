@@ -24,6 +24,7 @@ mod storage;
 mod down;
 mod load;
 mod names;
+mod smoke;
 mod status;
 mod up;
 
@@ -40,6 +41,7 @@ pub use self::access::Access;
 use self::layout::{Layout, Shape};
 pub use self::load::load;
 pub use self::names::Names;
+pub use self::up::{prepare, prepare_control_plane};
 
 /// A real Kubernetes on this machine, of one node or several.
 #[derive(clap::Args)]
@@ -110,7 +112,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             println!("Ready. In a shell:\n  {}", access.shell_setup());
             Ok(())
         }
-        Act::Prepare => up::prepare(),
+        Act::Prepare => prepare(),
         Act::Down { control_plane_only } => down::down(&layout(*control_plane_only)?),
         Act::Load { archives, context } => {
             let access = existing(context.as_deref())?;

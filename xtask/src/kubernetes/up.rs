@@ -14,7 +14,7 @@ use super::processes::Processes;
 use super::programs::{self, Family};
 use super::state::{self, State};
 use super::variant::Variant;
-use super::{certificates, control_plane, down, network, node, policies, storage};
+use super::{certificates, control_plane, down, network, node, policies, smoke, storage};
 use crate::packages::{self, Package};
 use crate::{program, progress};
 
@@ -45,9 +45,14 @@ pub fn prepare() -> Result<()> {
 pub fn control_plane_only() -> Result<Access> {
     let layout = Layout::of(Shape::ControlPlane, Variant::wanted()?)?;
     announce(&layout, packages::CONTROL_PLANE, &[layout.variant.kubernetes()])?;
-    packages::ensure(packages::CONTROL_PLANE)?;
-    programs::ensure(&[layout.variant.kubernetes()])?;
+    prepare_control_plane()?;
     bring_up(&layout, 0)
+}
+
+/// Gets the packages and programs of a control plane.
+pub fn prepare_control_plane() -> Result<()> {
+    packages::ensure(packages::CONTROL_PLANE)?;
+    programs::ensure(&[Variant::wanted()?.kubernetes()])
 }
 
 /// Prints what will be installed and changed, before doing it.
@@ -161,6 +166,9 @@ fn start(layout: &Layout, nodes: u8) -> Result<Access> {
     }
     let step = progress::step("names and Services");
     wait_for_names(layout, &processes)?;
+    step.done();
+    let step = progress::step("a pod with a volume and DNS");
+    smoke::test(&processes, &access)?;
     step.done();
     Ok(access)
 }
