@@ -60,6 +60,13 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
 }
 
+/// Returns the names of the files with journeys.
+pub fn journeys() -> Result<Vec<String>> {
+    let files = tree::files(&web().join("tests"))?;
+    let names = files.iter().filter_map(|file| file.file_name()?.to_str());
+    Ok(names.filter(|name| name.ends_with(".spec.ts")).map(str::to_owned).collect())
+}
+
 fn web() -> PathBuf {
     place::checkout().join("console/web")
 }

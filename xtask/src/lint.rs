@@ -12,18 +12,22 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
-use self::language::Language;
+pub use self::checks::actionlint;
+pub use self::language::Language;
 use crate::{place, progress, tidy};
 
 const EXEMPT: &str = include_str!("../lint/exempt.txt");
 
-/// Checks the files of every language, also after a failure.
+/// Checks the files of one language or of all, also after a failure.
 ///
 /// # Errors
 /// When a tool finds something or cannot be installed.
-pub fn run() -> Result<()> {
+pub fn run(only: Option<Language>) -> Result<()> {
     let mut failed = Vec::new();
     for (language, files) in by_language(&tidy::texts(&[])?) {
+        if only.is_some_and(|only| only != language) {
+            continue;
+        }
         let step = progress::step(format!("lint {language}"));
         match checks::check(language, place::checkout(), &files) {
             Ok(()) => step.done(),

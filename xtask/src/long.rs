@@ -257,7 +257,6 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 ///
 /// # Errors
 /// When the tests fail, or the row cannot be written.
-#[expect(dead_code, reason = "`cargo xtask test` has no `--full` yet")]
 pub fn track_full_tests(tests: impl FnOnce() -> Result<bool>) -> Result<()> {
     track(|| {
         let began = Instant::now();

@@ -1,179 +1,208 @@
-//! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes. [`quick`] runs those of
-//! the changed crates. docs/internals/testing.md describes the rings.
+//! `cargo xtask test`: runs a tier of tests, from unit tests to a real Kubernetes. [`quick`] runs those of the changed
+//! crates. docs/internals/testing.md describes the tiers and the rings.
 //!
-//! A full run keeps all cores busy (docs/internals/design/tests.md#the-time-of-ci). It compiles all [`binaries`] once, and then
-//! runs them as [`job`]s in parallel [`lanes`]. It continues after a failure, and ends with a [`report`].
+//! A run keeps all cores busy (docs/internals/design/tests.md#the-time-of-ci). It compiles all [`binaries`] once, makes a
+//! [`selection`] by [`tiers`] and [`needs`], and runs it as [`job`]s in parallel [`lanes`]. It continues after a failure, and
+//! ends with a [`report`].
 
 pub mod binaries;
 mod changes;
 pub mod job;
 mod lanes;
+mod listing;
+mod needs;
 mod quick;
 mod report;
+mod selection;
 mod shared_target;
+mod tiers;
 
-use std::sync::OnceLock;
 use std::thread;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use ottla_harness::java::{self, Jars};
-use ottla_test_clients::install;
+use clap::ValueEnum;
 
 use self::changes::Snapshot;
-use self::job::{Job, Running};
-use self::lanes::Lanes;
+use self::job::Job;
+use self::lanes::{Lane, Lanes};
+use self::needs::Need;
 use self::report::Report;
-use crate::{build, kubernetes, packages};
+use self::selection::Selection;
+use self::tiers::Tier;
+use crate::lint::Language;
+use crate::{kubernetes, long};
 
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("choice"))]
 pub struct Arguments {
+    /// Run only the tests whose paths start with one of these, of either tier, such as lib/client or
+    /// tests/cluster/tiered::diskless.
+    #[arg(group = "choice")]
+    paths: Vec<String>,
+    /// Also run the variants of each feature, and record the result in docs/internals/runs.md.
+    #[arg(long, group = "choice")]
+    full: bool,
     /// Run only the checks for daily work: tidy, and the lints and the unit, golden and property tests of the crates that
     /// changed since the tests last passed.
-    #[arg(long)]
+    #[arg(long, group = "choice")]
     quick: bool,
     /// With --quick: test the unchanged crates too.
     #[arg(long, requires = "quick")]
     all: bool,
+    /// Only install the tools of one need into the cache.
+    #[arg(long, group = "choice", value_name = "NEED")]
+    install: Option<Need>,
 }
 
 /// The stack size of threads. Clippy compiles without MIR optimizations, which makes frames larger. The default is 2 MiB.
 pub const STACK_BYTES: usize = 4 << 20;
 
-/// Runs the rings.
+/// Runs the command.
 ///
 /// # Errors
-/// When a check or a test fails.
+/// When a check or a test fails. With `CI=true`, also when one is left out.
 pub fn run(arguments: &Arguments) -> Result<()> {
-    let began = Instant::now();
+    if let Some(need) = arguments.install {
+        return need.install();
+    }
     shared_target::take_over()?;
+    if arguments.full {
+        return long::track_full_tests(|| run_tier(arguments, Tier::Full));
+    }
+    run_tier(arguments, Tier::Short).map(drop)
+}
+
+/// Runs the tests, and returns whether none was left out.
+fn run_tier(arguments: &Arguments, tier: Tier) -> Result<bool> {
+    let began = Instant::now();
     // Taken first, so that a file that is edited during the run counts as untested.
     let files = Snapshot::take()?;
     let report = Report::default();
+    let mut selection = Selection::on_this_machine(tier, &arguments.paths, &report)?;
     let completed = if arguments.quick {
-        quick::run(&report, &files, &if arguments.all { Snapshot::default() } else { Snapshot::last_passed() })
+        let passed = if arguments.all { Snapshot::default() } else { Snapshot::last_passed() };
+        quick::run(&report, &mut selection, &files, &passed)
     } else {
-        full(&report)
+        run_rings(&report, &mut selection)
     };
-    let passed = report.finish();
-    completed.and(passed)?;
-    files.save_as_passed()?;
-    println!(
-        "{} passed in {} s",
-        if arguments.quick { "the quick ring" } else { "every ring" },
-        began.elapsed().as_secs()
-    );
-    Ok(())
+    let outcome = completed.and(report.finish());
+    if outcome.is_ok() {
+        println!("\n{} tests passed in {} s", report.tests_passed(), began.elapsed().as_secs());
+    }
+    let left_out = selection.left_out().inspect(|left_out| println!("\n{left_out}"));
+    outcome?;
+    let is_ci = std::env::var("CI").is_ok_and(|value| value == "true");
+    ensure!(left_out.is_none() || !is_ci, "with CI=true, no test may be left out");
+    if arguments.paths.is_empty() {
+        files.save_as_passed()?;
+    }
+    Ok(left_out.is_none())
 }
 
-/// Runs everything. Failures go to `report`; an error means that no test could run.
-fn full(report: &Report) -> Result<()> {
-    println!("This runs all tests. On two slow cores it takes about 70 minutes with empty caches. It needs root.");
-    report.phase("tidy", || report.run(&Job::xtask(&["tidy"])));
-    let images = std::env::var_os(build::PROFILE).map(|_| Job::xtask(&["images", "--prepare"]).in_background().start());
-    let images = images.transpose()?;
-    let (compiled, programs) = report.phase("lint, compile and install", || {
+/// Runs the selected tests of all rings. Failures go to `report`; an error means that no test could run.
+fn run_rings(report: &Report, selection: &mut Selection) -> Result<()> {
+    let compiled = report.phase("lint, compile and install", || {
         thread::scope(|scope| {
-            let installing = scope.spawn(|| check_and_install(report));
-            (binaries::compile(&["--workspace"]), installing.join().expect("installing does not panic"))
+            scope.spawn(|| {
+                check_sources(report, selection);
+                check_generated(report, selection);
+                selection.provide_early();
+            });
+            binaries::compile(&["--workspace"])
         })
-    });
-    let (compiled, programs) = (compiled?, programs?);
+    })?;
     ensure!(!compiled.binaries.is_empty(), "cargo reported no test binaries");
     compiled.report_warnings(report);
+    let lanes = Lanes::of(compiled.binaries, selection)?;
+    let has_demo = selection.admits_step("demo");
+    for finding in selection.unmatched() {
+        report.fail("select the tests", &finding);
+    }
 
-    let lanes = Lanes::of(compiled.binaries);
-    let are_built = OnceLock::new();
     thread::scope(|scope| {
-        scope.spawn(|| {
-            // The builds come first, because the end-to-end tests wait for them.
-            are_built.get_or_init(|| report.wait(programs) && images.is_none_or(|images| report.wait(images)));
-            report.run(&binaries::documentation_tests(&["--workspace"]).in_background());
-            lanes.background.run(report);
-        });
+        scope.spawn(|| lanes.background.run(report));
         report.phase("tests that are sensitive to load", || lanes.sensitive.run(report));
         report.phase("tests with processes and an API server", || {
             thread::scope(|scope| {
                 scope.spawn(|| lanes.general.run(report));
-                lanes.api_server.run(report);
-                report.run(&Job::xtask(&["kubernetes", "down", "--control-plane-only"]));
+                with_api_server(&lanes.api_server, report);
                 lanes.general.run(report);
             });
         });
         // Three nodes and their pods keep two cores busy. Beside other suites, a rolling restart took over three minutes.
-        if *are_built.wait() {
-            report.phase("tests on Kubernetes", || end_to_end(&lanes, report));
+        if has_demo || !lanes.end_to_end.is_empty() {
+            report.phase("tests on Kubernetes", || with_kubernetes(has_demo, &lanes.end_to_end, report));
         }
+        report.phase("the rest of the tests that only compute", || lanes.background.run(report));
     });
     Ok(())
 }
 
-/// Runs the checks that need no compiler, and installs the tools of the tests. Returns the last and longest installation,
-/// that of Kubernetes, while it is still running.
-fn check_and_install(report: &Report) -> Result<Running> {
-    packages::ensure(
-        &[
-            packages::CLIENTS,
-            packages::KERBEROS,
-            &[packages::SSLSCAN, packages::POSTGRES, packages::REGISTRY, packages::CHROMIUM],
-            packages::CONNECT_IMAGE,
-            &packages::for_nodes(),
-        ]
-        .concat(),
-    )?;
-    report.run(&Job::cargo(&["fmt", "--all", "--check"]));
-    for check in [&["chart", "--check"][..], &["console", "--check"], &["lint"], &["docs"]] {
-        report.run(&Job::xtask(check));
+/// Runs tidy and the linters.
+fn check_sources(report: &Report, selection: &mut Selection) {
+    // Clippy runs while the tests compile. This only records whether it is missing.
+    selection.admits_step("clippy");
+    if selection.admits_step("tidy") {
+        report.run(&Job::xtask(&["tidy"]));
     }
-    let installed = [
-        packages::unpack_prometheus(),
-        install::python().map(drop),
-        install::javascript().map(drop),
-        install::go().map(drop),
-        install_s3(),
-        crate::dist::sign::cosign().map(drop),
-        crate::release::oras().map(drop),
-        java::archive_classes(Jars::Kafka),
-        java::archive_classes(Jars::Tools),
-        Jars::Kafka3_9.class_path().map(drop),
-        Jars::OAuth.class_path().map(drop),
-        Jars::Streams.class_path().map(drop),
-        Jars::ConnectTestPlugins.class_path().map(drop),
-        Jars::Mirror.class_path().map(drop),
-        Jars::TieredPlugin.class_path().map(drop),
-        Jars::Formats.class_path().map(drop),
-        Jars::Debezium.class_path().map(drop),
-    ];
-    for error in installed.into_iter().filter_map(Result::err) {
-        report.fail("install the clients", &format!("{error:#}"));
+    for language in Language::value_variants() {
+        if selection.admits_step(&format!("lint-{language}")) {
+            report.run(&Job::xtask(&["lint", &language.to_string()]));
+        }
     }
-    // It lowers its own priority for compiling, but not for downloading.
-    Job::xtask(&["kubernetes", "prepare"]).start()
 }
 
-/// Runs the demo and the end-to-end tests. A Kubernetes that was already running is left running.
-fn end_to_end(lanes: &Lanes, report: &Report) {
+/// Checks the formatting, and the files that other programs generate.
+fn check_generated(report: &Report, selection: &mut Selection) {
+    for (name, job) in [
+        ("fmt", Job::cargo(&["fmt", "--all", "--check"])),
+        ("chart", Job::xtask(&["chart", "--check"])),
+        ("page", Job::xtask(&["console", "--check"])),
+        ("site", Job::xtask(&["docs"])),
+    ] {
+        if selection.admits_step(name) {
+            report.run(&job);
+        }
+    }
+}
+
+/// Runs the tests that share a control plane, unless it does not start.
+fn with_api_server(lane: &Lane, report: &Report) {
+    if lane.is_empty() {
+        return;
+    }
+    if set_up(&["kubernetes", "up", "--control-plane-only"], report) {
+        lane.run(report);
+    }
+    report.run(&Job::xtask(&["kubernetes", "down", "--control-plane-only"]));
+}
+
+/// Runs the demo and the end-to-end tests, unless their set-up fails. A Kubernetes that was running is left running.
+fn with_kubernetes(has_demo: bool, lane: &Lane, report: &Report) {
     let was_up = kubernetes::is_up().unwrap_or(false);
-    // One node for each replica, each in its own zone.
-    if was_up || report.run(&Job::xtask(&["kubernetes", "up", "--nodes", "3"])) {
-        let is_passed = report.run(&Job::xtask(&["demo"]));
-        // Printed in a test runner's format, so that the demo counts as one test.
-        println!("demonstration: {} passed, {} failed", u8::from(is_passed), u8::from(!is_passed));
-        lanes.end_to_end.run(report);
+    // The end-to-end tests have one node for each replica, each in its own zone.
+    if set_up(&["kubernetes", "up", "--nodes", if lane.is_empty() { "1" } else { "3" }], report) {
+        if has_demo {
+            let is_passed = report.run(&Job::xtask(&["demo"]));
+            // Printed in a test runner's format, so that the demo counts as one test.
+            println!("demonstration: {} passed, {} failed", u8::from(is_passed), u8::from(!is_passed));
+        }
+        if !lane.is_empty() && set_up(&["images"], report) {
+            lane.run(report);
+        }
     }
     if !was_up {
         report.run(&Job::xtask(&["kubernetes", "down"]));
     }
 }
 
-/// Installs the S3 server, or says that its test is skipped.
-fn install_s3() -> Result<()> {
-    if ottla_harness::s3::is_obtainable() {
-        return ottla_harness::s3::install().map(drop);
+/// Runs a command without which each test of a ring would wait for its timeout. Returns whether it succeeded.
+fn set_up(arguments: &[&str], report: &Report) -> bool {
+    let is_ready = report.run(&Job::xtask(arguments));
+    if !is_ready {
+        println!("── SKIPPED: the tests that need this set-up");
     }
-    println!(
-        "── SKIPPED: tiered storage on S3, and the rounds under fire. Install micromamba, or set OTTLA_WEED to SeaweedFS's program `weed`."
-    );
-    Ok(())
+    is_ready
 }

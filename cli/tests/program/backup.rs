@@ -248,9 +248,6 @@ fn records_that_are_deleted_after_the_time_of_a_backup_stay_in_it() {
 
 #[test]
 fn a_real_s3_server_holds_backups() {
-    if !s3::is_obtainable() {
-        return eprintln!("skipped: install micromamba, or set OTTLA_WEED");
-    }
     let ((shell, _old), (new, _broker)) = (Shell::with_broker(&[]), Shell::with_broker(&[]));
     let server = S3Server::start(&shell.folder.path().join("s3")).unwrap();
     let settings = format!(

@@ -280,7 +280,7 @@ fn the_settings_change_without_a_restart() {
 }
 
 #[test]
-#[ignore = "needs the program kafka_exporter, named by KAFKA_EXPORTER"]
+#[ignore = "compares with the program kafka_exporter, named by KAFKA_EXPORTER"]
 fn the_series_equal_those_of_kafka_exporter() {
     let program = std::env::var("KAFKA_EXPORTER").expect("KAFKA_EXPORTER names the program");
     for shows_all in [true, false] {

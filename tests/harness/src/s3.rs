@@ -31,11 +31,6 @@ pub struct S3Server {
     pub process: Process,
 }
 
-/// Returns whether [`install`] has a source. Not every machine has micromamba.
-pub fn is_obtainable() -> bool {
-    std::env::var_os("OTTLA_WEED").is_some() || Command::new("micromamba").arg("--version").output().is_ok()
-}
-
 /// Returns the program that `OTTLA_WEED` names, or else installs it from conda-forge on first use.
 ///
 /// # Errors
@@ -45,14 +40,12 @@ pub fn install() -> Result<PathBuf> {
         return Ok(program.into());
     }
     let folder = cache::folder("programs")?.join(format!("seaweedfs-{}", VERSION.replace('.', "-")));
-    let (_lock, complete) = (cache::fill(&folder)?, folder.join("complete"));
-    if !complete.exists() {
-        let _absent = fs::remove_dir_all(&folder);
-        let output = crate::conda::install(&folder, &["seaweedfs"], VERSION).output();
+    let folder = cache::made_from(folder, VERSION.as_bytes(), |folder| {
+        let output = crate::conda::install(folder, &["seaweedfs"], VERSION).output();
         let output = output.context("run micromamba; install it, or set OTTLA_WEED to SeaweedFS's program `weed`")?;
         ensure!(output.status.success(), "install SeaweedFS: {}", String::from_utf8_lossy(&output.stderr));
-        fs::write(complete, "")?;
-    }
+        Ok(())
+    })?;
     Ok(folder.join("bin/weed"))
 }
 

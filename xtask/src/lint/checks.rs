@@ -21,7 +21,13 @@ pub fn check(language: Language, root: &Path, files: &[PathBuf]) -> Result<()> {
         Language::Go => go(root, files),
         Language::TypeScript => typescript(root, files),
         Language::Rust => rust(root, files),
+        Language::Workflows => program::run(actionlint()?.args(files).current_dir(root)),
     }
+}
+
+/// Returns the linter of workflows, and installs it on first use.
+pub fn actionlint() -> Result<Command> {
+    packages::go_program("actionlint", "1.7.12", "github.com/rhysd/actionlint/cmd/actionlint").map(Command::new)
 }
 
 fn shell(root: &Path, files: &[PathBuf]) -> Result<()> {
@@ -123,11 +129,13 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs shellcheck"]
     fn shell_scripts_are_linted() {
         tells_apart("a", "#!/bin/sh\necho \"$1\"\n", "#!/bin/sh\necho $1\n", "SC2086");
     }
 
     #[test]
+    #[ignore = "needs python"]
     fn python_is_linted_everywhere_and_needs_types_outside_of_tests() {
         let untyped = "def same(value):\n    return value\n";
         tells_apart("tests/a.py", untyped, "import os\n", "F401");
@@ -135,6 +143,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs go"]
     fn go_is_formatted_and_vetted() {
         let program = |line: &str| format!("package a\n\nfunc A(a int) int {{\n\t{line}\n\treturn a\n}}\n");
         tells_apart("a.go", &program("a++"), &program("a = a"), "self-assignment");
@@ -142,6 +151,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs node"]
     fn typescript_is_linted_everywhere_and_type_checked_outside_of_tests() {
         let mistyped = "export const a: number = \"1\";\n";
         tells_apart("tests/a.ts", mistyped, "debugger;\n", "noDebugger");
@@ -149,6 +159,14 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs actionlint"]
+    fn workflows_are_linted() {
+        let workflow = |event: &str| format!("on: {event}\njobs: {{a: {{runs-on: ubuntu-24.04, steps: [run: ls]}}}}\n");
+        tells_apart(".github/workflows/a.yaml", &workflow("push"), &workflow("pushed"), "unknown Webhook event");
+    }
+
+    #[test]
+    #[ignore = "needs clippy, rustfmt"]
     fn rust_outside_the_workspace_is_linted() {
         let library = |body: &str| format!("pub fn a() -> u8 {{\n    {body}\n}}\n");
         tells_apart("fuzz/src/lib.rs", &library("1"), &library("return 1;"), "needless_return");

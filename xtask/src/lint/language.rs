@@ -7,7 +7,8 @@ use std::path::Path;
 const OUTSIDE_THE_WORKSPACE: [&str; 3] = ["fuzz", "tests/clients/rust", "tests/clients/rust-serializer"];
 
 /// A language whose files `cargo xtask lint` checks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+#[value(rename_all = "lower")]
 pub enum Language {
     Shell,
     Python,
@@ -16,6 +17,8 @@ pub enum Language {
     TypeScript,
     /// Rust outside of the workspace.
     Rust,
+    /// The workflows of GitHub Actions.
+    Workflows,
 }
 
 impl Language {
@@ -29,6 +32,7 @@ impl Language {
         match file.extension().and_then(|extension| extension.to_str()) {
             Some("sh" | "bash") => Some(Language::Shell),
             Some("py") => Some(Language::Python),
+            Some("yaml" | "yml") if file.starts_with(".github/workflows") => Some(Language::Workflows),
             Some("go") => Some(Language::Go),
             Some("rs") => OUTSIDE_THE_WORKSPACE.iter().any(|one| file.starts_with(one)).then_some(Language::Rust),
             _ if is_typescript_or_javascript(file) => Some(Language::TypeScript),
@@ -47,7 +51,7 @@ impl Language {
 
 impl fmt::Display for Language {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, formatter)
+        formatter.write_str(&format!("{self:?}").to_lowercase())
     }
 }
 

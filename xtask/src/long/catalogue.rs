@@ -124,11 +124,11 @@ mod tests {
 
     #[test]
     fn every_run_is_listed_with_a_command_that_parses() {
-        let entries = || ENTRIES.iter().filter(|entry| entry.name != FULL_TESTS);
+        let entries = ENTRIES.iter().filter(|entry| entry.name != FULL_TESTS);
         let command = Run::augment_subcommands(clap::Command::new("long"));
         let runs: BTreeSet<_> = command.get_subcommands().map(clap::Command::get_name).collect();
-        assert_eq!(runs, entries().map(|entry| entry.arguments()[1]).collect());
-        for entry in entries().filter(|entry| entry.minutes.is_some()) {
+        assert_eq!(runs, entries.map(|entry| entry.arguments()[1]).collect());
+        for entry in ENTRIES.iter().filter(|entry| entry.minutes.is_some()) {
             crate::Arguments::try_parse_from([vec!["xtask"], entry.arguments()].concat()).expect(entry.name);
         }
         assert!(RELEASE_SET.iter().all(|name| find(name).expect(name).minutes.is_some()));

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::job::Job;
+use super::needs::Need;
 use super::report::Report;
 use crate::place;
 
@@ -47,6 +48,19 @@ pub struct Binary {
     pub directory: PathBuf,
 }
 
+impl Binary {
+    /// Returns the folder of its package, from the root of the checkout.
+    pub fn folder(&self) -> String {
+        self.directory.strip_prefix(place::checkout()).unwrap_or(&self.directory).display().to_string()
+    }
+
+    /// Returns the start of the paths of its tests, such as `cli/program::`. Unit tests are in `lib` or `bin`.
+    pub fn prefix(&self) -> String {
+        let name = self.target.trim_start_matches("--test ").trim_start_matches('-').split(' ').next();
+        format!("{}/{}::", self.folder(), name.unwrap_or_default())
+    }
+}
+
 /// Compiles the tests, the examples and the programs that tests start, and prints the compiler's diagnostics.
 /// `packages` are cargo's options that select them.
 ///
@@ -54,7 +68,7 @@ pub struct Binary {
 /// When something does not compile.
 pub fn compile(packages: &[&str]) -> Result<Compiled> {
     let output = Command::new(env!("CARGO"))
-        .args(WITH_TEST_COMPILER)
+        .args(compiler())
         .args(["test", "--no-run", "--message-format", "json"])
         .args(packages)
         .current_dir(place::checkout())
@@ -71,8 +85,13 @@ pub fn compile(packages: &[&str]) -> Result<Compiled> {
 /// Returns the job that runs the examples in doc comments, with the libraries that [`compile`] built.
 pub fn documentation_tests(packages: &[&str]) -> Job {
     let mut job = Job::cargo(&["test", "--doc"]);
-    job.arguments.extend(packages.iter().chain(&WITH_TEST_COMPILER).map(|&word| word.to_owned()));
+    job.arguments.extend(packages.iter().chain(compiler()).map(|&word| word.to_owned()));
     job
+}
+
+/// Returns cargo's options that choose the compiler. Without clippy, that is plain rustc.
+fn compiler() -> &'static [&'static str] {
+    if Need::Clippy.check().is_ok() { &WITH_TEST_COMPILER } else { &[] }
 }
 
 /// Reads cargo's JSON messages. Also returns the rendered diagnostics.

@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 
 use super::binaries::Binary;
-use crate::{build, place};
+use crate::{build, packages, place};
 
 /// The path of this program. It is read only once, because a build may replace the file.
 static XTASK: LazyLock<PathBuf> = LazyLock::new(|| std::env::current_exe().expect("Linux knows a process's program"));
@@ -40,8 +40,6 @@ pub struct Job {
 
 /// A started job. Dropping it kills the process.
 pub struct Running {
-    /// The job's name.
-    pub name: String,
     child: Child,
     log: PathBuf,
     began: Instant,
@@ -105,13 +103,13 @@ impl Job {
     pub fn start(&self) -> Result<Running> {
         let logs = place::target().join("test-logs");
         fs::create_dir_all(&logs).with_context(|| format!("create {}", logs.display()))?;
-        let words: Vec<&str> = self.name.split([' ', '-']).filter(|word| !word.is_empty()).collect();
+        let words: Vec<&str> = self.name.split([' ', '-', '/', ':']).filter(|word| !word.is_empty()).collect();
         let log = logs.join(format!("{}.log", words.join("-")));
         let file = File::create(&log).with_context(|| format!("create {}", log.display()))?;
         let mut command = self.command()?;
         command.stdout(file.try_clone().context("share the log")?).stderr(file);
         let child = command.spawn().with_context(|| format!("start {}", self.name))?;
-        Ok(Running { name: self.name.clone(), child, log, began: Instant::now() })
+        Ok(Running { child, log, began: Instant::now() })
     }
 
     /// Returns the command that starts the process.
@@ -121,6 +119,7 @@ impl Job {
         // With GOGC, Go's programs, from kubectl to the API server, spend less time collecting garbage.
         command.args(words).args(&self.arguments).env("GOGC", "300");
         command.env("RUST_MIN_STACK", super::STACK_BYTES.to_string());
+        packages::download_into_cache(&mut command)?;
         // Compiling the images' programs again would take a large part of the run
         // (docs/internals/design/tests.md#unoptimized-images).
         if std::env::var_os(build::PROFILE).is_none() {

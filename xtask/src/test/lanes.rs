@@ -3,27 +3,32 @@
 use std::collections::VecDeque;
 use std::sync::Mutex;
 
-use super::binaries::Binary;
-use super::job::Job;
-use super::report::Report;
+use anyhow::Result;
 
-/// Tests that compute for a long time and have no deadlines. An entry is a package, optionally followed by a target.
-const BACKGROUND: &[&str] = &["ottla-plan", "ottla-simulation", "ottla-pki --test pki", "ottla-records --test laws"];
+use super::binaries::{self, Binary};
+use super::job::Job;
+use super::needs::Need;
+use super::report::Report;
+use super::selection::Selection;
+use crate::console;
+
+/// Tests that compute for a long time and have no deadlines, by the start of their paths.
+const BACKGROUND: &[&str] = &["operator/plan/", "broker/simulation/", "operator/pki/", "lib/core/records/laws"];
 
 /// Tests with short timeouts or bounds on real time. They run while nothing else has normal priority.
 const SENSITIVE: &[&str] = &[
-    "ottla-cli",
-    "ottla-client",
-    "ottla-external",
-    "ottla-broker",
-    "ottla-test-clients --test bad_input",
-    "ottla-test-cluster",
-    "ottla-test-hostile",
-    "ottla-wire-oracle --test any_bytes",
+    "cli/",
+    "lib/client/",
+    "broker/external/",
+    "broker/program/",
+    "tests/clients/bad_input",
+    "tests/cluster/",
+    "tests/hostile/",
+    "tests/wire-oracle/any_bytes",
 ];
 
 /// The slowest suites of the general lane. They start first, so that the run does not end with one busy core.
-const SLOWEST: &[&str] = &["ottla-test-clients", "ottla-test-connect", "ottla-test-differential", "ottla-test-local"];
+const SLOWEST: &[&str] = &["tests/clients/", "tests/connect/", "tests/differential/", "tests/local/"];
 
 /// All lanes.
 #[derive(Default)]
@@ -45,29 +50,39 @@ pub struct Lanes {
 pub struct Lane(Mutex<VecDeque<Job>>);
 
 impl Lanes {
-    /// Distributes `binaries`.
-    pub fn of(mut binaries: Vec<Binary>) -> Lanes {
+    /// Distributes the selected tests of `binaries`, the examples in doc comments, and the console's journeys.
+    pub fn of(mut binaries: Vec<Binary>, selection: &mut Selection) -> Result<Lanes> {
         let lanes = Lanes::default();
+        if selection.admits_step("examples") {
+            lanes.background.push(binaries::documentation_tests(&["--workspace"]).in_background());
+        }
         // The console's journeys are among the slowest suites. Compiling the tests has also built the programs.
-        lanes.general.push(Job::xtask(&["console", "test", "--no-build"]));
-        binaries.sort_by_key(|binary| !is_listed(binary, SLOWEST));
+        let mut journeys = console::journeys()?;
+        journeys.retain(|file| selection.admits_step(&format!("journeys/{file}")));
+        if !journeys.is_empty() {
+            let mut job = Job::xtask(&["console", "test", "--no-build"]);
+            job.arguments.extend(journeys);
+            lanes.general.push(job);
+        }
+        binaries.sort_by_key(|binary| !is_listed(&binary.prefix(), SLOWEST));
         for binary in binaries {
-            if is_listed(&binary, BACKGROUND) {
-                lanes.background.push(Job::test(binary).in_background());
-            } else if is_listed(&binary, SENSITIVE) {
-                lanes.sensitive.push(Job::test(binary));
-            } else if is_listed(&binary, &["ottla-test-kubernetes", "ottla-test-monitoring"]) {
-                lanes.api_server.push(Job::test(binary));
-            } else if binary.package == "ottla-test-end-to-end" {
-                let mut job = Job::test(binary);
+            let path = binary.prefix();
+            let Some((mut job, needs)) = selection.job(binary)? else { continue };
+            if is_listed(&path, BACKGROUND) {
+                lanes.background.push(job.in_background());
+            } else if is_listed(&path, SENSITIVE) {
+                lanes.sensitive.push(job);
+            } else if needs.contains(&Need::ApiServer) {
+                lanes.api_server.push(job);
+            } else if needs.contains(&Need::Kubernetes) {
                 // These tests mostly wait for pods.
                 job.arguments.push("--test-threads=4".to_owned());
                 lanes.end_to_end.push(job);
             } else {
-                lanes.general.push(Job::test(binary));
+                lanes.general.push(job);
             }
         }
-        lanes
+        Ok(lanes)
     }
 }
 
@@ -79,6 +94,11 @@ impl Lane {
         }
     }
 
+    /// Returns whether no job is waiting.
+    pub fn is_empty(&self) -> bool {
+        self.0.lock().expect("no holder of the lock panics").is_empty()
+    }
+
     fn push(&self, job: Job) {
         self.0.lock().expect("no holder of the lock panics").push_back(job);
     }
@@ -88,6 +108,6 @@ impl Lane {
     }
 }
 
-fn is_listed(binary: &Binary, list: &[&str]) -> bool {
-    list.contains(&binary.package.as_str()) || list.contains(&format!("{} {}", binary.package, binary.target).as_str())
+fn is_listed(path: &str, prefixes: &[&str]) -> bool {
+    prefixes.iter().any(|prefix| path.starts_with(prefix))
 }

@@ -9,9 +9,9 @@ use super::binaries::{self, Binary};
 use super::changes::Snapshot;
 use super::job::Job;
 use super::report::Report;
-use crate::packages;
+use super::selection::Selection;
 
-/// Crates whose tests start brokers, other languages or a Kubernetes. They are linted, and tested only by a full run.
+/// Crates whose tests start brokers, other languages or a Kubernetes. They are linted, and tested only without `--quick`.
 const SLOW: &[&str] = &[
     "ottla-client",
     "ottla-connect",
@@ -43,7 +43,7 @@ const WITH_PROGRAMS: &[(&str, &[&str])] = &[
 ///
 /// # Errors
 /// When no test could run.
-pub fn run(report: &Report, files: &Snapshot, passed: &Snapshot) -> Result<()> {
+pub fn run(report: &Report, selection: &mut Selection, files: &Snapshot, passed: &Snapshot) -> Result<()> {
     let changed = files.changed_since(passed);
     let is_everything = changed.len() == files.packages().count();
     match &changed[..] {
@@ -51,18 +51,18 @@ pub fn run(report: &Report, files: &Snapshot, passed: &Snapshot) -> Result<()> {
         _ if is_everything => println!("Testing all crates. Later runs test those that have changed."),
         _ => println!("Testing {}. Other crates are only compiled; --all tests them too.", changed.join(", ")),
     }
-    report.phase("tidy", || report.run(&Job::xtask(&["tidy"])) & report.run(&Job::xtask(&["lint"])));
+    report.phase("tidy", || super::check_sources(report, selection));
     if changed.is_empty() {
         return Ok(());
     }
-    // Java is needed to compare our encodings with Kafka's own classes.
-    packages::ensure(packages::CLIENTS)?;
     let compiled = report.phase("lint and compile", || {
         let mut formatting = Job::cargo(&["fmt", "--check"]);
-        formatting.arguments.extend(selection(&changed).into_iter().map(str::to_owned));
-        report.run(&formatting);
+        formatting.arguments.extend(options(&changed).into_iter().map(str::to_owned));
+        if selection.admits_step("fmt") {
+            report.run(&formatting);
+        }
         let needed = WITH_PROGRAMS.iter().filter(|(user, _)| changed.contains(user)).flat_map(|(_, needed)| *needed);
-        binaries::compile(&selection(&Vec::from_iter(changed.iter().chain(needed).copied())))
+        binaries::compile(&options(&Vec::from_iter(changed.iter().chain(needed).copied())))
     })?;
     compiled.report_warnings(report);
 
@@ -70,17 +70,18 @@ pub fn run(report: &Report, files: &Snapshot, passed: &Snapshot) -> Result<()> {
     let tested: Vec<Binary> = compiled.binaries.into_iter().filter(is_tested).collect();
     // Cargo refuses to look for examples in a selection of programs alone.
     let has_library = tested.iter().any(|binary| binary.target == "--lib");
+    let jobs = tested.into_iter().map(|binary| selection.job(binary)).collect::<Result<Vec<_>>>()?;
     report.phase("unit, golden and property tests", || {
         thread::scope(|scope| {
             // Some tests are sensitive to load, so they run one binary at a time, and cargo gets the time that is left.
             scope.spawn(|| {
                 if has_library {
-                    report.run(&binaries::documentation_tests(&selection(&changed)).in_background());
+                    report.run(&binaries::documentation_tests(&options(&changed)).in_background());
                 }
                 report.run(&Job::cargo(&["check", "--workspace", "--quiet"]).in_background());
             });
-            for binary in tested {
-                report.run(&Job::test(binary));
+            for (job, _) in jobs.into_iter().flatten() {
+                report.run(&job);
             }
         });
     });
@@ -88,6 +89,6 @@ pub fn run(report: &Report, files: &Snapshot, passed: &Snapshot) -> Result<()> {
 }
 
 /// Returns cargo's options that select `packages`.
-fn selection<'p>(packages: &[&'p str]) -> Vec<&'p str> {
+fn options<'p>(packages: &[&'p str]) -> Vec<&'p str> {
     packages.iter().flat_map(|package| ["--package", package]).collect()
 }

@@ -26,6 +26,7 @@ pub struct Report(Mutex<Results>);
 struct Results {
     phases: Vec<Timing>,
     jobs: Vec<Timing>,
+    tests_passed: usize,
     failures: Vec<String>,
     /// The end of each failed job's output, under a heading.
     excerpts: Vec<String>,
@@ -51,19 +52,8 @@ impl Report {
     /// Runs a job, and returns whether it succeeded.
     pub fn run(&self, job: &Job) -> bool {
         println!("── {}: started", job.name);
-        match job.start() {
-            Ok(running) => self.wait(running),
-            Err(error) => {
-                self.fail(&job.name, &format!("{error:#}"));
-                false
-            }
-        }
-    }
-
-    /// Waits for a job, and returns whether it succeeded.
-    pub fn wait(&self, running: Running) -> bool {
-        let name = running.name.clone();
-        let finished = match running.wait() {
+        let name = job.name.clone();
+        let finished = match job.start().and_then(Running::wait) {
             Ok(finished) => finished,
             Err(error) => {
                 self.fail(&name, &format!("{error:#}"));
@@ -80,8 +70,14 @@ impl Report {
             let end = lines[lines.len().saturating_sub(LINES_REPEATED)..].join("\n  │ ");
             self.results().excerpts.push(format!("── {name} ended with:\n  │ {end}"));
         }
+        self.results().tests_passed += count_passed(&finished.output);
         self.results().jobs.push(Timing { name, wall, cpu });
         finished.status.success()
+    }
+
+    /// Returns the number of Rust tests in the binaries that have passed.
+    pub fn tests_passed(&self) -> usize {
+        self.results().tests_passed
     }
 
     /// Records a failure.
@@ -110,6 +106,11 @@ impl Report {
     fn results(&self) -> MutexGuard<'_, Results> {
         self.0.lock().expect("no holder of the lock panics")
     }
+}
+
+fn count_passed(output: &str) -> usize {
+    let count = |line: &str| line.strip_prefix("test result: ok. ")?.split(' ').next()?.parse::<usize>().ok();
+    output.lines().filter_map(count).sum()
 }
 
 /// Returns one indented line for each panic in a test's output, with its thread, its place and the start of its message.

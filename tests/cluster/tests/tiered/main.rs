@@ -240,10 +240,6 @@ fn an_immutable_bucket_is_a_store_and_loses_its_segments_after_their_lock() -> R
 
 #[test]
 fn records_outlive_every_fault_of_s3() -> Result<()> {
-    if !ottla_harness::s3::is_obtainable() {
-        println!("skipped: it needs micromamba or OTTLA_WEED");
-        return Ok(());
-    }
     let folder = tempfile::tempdir()?;
     let server = S3Server::start(&folder.path().join("s3"))?;
     check_contract(&on_s3(server.port, ""))?;

@@ -65,9 +65,6 @@ fn await_none(mut missing: impl FnMut() -> Result<Option<String>>) -> Result<()>
 
 #[test]
 fn three_rounds_of_faults_lose_nothing_and_need_no_help() {
-    if !ottla_harness::s3::is_obtainable() {
-        return println!("skipped: it needs micromamba or OTTLA_WEED");
-    }
     let round = |faults: &[Fault], change| Round { faults: faults.to_vec(), change, length: Duration::from_secs(4) };
     let rounds = [
         round(&[Fault::FillDisk(0), Fault::HangStore, Fault::Kill(Target::Mirror)], Some(Change::User)),

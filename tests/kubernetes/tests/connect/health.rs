@@ -49,7 +49,7 @@ struct Life {
 }
 
 #[test]
-#[ignore = "needs Go and the sources of Argo CD: cargo xtask long gitops"]
+#[ignore = "part of `cargo xtask long gitops`"]
 fn a_cluster_and_all_that_needs_it_are_judged_correctly() {
     let life = Life::new("health", |kind| !runs_on_stand_in(kind));
     let mut pods = Pods::new(api_server(), &life.namespace.name);
@@ -61,7 +61,7 @@ fn a_cluster_and_all_that_needs_it_are_judged_correctly() {
 }
 
 #[test]
-#[ignore = "needs Go and the sources of Argo CD: cargo xtask long gitops"]
+#[ignore = "part of `cargo xtask long gitops`"]
 fn workers_and_connectors_are_judged_correctly() {
     let life = Life::new("health-workers", runs_on_stand_in);
     let sets = life.lives.values().filter_map(|life| life["pod"].as_str()?.strip_suffix("-0"));

@@ -205,11 +205,9 @@ fn requests_overlap_during_an_upload_and_none_is_lost() {
 }
 
 fn check(test: fn(&mut Zones) -> Result<()>) {
-    if super::has_store() {
-        let own = [LONG_SESSIONS, "ottla.diskless.window.ms=50"];
-        let properties = [&PATIENT[..], &PROPERTIES, &limits::PROPERTIES, &share::PROPERTIES, &own].concat();
-        Zones::run_without_detour(Shape::Separate { controllers: 1, brokers: 3 }, &properties, test);
-    }
+    let own = [LONG_SESSIONS, "ottla.diskless.window.ms=50"];
+    let properties = [&PATIENT[..], &PROPERTIES, &limits::PROPERTIES, &share::PROPERTIES, &own].concat();
+    Zones::run_without_detour(Shape::Separate { controllers: 1, brokers: 3 }, &properties, test);
 }
 
 /// librdkafka sends a request for each partition. They must not wait for each other's uploads.

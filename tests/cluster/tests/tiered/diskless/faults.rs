@@ -97,9 +97,7 @@ fn compare_metrics(zones: &Zones) -> Result<()> {
 
 #[test]
 fn no_send_fails_while_the_setting_changes_and_the_store_fails() {
-    if super::has_store() {
-        Zones::run_without_detour(Shape::Combined(3), &[&PATIENT[..], &[LONG_SESSIONS]].concat(), switch_and_fail);
-    }
+    Zones::run_without_detour(Shape::Combined(3), &[&PATIENT[..], &[LONG_SESSIONS]].concat(), switch_and_fail);
 }
 
 fn switch_and_fail(zones: &mut Zones) -> Result<()> {

@@ -16,12 +16,3 @@ mod measure;
 mod queue;
 mod streams;
 mod unacknowledged;
-
-/// Returns whether SeaweedFS is available, and prints a notice otherwise.
-fn has_store() -> bool {
-    let is_obtainable = ottla_harness::s3::is_obtainable();
-    if !is_obtainable {
-        println!("skipped: it needs micromamba or OTTLA_WEED");
-    }
-    is_obtainable
-}
