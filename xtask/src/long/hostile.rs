@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use super::{Finding, cargo, listen};
+use super::{Finding, listen, programs};
 use crate::{build, packages, place, program, progress};
 
 /// The length of a full run of `fuzz`.
@@ -17,14 +17,14 @@ const RESULT: &str = "result: ";
 /// Runs the full version of a module's test against the release build, or against the binary that `OTTLA_BROKER` names.
 pub(super) fn attack(name: &'static str, module: &str) -> Result<Finding> {
     let broker = build::broker_to_measure()?;
-    let (results, failure) = results(ignored_test(&format!("{module}::in_full")).env("OTTLA_BROKER", &broker), name)?;
+    let (results, failure) = results(ignored_test(&format!("{module}::in_full"))?.env("OTTLA_BROKER", &broker), name)?;
     let profile = broker.parent().and_then(|folder| folder.file_name()).unwrap_or_default();
     Ok(Finding::new(name, format!("{} binary", profile.display()), results.join("; "), failure))
 }
 
 /// Fuzzes every target for an equal share of the time.
 pub(super) fn fuzz(minutes: u64) -> Result<Finding> {
-    let (targets, mut failure) = results(&mut ignored_test("fuzz::write_corpus"), "fuzz-corpus")?;
+    let (targets, mut failure) = results(&mut ignored_test("fuzz::write_corpus")?, "fuzz-corpus")?;
     ensure!(failure.is_none(), "write the fuzzer's seeds: {}", failure.unwrap_or_default());
     let folder = place::checkout().join("fuzz");
     let fuzzer = build_fuzzer(&folder)?;
@@ -63,8 +63,10 @@ fn build_fuzzer(folder: &Path) -> Result<PathBuf> {
     Ok(output.join(triple).join("release/decoders"))
 }
 
-fn ignored_test(name: &str) -> Command {
-    cargo(&["test", "--package", "ottla-test-hostile", "--", "--exact", name, "--ignored", "--nocapture"])
+fn ignored_test(name: &str) -> Result<Command> {
+    let mut command = programs::ignored_tests("ottla-test-hostile", "--test hostile")?;
+    command.args(["--exact", name]);
+    Ok(command)
 }
 
 /// Runs a test, and returns its results and its failure, if any.

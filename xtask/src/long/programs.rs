@@ -34,15 +34,22 @@ pub(super) fn ensure(programs: &[Program]) -> Result<()> {
     Ok(())
 }
 
-/// Returns the command for the ignored tests of one binary, such as `--test fire`.
+/// Returns the command for the ignored tests of one binary.
+pub(super) fn ignored_tests(package: &str, target: &str) -> Result<Command> {
+    let mut command = tests(package, target)?;
+    command.arg("--ignored");
+    Ok(command)
+}
+
+/// Returns the command for the tests of one binary, such as `--test fire`.
 ///
 /// It compiles the workspace with all programs as `cargo xtask test` does, and so compiles nothing after that. A
 /// selection of packages would have other features, and compile the dependencies again.
-pub(super) fn ignored_tests(package: &str, target: &str) -> Result<Command> {
+pub(super) fn tests(package: &str, target: &str) -> Result<Command> {
     let mut binaries = binaries::compile(&["--workspace"])?.binaries.into_iter();
     let binary = binaries.find(|binary| binary.package == package && binary.target == target);
     let binary = binary.with_context(|| format!("find the tests {target} of {package}"))?;
     let mut command = Job::test(binary).without_time_limit().command()?;
-    command.args(["--ignored", "--nocapture"]);
+    command.arg("--nocapture");
     Ok(command)
 }

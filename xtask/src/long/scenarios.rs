@@ -27,9 +27,8 @@ pub(super) fn stores() -> Result<Finding> {
 }
 
 pub(super) fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
-    programs::ensure(&[BROKER])?;
     let seed = seed.unwrap_or_else(now);
-    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "combined", "--", "--nocapture"]);
+    let mut command = programs::tests("ottla-test-cluster", "--test combined")?;
     command.env("OTTLA_CLUSTER_MINUTES", minutes.to_string()).env("OTTLA_CLUSTER_SEED", seed.to_string());
     // The test prints a line for each fault and a summary. After a failure, the last line shows how far it got.
     let (figures, failure) =

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 
-use super::{Finding, cargo, listen, log_file, now};
+use super::{Finding, cargo, listen, log_file, now, programs};
 use crate::{place, program, progress};
 
 /// The length of a full simulation.
@@ -58,7 +58,7 @@ pub(super) fn simulation(
 
 pub(super) fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {
     let range = format!("{from}..{}", from + seeds);
-    let mut command = cargo(&["test", "--package", "ottla-simulation", "--test", "log", "--", "--nocapture"]);
+    let mut command = programs::tests("ottla-simulation", "--test log")?;
     command.env("OTTLA_CRASH_SEEDS", &range);
     let (figures, failure) =
         listen(&mut command, "log-crashes", &format!("logs of scripts {range}"), |line| line.contains(" images "))?;
@@ -66,7 +66,8 @@ pub(super) fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {
 }
 
 pub(super) fn quorum() -> Result<Finding> {
-    let mut command = cargo(&["test", "--release", "--package", "ottla-quorum", "--lib", "more_of_everything"]);
+    let mut command =
+        cargo(&["test", "--profile=simulation", "--package", "ottla-quorum", "--lib", "more_of_everything"]);
     command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) =
         listen(&mut command, "quorum", "a quorum in every order", |line| line.contains(" states"))?;
