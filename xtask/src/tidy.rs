@@ -12,6 +12,7 @@ pub mod links;
 mod log_fields;
 mod readers;
 mod sources;
+mod unit_tests;
 mod unused;
 
 use std::process::Command;
@@ -39,12 +40,13 @@ pub fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
 
 type Rule = fn() -> Result<Vec<String>>;
 
-const RULES: [(&str, Rule); 8] = [
+const RULES: [(&str, Rule); 9] = [
     ("each crate uses only the layers below it", edges::findings),
     ("the floors of api use only those below them", floors::findings),
     ("sources say what they are", sources::findings),
     ("files and functions are short", lengths::findings),
     ("every dependency is used", unused::findings),
+    ("every unit test is compiled", unit_tests::findings),
     ("pages point at what is there", links::findings),
     ("log fields are the documented ones", log_fields::findings),
     ("users' text goes through one reader", readers::findings),

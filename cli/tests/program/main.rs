@@ -18,7 +18,7 @@ mod local;
 mod reassign;
 mod records;
 mod released;
-#[path = "../../../lib/client/tests/scripted/mod.rs"]
+#[path = "../../../lib/client/tests/client/scripted/mod.rs"]
 mod scripted;
 mod shell;
 mod text;

@@ -16,7 +16,7 @@ const ARGO_CD: &str = "github.com/argoproj/argo-cd/v3@v3.5.13";
 pub(super) fn opa() -> Result<Finding> {
     packages::ensure(&[packages::OPENSSL])?;
     programs::ensure(&[&OPA])?;
-    let mut command = build(&["ottla-cli", "ottla-external", "ottla-test-local"], &["services", "users"], "opa::")?;
+    let mut command = build(&["ottla-cli", "ottla-external", "ottla-test-local"], &["services", "local"], "opa::")?;
     finding("opa", &OPA, command.env("OTTLA_OPA", OPA.program("opa")?))
 }
 

@@ -13,7 +13,7 @@ use super::selection::Selection;
 use crate::console;
 
 /// Tests that compute for a long time and have no deadlines, by the start of their paths.
-const BACKGROUND: &[&str] = &["operator/plan/", "broker/simulation/", "operator/pki/", "lib/core/records/laws"];
+const BACKGROUND: &[&str] = &["operator/plan/", "broker/simulation/", "operator/pki/", "lib/core/records/records"];
 
 /// Tests with short timeouts or bounds on real time. They run while nothing else has normal priority.
 const SENSITIVE: &[&str] = &[

@@ -1,4 +1,4 @@
-//! Logins with tickets that no real KDC or client would make. Real ones are tested in `tests/clients/tests/sasl`.
+//! Logins with tickets that no real KDC or client would make. Real ones are tested in `tests/clients`.
 
 use ottla_vocabulary::Timestamp;
 

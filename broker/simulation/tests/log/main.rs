@@ -8,6 +8,10 @@
 
 mod check;
 mod compaction;
+mod directory;
+mod epochs;
+mod flush;
+mod gaps;
 mod import;
 mod legacy;
 mod model;

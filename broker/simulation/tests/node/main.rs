@@ -12,3 +12,4 @@ mod sharing;
 mod start;
 mod timeouts;
 mod world;
+mod worlds;

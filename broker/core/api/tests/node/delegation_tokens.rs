@@ -1,4 +1,4 @@
-//! Delegation tokens in virtual time: lifetimes, logins, sessions and forwarded requests. `tests/clients/tests/sasl`
+//! Delegation tokens in virtual time: lifetimes, logins, sessions and forwarded requests. `tests/clients`
 //! compares the rights and error codes with Apache Kafka.
 
 use std::path::Path;

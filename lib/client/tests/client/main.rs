@@ -1,0 +1,16 @@
+//! The client against real brokers, and against scripted ones.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod admin;
+mod coordinators;
+mod failures;
+mod groups;
+mod imports;
+mod leaders;
+mod logins;
+mod proxy;
+mod records;
+mod scripted;
+mod security;
+mod transactions;

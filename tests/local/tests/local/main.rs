@@ -1,0 +1,11 @@
+//! Clusters that `ottla up` runs from manifests.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod connect;
+mod listeners;
+mod manifests;
+mod restart;
+mod scenarios;
+mod up;
+mod users;
