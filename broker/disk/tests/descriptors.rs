@@ -7,9 +7,7 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{
-    FileError, FileFault, FileOperation, Files, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
-};
+use ottla_commit_log::{FileError, FileFault, FileOperation, Files, Log, LogDirectory, LogSettings, NewBatch, Origin};
 use ottla_disk::Disk;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::io::IoSlice;
 
-use ottla_commit_log::{Descriptor, FileError, Files, LogFile};
+use ottla_commit_log::{FileError, Files};
 use ottla_disk::Disk;
 
 thread_local! {

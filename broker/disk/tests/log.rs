@@ -6,7 +6,7 @@ use std::io::IoSlice;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{CompactionLimits, CompactionSettings, Files, Log, LogFile, ReadError};
+use ottla_commit_log::{CompactionLimits, CompactionSettings, Files, Log, ReadError};
 use ottla_commit_log::{LogDirectory, LogSettings, NewBatch, Origin, ReadLimits};
 use ottla_disk::Disk;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Codec, Compression, Decompressor, batches};

@@ -1,7 +1,6 @@
 //! Encodes requests and decodes responses for the simulated clients, and builds and verifies their record batches.
 
 use ottla_api::Reply;
-use ottla_commit_log::Descriptor;
 use ottla_records::{BatchBuilder, BatchOptions, Codec, Compression, Decompressor, batches};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::frame::request_frame;

@@ -10,7 +10,7 @@ use ottla_client::{
 };
 use ottla_harness::ottla_broker::OttlaBroker;
 use ottla_harness::ports;
-use ottla_harness::s3::{self, BUCKET, KEY_ID, S3Server, SECRET};
+use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
 use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape};
 use ottla_test_provider::LockedBucket;
 use serde_json::Value;

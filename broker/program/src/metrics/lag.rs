@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::Files;
 use ottla_config::HostPort;
 use ottla_config::lag::LagConfig;
 use ottla_config::ottla::OttlaConfig;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
-use ottla_commit_log::{FileError, Files, LogFile};
+use ottla_commit_log::{FileError, Files};
 use ottla_waiting::Disk;
 use tokio::io::AsyncReadExt;
 

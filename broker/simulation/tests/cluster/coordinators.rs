@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use ottla_commit_log::Files;
 use ottla_commit_log::layout::{LOG, segment_path};
-use ottla_commit_log::{Files, LogFile};
 use ottla_simulation::cluster::{Cluster, DIRECTORIES, Death, Layout, Voting};
 use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTopic;

@@ -4,9 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{LEADER_EPOCHS, SYNC_FAILED};
-use ottla_commit_log::{
-    EpochHistory, EpochStart, Files, FlushWork, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
-};
+use ottla_commit_log::{EpochHistory, EpochStart, Files, FlushWork, Log, LogDirectory, LogSettings, NewBatch, Origin};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::checkpoint::write_offsets;
 use ottla_commit_log::layout::{CLEANER_OFFSETS, LOG, segment_path};
-use ottla_commit_log::{Files, Log, LogDirectory, LogFile, LogSettings, ReadError, ReadLimits};
+use ottla_commit_log::{Files, Log, LogDirectory, LogSettings, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{LOG, segment_path};
-use ottla_commit_log::{AppendError, Checkpointed, Files, Log, LogFile, NewBatch, Origin, ReadLimits};
+use ottla_commit_log::{AppendError, Checkpointed, Files, Log, NewBatch, Origin, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};

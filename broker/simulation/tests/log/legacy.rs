@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{LOG, segment_path};
-use ottla_commit_log::{Checkpointed, Files, Log, LogFile, LogSettings, ReadLimits};
+use ottla_commit_log::{Checkpointed, Files, Log, LogSettings, ReadLimits};
 use ottla_records::{Decompressor, stored_batches};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{Now, Offset, Timestamp};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{OFFSET_INDEX, RESUME_POINT, segment_path};
-use ottla_commit_log::{Files, LogFile, NewBatch, Origin};
+use ottla_commit_log::{Files, NewBatch, Origin};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};

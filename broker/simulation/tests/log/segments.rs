@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{LOG, OFFSET_INDEX, PRODUCER_SNAPSHOT, segment_path};
-use ottla_commit_log::{Checkpointed, Files, Log, LogFile, LogSettings, NewBatch, Origin, ReadError, ReadLimits};
+use ottla_commit_log::{Checkpointed, Files, Log, LogSettings, NewBatch, Origin, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use ottla_commit_log::Files;
 use ottla_commit_log::checkpoint::read_offsets;
 use ottla_commit_log::layout::{CLEANER_OFFSETS, LOG, segment_path};
-use ottla_commit_log::{Files, LogFile};
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_replicas::cleaner::CleanerMetrics;
 use ottla_simulation::SimulatedDisk;

@@ -4,7 +4,7 @@ use std::io::IoSlice;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{Files, LogFile};
+use ottla_commit_log::Files;
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{Duration, Offset, PartitionIndex};
 use ottla_wire::ErrorCode;

@@ -8,7 +8,7 @@ use ottla_api::{
     Answer, Apis, Authorizer, Close, FixedLoggers, Hooks, Listener, ListenerRole, Loggers, Peer, Reply,
     StandardAuthorizer,
 };
-use ottla_commit_log::{Descriptor, Files};
+use ottla_commit_log::Files;
 use ottla_config::{BrokerConfig, Properties};
 use ottla_disk::Disk;
 use ottla_node::{BootError, Node, Setup, format_if_new};

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{LOG, PRODUCER_SNAPSHOT, segment_path};
-use ottla_commit_log::{CompactionError, CompactionSettings, Files, LogFile, LogSettings, ReadError, ReadLimits};
+use ottla_commit_log::{CompactionError, CompactionSettings, Files, LogSettings, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Codec, Compression, ControlRecordType, Decompressor};
 use ottla_vocabulary::{BrokerEpoch, Offset, Timestamp};
 
