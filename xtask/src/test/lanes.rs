@@ -24,6 +24,7 @@ const SENSITIVE: &[&str] = &[
     "tests/clients/bad_input",
     "tests/cluster/",
     "tests/hostile/",
+    "tests/local/restart",
     "tests/wire-oracle/any_bytes",
 ];
 

@@ -5,7 +5,6 @@
 mod connect;
 mod listeners;
 mod manifests;
-mod restart;
 mod scenarios;
 mod up;
 mod users;

@@ -1,6 +1,8 @@
 //! A cluster that restarts without a valid plan needs exactly its previous ports. This is a separate test binary,
 //! because the clusters of parallel tests could take these ports in between.
 
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+
 use ottla_test_local::example::{KAFKA, cluster, consume, manifest, produce, start};
 use ottla_test_local::local::wait;
 use ottla_test_scenarios::Driver;
