@@ -99,7 +99,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
                 print_error("ending the nodes; their data stays");
             }
         };
-        let mut watch = Watch::new(folder.path(), std::process::id());
+        let mut watch = Watch::after(folder.path(), std::process::id(), folder::view_stamp(folder.path()));
         let reporting = async {
             if arguments.behind {
                 return std::future::pending().await;
@@ -145,8 +145,9 @@ fn detach(state: &Path, Arguments { files, host, racks, .. }: &Arguments) -> Res
     command.arg("up").arg("--behind").arg("--state").arg(state).arg(format!("--host={host}"));
     command.args(racks.iter().map(|(node, rack)| format!("--rack={node}={rack}"))).arg("--filename").args(files);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
+    let earlier = folder::view_stamp(state);
     let mut child = command.process_group(0).spawn().context("start the process behind this one")?;
-    await_ready(reporter, Watch::new(state, child.id()), || match child.try_wait()? {
+    await_ready(reporter, Watch::after(state, child.id(), earlier), || match child.try_wait()? {
         Some(_) => bail!("{}", error_output(&mut child)),
         None => Ok(()),
     })

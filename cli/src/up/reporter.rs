@@ -27,17 +27,26 @@ const WAITING: [&str; 2] = ["WorkersNotReady", "RegistryNotReady"];
 /// The states in which a resource is as its manifest asks.
 const AS_ASKED: [&str; 4] = ["Ready", "Paused", "Unmanaged", HIBERNATED];
 
+/// The result of [`folder::view_stamp`].
+type Stamp = Option<(u64, u64, SystemTime)>;
+
 /// The latest view of one supervisor.
 pub(super) struct Watch {
     state: PathBuf,
     process: u32,
-    stamp: Option<(u64, u64, SystemTime)>,
+    stamp: Stamp,
     view: Option<View>,
 }
 
 impl Watch {
     pub(super) fn new(state: &Path, process: u32) -> Watch {
         Watch { state: state.to_owned(), process, stamp: None, view: None }
+    }
+
+    /// Watches a new supervisor, and ignores the view from before its start. In a container that restarts, the killed
+    /// supervisor had the same process id.
+    pub(super) fn after(state: &Path, process: u32, earlier: Stamp) -> Watch {
+        Watch { stamp: earlier, ..Watch::new(state, process) }
     }
 
     /// Returns the view and whether it is new, once the supervisor has written one.
