@@ -1,5 +1,5 @@
 //! The release build that images, the demo, Kubernetes tests, benchmarks and releases share. The binaries are statically
-//! linked. Only `cargo xtask test` takes its own [`PROGRAMS`] instead.
+//! linked. Only the tests, and the long runs that share their build, take their own [`PROGRAMS`] instead.
 //!
 //! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules. We therefore
 //! do not need the musl target, whose allocator is slow with many threads.
@@ -265,7 +265,7 @@ fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target
     target.ensure_linker()?;
     let profile = profile();
     // Cargo's own `release` is tuned for the time of `cargo install`, and not for the programs that we publish.
-    let profile = if profile == "release" { "dist" } else { profile.as_str() };
+    let profile = if profile == "release" { "published" } else { profile.as_str() };
     let what = format!("build {} for {} ({profile})", binaries.join(", "), target.architecture());
     let mut step = progress::step(what.clone());
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts

@@ -2,7 +2,7 @@
 //! behind a mailbox. Eight tasks append to a real log, each waiting for its result.
 //! One round takes the lock in the task; the other sends to an actor.
 //!
-//! `cargo run --profile dist --package ottla-performance --example lock_or_mailbox`
+//! `cargo run --profile published --package ottla-performance --example lock_or_mailbox`
 
 #![allow(clippy::print_stdout, reason = "a measurement prints")]
 

@@ -1,5 +1,5 @@
 //! Compares our time to decode a Fetch request of a thousand partitions with that of `kafka-protocol`:
-//! `cargo run --profile dist -p ottla-wire-oracle --example fetch_decode`.
+//! `cargo run --profile published -p ottla-wire-oracle --example fetch_decode`.
 //!
 //! It reads every partition, as a broker does. This is a quick benchmark for changes to the reader, not a test.
 

@@ -156,7 +156,7 @@ async fn a_response_that_waits_for_a_hanging_disk_is_given_up_and_releases_its_f
     }
 }
 
-/// Where [`COPIED_BYTES_MAX`] comes from: `cargo test -p ottla-broker --release sending_from -- --ignored --nocapture`.
+/// Where [`COPIED_BYTES_MAX`] comes from: `cargo test -p ottla-broker --profile published sending_from -- --ignored --nocapture`.
 #[tokio::test]
 #[ignore = "a measurement"]
 async fn sending_from_memory_and_from_the_file_compared() {

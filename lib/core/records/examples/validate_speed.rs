@@ -1,6 +1,6 @@
 //! Measures produce validation in MB/s of uncompressed records, for batches of 16 KiB and 256 KiB in each codec.
 //!
-//! `cargo run --profile dist -p ottla-records --example validate_speed`
+//! `cargo run --profile published -p ottla-records --example validate_speed`
 
 // An example is a shell: it may print and read the clock.
 #![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::disallowed_types)]
