@@ -247,6 +247,7 @@ impl Finding {
 /// # Errors
 /// When a run finds a failure, or cannot start.
 pub fn run(arguments: &Arguments) -> Result<()> {
+    crate::test::shared_target::take_over()?;
     match &arguments.run {
         Some(run) => track(|| perform(run)),
         None => stale::run(&arguments.stale),

@@ -14,7 +14,7 @@ mod needs;
 mod quick;
 mod report;
 mod selection;
-mod shared_target;
+pub mod shared_target;
 mod tiers;
 
 use std::thread;

@@ -9,8 +9,8 @@ use serde::Deserialize;
 use super::cargo;
 use crate::program;
 
-/// The files that affect every crate.
-const BUILD_SETTINGS: [&str; 3] = ["Cargo.toml", "Cargo.lock", ".cargo"];
+/// The files that affect every run.
+const BUILD_SETTINGS: [&str; 5] = ["Cargo.toml", "Cargo.lock", ".cargo", "xtask/test-compiler", "xtask/src/long"];
 
 /// The crates of the workspace, as `cargo metadata` describes them.
 #[derive(Default, Deserialize)]

@@ -59,7 +59,7 @@ pub(super) fn simulation(
 pub(super) fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {
     let range = format!("{from}..{}", from + seeds);
     let mut command = programs::tests("ottla-simulation", "--test log")?;
-    command.env("OTTLA_CRASH_SEEDS", &range);
+    command.arg("--include-ignored").env("OTTLA_CRASH_SEEDS", &range);
     let (figures, failure) =
         listen(&mut command, "log-crashes", &format!("logs of scripts {range}"), |line| line.contains(" images "))?;
     Ok(Finding::new("log-crashes", range, figures.join(", "), failure).shortened_if(seeds < LOG_SCRIPTS))

@@ -68,9 +68,9 @@ fn repeat(
 ) -> Result<()> {
     let mut failed = Vec::new();
     let mut skipped = Vec::new();
-    for Status { entry, verdict, is_fresh, .. } in stale {
-        if *is_fresh && *verdict == Verdict::Failed {
-            // With other seeds the same code might pass, which would erase the failure.
+    for Status { entry, verdict, .. } in stale {
+        if *verdict == Verdict::Failed {
+            // With other seeds the run might pass, which would erase a failure that nobody has fixed.
             failed.push(entry.name);
         } else if entry.minutes.is_some_and(|minutes| minutes * 60 <= remaining.as_secs()) {
             let (has_passed, took) = perform(entry)?;
@@ -101,9 +101,10 @@ mod tests {
             ("short", Some(10), false),
             ("late", Some(1), false),
         ]
-        .map(|(name, minutes, is_fresh)| {
+        .map(|(name, minutes, has_failed)| {
             let entry = Box::leak(Box::new(Entry { name, minutes, unit: "", folders: &[] }));
-            Status { entry, verdict: Verdict::Failed, age: Some(1), is_fresh }
+            let verdict = if has_failed { Verdict::Failed } else { Verdict::Passed };
+            Status { entry, verdict, age: Some(1), is_fresh: false }
         });
         let mut performed = Vec::new();
         let result = repeat(&stale, Duration::from_mins(20), |entry| {
