@@ -1,5 +1,6 @@
 //! The Debian packages and other programs that commands and tests need, and their installation.
 
+use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,6 +19,16 @@ pub struct Package {
     pub name: &'static str,
     /// A shell command that succeeds if the machine can do all that we use the package for.
     probe: &'static str,
+}
+
+/// Marks an error of apt, unlike a package that this system or this user cannot get.
+#[derive(Debug)]
+pub struct InstallationFailed;
+
+impl fmt::Display for InstallationFailed {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("install Debian packages")
+    }
 }
 
 const fn package(name: &'static str, probe: &'static str) -> Package {
@@ -57,8 +68,11 @@ pub const VENV: Package =
 /// The linter of shell scripts.
 pub const SHELLCHECK: Package = package("shellcheck", "echo true | shellcheck --shell=sh -");
 
-/// For the JavaScript clients and the console's page.
-pub const NPM: Package = package("npm", "npm --version && { echo v20.19; node --version; } | sort -V -c");
+/// For the JavaScript clients and the console's page, whose packages need Node 20.19, or 22.13 and later.
+pub const NPM: Package = package(
+    "npm",
+    "npm --version && node --version | awk -F '[v.]' '{ v = $2 * 100 + $3; exit !(2019 <= v && v < 2100 || 2213 <= v) }'",
+);
 
 /// The browser of the console's journeys: Chromium without its own user interface.
 pub const CHROMIUM: Package = package("chromium-headless-shell", "chromium-headless-shell --version");
@@ -168,11 +182,13 @@ pub fn download_into_cache(command: &mut Command) -> Result<()> {
         ("GOPATH", folder("go")),
         ("GOCACHE", folder("go-build")),
         ("MAMBA_ROOT_PREFIX", folder("mamba")),
-        ("MAVEN_OPTS", format!("-Dmaven.repo.local={}", folder("maven"))),
         ("PIP_CACHE_DIR", folder("pip")),
         ("npm_config_cache", folder("npm")),
     ];
     command.envs(variables.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
+    // The last definition of a property counts.
+    let options = std::env::var("MAVEN_OPTS").unwrap_or_default();
+    command.env("MAVEN_OPTS", format!("-Dmaven.repo.local={} {options}", folder("maven")));
     Ok(())
 }
 
@@ -197,11 +213,12 @@ pub fn ensure(packages: &[Package]) -> Result<()> {
     let _lock = cache::fill(&cache::folder("apt")?)?;
     let step = progress::step(format!("install {}", names.join(", ")));
     if !IS_UPDATED.load(Ordering::Relaxed) {
-        program::run(apt().arg("update")).context("ask Debian for its list of packages")?;
+        program::run(apt().arg("update")).context(InstallationFailed)?;
         IS_UPDATED.store(true, Ordering::Relaxed);
     }
-    program::run(apt().args(["install", "--yes", "--no-install-recommends"]).args(&names))
-        .context("install Debian packages; on another system install their like by hand")?;
+    let install = |how| program::run(apt().args(["install", how, "--no-install-recommends"]).args(&names));
+    install("--simulate").context("find Debian's packages; on another system, install their equivalents by hand")?;
+    install("--yes").context(InstallationFailed)?;
     if let Some(Package { name, probe }) = missing(&wanted).first() {
         bail!("{name} is installed, but `{probe}` fails; it is too old, or another program on the path hides it");
     }
@@ -211,7 +228,9 @@ pub fn ensure(packages: &[Package]) -> Result<()> {
 
 /// Unpacks Debian's Prometheus and promtool into the cache, for `tests/monitoring`.
 pub fn unpack_prometheus() -> Result<()> {
-    unpack("prometheus", &["prometheus"]).map(drop)
+    // Newer releases of Debian have a package for each.
+    let is_split = succeeds("apt-cache show promtool | grep Version:");
+    unpack("prometheus", if is_split { &["prometheus", "promtool"] } else { &["prometheus"] }).map(drop)
 }
 
 /// Unpacks packages into the cache's folder `name`, and returns it. Installing them would add users and start services.
@@ -282,7 +301,7 @@ mod tests {
         let with = |programs: &str, package: Package| succeeds(&format!("{programs}; {}", package.probe));
         assert!(with("busybox() { printf '%s\\n' httpd nc nslookup sh wget; }", BUSYBOX));
         assert!(!with("busybox() { printf '%s\\n' nc nslookup sh wget; }", BUSYBOX));
-        assert!(with("npm() { :; }; node() { echo v22.1.0; }", NPM));
+        assert!(with("npm() { :; }; node() { echo v22.13.0; }", NPM));
         assert!(!with("npm() { :; }; node() { echo v20.9.0; }", NPM));
         assert!(!with("openssl() { echo LibreSSL 3.3.6; }", OPENSSL));
     }

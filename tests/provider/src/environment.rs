@@ -18,7 +18,10 @@ pub fn rerun_with(test: &str, variables: &[(&str, &str)]) -> String {
     for name in ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR"] {
         command.env_remove(name).env_remove(name.to_lowercase());
     }
-    command.args(["--exact", test, "--nocapture"]).env(MARK, "true").envs(variables.iter().copied());
+    command
+        .args(["--exact", test, "--include-ignored", "--nocapture"])
+        .env(MARK, "true")
+        .envs(variables.iter().copied());
     let output = command.output().unwrap();
     let output = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.contains("ok. 1 passed"), "{output}");

@@ -18,7 +18,14 @@ use crate::{build, packages, place};
 static XTASK: LazyLock<PathBuf> = LazyLock::new(|| std::env::current_exe().expect("Linux knows a process's program"));
 
 /// Ends a test binary that hangs, with exit status 124. The slowest takes a few minutes.
-const WITH_TIME_LIMIT: &[&str] = &["timeout", "--foreground", "20m"];
+/// BusyBox's `timeout` always runs its command in the foreground, and lacks the option.
+static WITH_TIME_LIMIT: LazyLock<&[&str]> = LazyLock::new(|| {
+    if packages::succeeds("timeout --foreground 1m true") {
+        &["timeout", "--foreground", "20m"]
+    } else {
+        &["timeout", "1200"]
+    }
+});
 
 /// A job at the lowest priority may wait a long time for a core, so it has no time limit.
 const AT_LOWEST_PRIORITY: &[&str] = &["nice", "-n", "19"];
@@ -75,7 +82,7 @@ impl Job {
             arguments: Vec::new(),
             program: binary.executable,
             directory: binary.directory,
-            wrapper: WITH_TIME_LIMIT,
+            wrapper: *WITH_TIME_LIMIT,
         }
     }
 

@@ -69,16 +69,16 @@ impl Lanes {
         for binary in binaries {
             let path = binary.prefix();
             let Some((mut job, needs)) = selection.job(binary)? else { continue };
-            if is_listed(&path, BACKGROUND) {
-                lanes.background.push(job.in_background());
-            } else if is_listed(&path, SENSITIVE) {
-                lanes.sensitive.push(job);
-            } else if needs.contains(&Need::ApiServer) {
-                lanes.api_server.push(job);
-            } else if needs.contains(&Need::Kubernetes) {
+            if needs.contains(&Need::Kubernetes) {
                 // These tests mostly wait for pods.
                 job.arguments.push("--test-threads=4".to_owned());
                 lanes.end_to_end.push(job);
+            } else if needs.contains(&Need::ApiServer) {
+                lanes.api_server.push(job);
+            } else if is_listed(&path, BACKGROUND) {
+                lanes.background.push(job.in_background());
+            } else if is_listed(&path, SENSITIVE) {
+                lanes.sensitive.push(job);
             } else {
                 lanes.general.push(job);
             }

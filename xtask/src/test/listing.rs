@@ -1,6 +1,6 @@
 //! Lists the tests of a binary that belong to a tier.
 //!
-//! A test that is marked `#[ignore = "needs java, openssl"]` does: the mark only keeps plain `cargo test` from running it.
+//! A test that is marked `#[ignore = "needs java, openssl"]` belongs to one. The mark only keeps plain `cargo test` from running it.
 //! Tests that are ignored for another reason are measurements, or part of a long run.
 
 use std::process::Command;

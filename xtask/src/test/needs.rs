@@ -54,7 +54,7 @@ const CONDA_OR_GO: Ability = (
     "micromamba on x86-64, or Go 1.26",
 );
 const PROMETHEUS: Ability = (
-    "promtool --version || apt-cache show prometheus || { test $(id -u) = 0 && apt-get --version; }",
+    "prometheus --version && promtool --version || apt-cache show prometheus || { test $(id -u) = 0 && apt-get --version; }",
     "Prometheus with promtool, or Debian's list of packages",
 );
 const WEED: Ability =
@@ -95,7 +95,9 @@ impl Need {
             Need::Node => install::javascript().and_then(|_| console::install()),
             Need::Go => install::go().map(drop),
             Need::Helm => kubernetes::helm().map(drop),
-            Need::Prometheus if !packages::succeeds("promtool --version") => packages::unpack_prometheus(),
+            Need::Prometheus if !packages::succeeds("prometheus --version && promtool --version") => {
+                packages::unpack_prometheus()
+            }
             Need::S3 => ottla_harness::s3::install().map(drop),
             Need::Signing => dist::sign::cosign().and_then(|_| release::oras()).map(drop),
             Need::ApiServer => kubernetes::prepare_control_plane(),

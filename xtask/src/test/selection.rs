@@ -10,6 +10,7 @@ use super::listing;
 use super::needs::Need;
 use super::report::Report;
 use super::tiers::{self, Tier, Tiers};
+use crate::packages::InstallationFailed;
 
 /// Makes a need available, or says why it is not. It is called once for each need.
 type Provide<'r> = Box<dyn FnMut(Need) -> Result<()> + Send + 'r>;
@@ -38,7 +39,11 @@ impl<'r> Selection<'r> {
     /// Starts a selection for this machine. A failed installation goes to `report`.
     pub fn on_this_machine(tier: Tier, prefixes: &'r [String], report: &'r Report) -> Result<Self> {
         let provide = |need: Need| {
-            need.check()?;
+            need.check().inspect_err(|error| {
+                if error.is::<InstallationFailed>() {
+                    report.fail(&format!("provide {need}"), "apt-get failed");
+                }
+            })?;
             ensure!(report.run(&Job::xtask(&["test", "--install", &need.to_string()])), "its installation failed");
             Ok(())
         };
@@ -61,10 +66,11 @@ impl<'r> Selection<'r> {
     /// Returns whether a step that is not a Rust test runs. Its path is `step/NAME`.
     pub fn admits_step(&mut self, name: &str) -> bool {
         let path = format!("step/{name}");
-        self.admits(&path, &path, &[])
+        let ring = name.split('/').next().unwrap_or(name);
+        self.admits(&format!("step/{ring}"), &path, &[])
     }
 
-    /// Returns the job that runs the selected tests of a binary, if there are any, and their needs in `tests/tiers.txt`.
+    /// Returns the job that runs the selected tests of a binary, if there are any, and their needs.
     pub fn job(&mut self, binary: Binary) -> Result<Option<(Job, BTreeSet<Need>)>> {
         let ring = binary.folder();
         let prefix = binary.prefix();
@@ -73,7 +79,8 @@ impl<'r> Selection<'r> {
         if tests.is_empty() {
             return Ok(None);
         }
-        let needs = tests.iter().flat_map(|test| self.tiers.needs(&format!("{prefix}{}", test.name))).collect();
+        let listed = tests.iter().flat_map(|test| self.tiers.needs(&format!("{prefix}{}", test.name)));
+        let needs = listed.chain(tests.iter().flat_map(|test| test.needs.clone())).collect();
         let mut job = Job::test(binary);
         job.name = format!("cargo xtask test {prefix}");
         job.arguments = vec!["--include-ignored".to_owned(), "--exact".to_owned()];
