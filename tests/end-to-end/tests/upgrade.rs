@@ -27,6 +27,8 @@ metadata: {name: my-user, labels: {strimzi.io/cluster: my-cluster}}
 spec: {authentication: {type: scram-sha-512}}
 ";
 
+const STATEFUL_SET: &str = "statefulset/my-cluster-dual-role";
+
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Three nodes that the earlier release has created.
@@ -44,11 +46,7 @@ fn a_cluster_changes_its_release_and_back_under_load() {
     for (release, options) in [(&current, UPGRADE), (&earlier, &[]), (&current, UPGRADE)] {
         records += cluster.under_load(|| {
             change_operator(&cluster.namespace, release, options);
-            // Otherwise the operator staggers the rollout of a new image over ten minutes.
-            cluster
-                .namespace
-                .ask(&["annotate", "statefulset", "--all", "strimzi.io/manual-rolling-update=true"])
-                .unwrap();
+            cluster.roll_to(release);
             cluster.await_nodes(3, release);
         });
     }
@@ -66,7 +64,7 @@ fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
     let choose = |release: &str| {
         namespace.ask(&["annotate", "--overwrite", &kafka(), &format!("ottla.io/release={release}")]).unwrap();
     };
-    let template = || namespace.get("statefulset/my-cluster-dual-role").unwrap()["spec"]["template"].take();
+    let template = || namespace.get(STATEFUL_SET).unwrap()["spec"]["template"].take();
     let containers = || {
         Vec::from_iter(
             pods(namespace).into_values().map(|mut pod| pod["status"]["containerStatuses"][0]["containerID"].take()),
@@ -91,13 +89,26 @@ fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
     let held = namespace.wait_ready(&kafka()).unwrap();
     assert_eq!(condition(&held, "RestartPending").or(condition(&held, "Restarting")), None);
 
-    for (version, release) in [(VERSION, &current), (held["status"]["release"].as_str().unwrap(), &earlier)] {
-        records += cluster.under_load(|| {
-            choose(version);
-            cluster.await_nodes(4, release);
-            namespace.wait(&kafka(), &format!("at {version}"), |found| found["status"]["release"] == version).unwrap();
-        });
-    }
+    let held_version = held["status"]["release"].as_str().unwrap();
+    // The annotation cannot choose between two builds of one version, so such a cluster follows the operator.
+    let is_same_version = held_version == VERSION;
+    let await_release = |version: &str, release: &Release| {
+        cluster.await_nodes(4, release);
+        namespace.wait(&kafka(), &format!("at {version}"), |found| found["status"]["release"] == version).unwrap();
+    };
+    records += cluster.under_load(|| {
+        choose(if is_same_version { "follow" } else { VERSION });
+        await_release(VERSION, &current);
+    });
+    records += cluster.under_load(|| {
+        if is_same_version {
+            change_operator(namespace, &earlier, &[]);
+            cluster.roll_to(&earlier);
+        } else {
+            choose(held_version);
+        }
+        await_release(held_version, &earlier);
+    });
     println!("\na held cluster grew without a restart, was upgraded and went back: {records} records arrived once");
     namespace.remove().unwrap();
 }
@@ -107,7 +118,9 @@ fn releases() -> (Release, Release) {
     kubernetes();
     let folder = |variable: &str| PathBuf::from(std::env::var(variable).expect("`cargo xtask long upgrade` sets it"));
     let earlier = Release::earlier(&folder("OTTLA_EARLIER_SOURCES"), &folder("OTTLA_EARLIER_PROGRAMS")).unwrap();
-    (earlier, Release::current().unwrap())
+    let current = Release::current().unwrap();
+    assert_ne!(earlier.broker_image(), current.broker_image(), "the tests tell the releases apart by their images");
+    (earlier, current)
 }
 
 impl Cluster {
@@ -151,6 +164,14 @@ impl Cluster {
         let describe = ["--bootstrap-server", bootstrap, "--describe", "--user", "my-user"];
         let user = namespace.kafka_tool("kafka.admin.ConfigCommand", &describe).unwrap();
         assert!(user.contains("SCRAM-SHA-512"), "{user}");
+    }
+
+    /// Restarts the nodes once their template has `release`. Otherwise the operator staggers that over ten minutes.
+    fn roll_to(&self, release: &Release) {
+        let image = release.broker_image();
+        let has_image = |found: &Value| found["spec"]["template"]["spec"]["containers"][0]["image"] == image;
+        self.namespace.wait(STATEFUL_SET, &format!("updated to {image}"), has_image).unwrap();
+        self.namespace.ask(&["annotate", STATEFUL_SET, "strimzi.io/manual-rolling-update=true"]).unwrap();
     }
 
     fn await_records(&self) {
