@@ -1,4 +1,4 @@
-//! `cargo xtask long upgrade`: builds the programs of a released commit, and runs `tests/end-to-end/tests/upgrade.rs` with them.
+//! `cargo xtask long upgrade`: builds the programs of released commits, and runs `tests/end-to-end/tests/upgrade.rs` with them.
 //!
 //! A commit never changes, so its sources and programs stay in the cache, and a second run compiles neither.
 
@@ -13,6 +13,12 @@ use super::programs::ignored_tests;
 use super::{Finding, cargo, listen};
 use crate::{build, packages, place, program, progress};
 
+/// The commits that count as released, and whose operator can run three nodes.
+const RELEASES: [&str; 2] = ["0e1e38a3", "5c403eb0"];
+
+/// Ends the last line of each test, after the number of its records.
+const ARRIVED: &str = " records arrived once";
+
 const PROGRAMS: [&str; 2] = ["ottla-broker", "ottla-operator"];
 
 /// Stands for the profile if `OTTLA_PROFILE` names none.
@@ -21,28 +27,49 @@ const UNOPTIMIZED: &str = "unoptimized";
 /// The arguments of `upgrade`.
 #[derive(clap::Args)]
 pub(super) struct Arguments {
-    /// The commit or the tag of the earlier release.
-    #[arg(long, default_value = "0e1e38a3")]
-    from: String,
+    /// The commit or the tag of an earlier release; may be repeated.
+    #[arg(long, default_values = RELEASES)]
+    from: Vec<String>,
 }
 
 pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
+    let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| UNOPTIMIZED.to_owned());
+    let mut records = 0;
+    let mut failure = None;
+    for release in from {
+        let mut tests = tests_from(release, &profile)?;
+        let what = format!("clusters of {release} and of this checkout");
+        let (lines, error) = listen(&mut tests, "upgrade", &what, |line| line.ends_with(ARRIVED))?;
+        records += lines.iter().filter_map(|line| records_in(line)).sum::<u64>();
+        if let Some(error) = error {
+            // The next release would replace the failed cluster and the log.
+            failure = Some(format!("from {release}: {error}"));
+            break;
+        }
+    }
+    let seeds = format!("from {}, {profile}", from.join(" and "));
+    let is_complete = RELEASES.iter().all(|release| from.iter().any(|given| given == release));
+    Ok(Finding::new("upgrade", seeds, format!("{records}{ARRIVED}"), failure).shortened_if(!is_complete))
+}
+
+/// Builds a release, and returns the command that tests the upgrade from it.
+fn tests_from(from: &str, profile: &str) -> Result<Command> {
     let commit =
         program::output(git().args(["rev-parse", "--verify", "--end-of-options", &format!("{from}^{{commit}}")]));
     let commit = commit.with_context(|| format!("--from: must be a commit of this clone; got {from}"))?;
     let folder = cache::folder(&format!("released/{}", commit.trim()))?;
-    let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| UNOPTIMIZED.to_owned());
     let sources = cached(folder.join("sources"), |into| extract(commit.trim(), into))?;
-    let programs = cached(folder.join(&profile), |into| compile(&sources, &profile, into))?;
+    let programs = cached(folder.join(profile), |into| compile(&sources, profile, into))?;
 
     packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
     let mut command = ignored_tests("ottla-test-end-to-end", "--test upgrade")?;
     // Each test replaces the operator.
     command.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", programs);
-    let what = format!("clusters of {from} and of this checkout");
-    let (figures, failure) = listen(&mut command, "upgrade", &what, |line| line.contains("records arrived"))?;
-    Ok(Finding::new("upgrade", format!("from {from}, {profile}"), figures.join("; "), failure)
-        .shortened_if(from != "0e1e38a3"))
+    Ok(command)
+}
+
+fn records_in(line: &str) -> Option<u64> {
+    line.strip_suffix(ARRIVED)?.rsplit(' ').next()?.parse().ok()
 }
 
 /// Returns `folder`, and fills it first if it is missing. An interrupted run never leaves it incomplete.
