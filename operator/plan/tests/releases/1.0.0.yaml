@@ -1,3 +1,4 @@
+# As the operator of 5c403eb0 renders them.
 outdated:
   outdated-kafka:
     metadata:
