@@ -2,10 +2,20 @@
 # Records the data directory of a released broker that was killed, for ../program/released.rs. Today's `ottla` must be
 # on the path. Usage: record.sh FORMAT BROKER-PROGRAM
 set -euo pipefail
-format=$1
-archive=$(realpath "$(dirname "$0")")/format-$format.tar.gz
+archive=$(realpath "$(dirname "$0")")/format-$1.tar.gz
 broker=$(realpath "$2")
 cd "$(mktemp -d)"
+
+# Repeats a command until it succeeds.
+await() {
+    for _ in $(seq 600); do
+        if "$@" >/dev/null 2>&1; then return; fi
+        sleep 0.2
+    done
+    echo "timed out: $*" >&2
+    return 1
+}
+
 cat >server.properties <<END
 process.roles=broker,controller
 node.id=1
@@ -14,6 +24,8 @@ controller.listener.names=CONTROLLER
 controller.quorum.bootstrap.servers=127.0.0.1:39093
 log.dirs=$PWD/data
 group.initial.rebalance.delay.ms=0
+log.flush.offset.checkpoint.interval.ms=1000
+log.initial.task.delay.ms=1000
 offsets.topic.num.partitions=1
 offsets.topic.replication.factor=1
 transaction.state.log.num.partitions=1
@@ -24,26 +36,25 @@ END
 process=$!
 trap 'kill -KILL $process' EXIT
 export OTTLA_BOOTSTRAP_SERVER=127.0.0.1:39092
-for _ in $(seq 100); do
-    if ottla topics list >/dev/null 2>&1; then break; fi
-    sleep 0.2
-done
+await ottla topics list
 
 ottla topics create plain --partitions 1 --config retention.ms=-1 --config segment.bytes=1048576
-seq -f %01000.0f 2500 | ottla produce plain
+seq -f %01000.0f 2499 | ottla produce plain
+await test -f data/plain-0/00000000000000002499.resume.deleted
+await grep 'plain 0 2499' data/recovery-point-offset-checkpoint
+# One record is too little for another resume point, so recovery has to read on from that one.
+seq -f %01000.0f 2500 2500 | ottla produce plain
 ottla topics create packed --partitions 1 --config retention.ms=-1
 for codec in gzip snappy lz4 zstd; do seq 100 | ottla produce packed --compression-codec $codec; done
 ottla consume plain --group readers --group-protocol classic -n 1200 >/dev/null
-if [ "$format" != 1 ]; then
-    ottla topics create transactions --partitions 1 --config retention.ms=-1
-    seq 3 | ottla produce transactions --transactional-id writer
-    ottla produce transactions --transactional-id writer < <(echo aborted && sleep 5) &
-    ottla consume transactions -n 4 >/dev/null
-    ottla transactions force-terminate writer
-    wait $! || true
-    echo 4 | ottla produce transactions --transactional-id writer
-    ottla consume packed --group members --group-protocol consumer -n 150 >/dev/null
-fi
+ottla topics create transactions --partitions 1 --config retention.ms=-1
+seq 3 | ottla produce transactions --transactional-id writer
+ottla produce transactions --transactional-id writer < <(echo aborted && sleep 5) &
+ottla consume transactions -n 4 >/dev/null
+ottla transactions force-terminate writer
+wait $! || true
+echo 4 | ottla produce transactions --transactional-id writer
+ottla consume packed --group members --group-protocol consumer -n 150 >/dev/null
 
 trap - EXIT
 kill -KILL $process

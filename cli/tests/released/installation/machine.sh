@@ -35,12 +35,23 @@ prints() {
 
 standby() { OTTLA_BOOTSTRAP_SERVER=127.0.0.1:9095 "$@"; }
 
+# Runs a command of `ottla` as the owner of the cluster that has a tenant.
+as_owner() { env -u OTTLA_BOOTSTRAP_SERVER ottla "$@" --cluster shared; }
+
+# Runs a command of `ottla` as a user of the tenant, with the settings that the release has written for that user.
+as_tenant() { env -u OTTLA_BOOTSTRAP_SERVER ottla "${@:2}" --command-config "expected/team/users/$1/client.properties"; }
+
+# Lists the parcels of diskless topics in the store.
+parcels() { find tiered -type f -path '*/parcels/*'; }
+
 # With the identity of the operator, which may read the hashes of passwords.
 back_up() { env -u OTTLA_BOOTSTRAP_SERVER ottla backup create --cluster shop --store store.properties; }
 
 http() { curl --silent --show-error --fail-with-body --noproxy '*' --header 'Content-Type: application/json' "$@"; }
 
 registry() { http "127.0.0.1:8081/$1" "${@:2}"; }
+
+consume() { ottla consume --timeout-ms 120000 "$@"; }
 
 # Prints the committed records of a topic.
 records() { ottla consume --end --isolation-level read_committed --print offset,timestamp,key,headers "$@"; }

@@ -11,6 +11,7 @@ touch {tiered,backups}/ottla-store
 printf 'storage.backend.class=FileSystemStorage\nstorage.root=%s\n' "$PWD/backups" >store.properties
 cp "$(dirname "$0")/manifests.yaml" .
 ottla up --detach -f manifests.yaml
+up=$(<.ottla/ottla.lock)
 
 # The transaction's marker takes an offset, so the mirror has to translate the later ones.
 seq 10 | ottla produce orders --header source=shop --transactional-id importer
@@ -19,6 +20,33 @@ seq 11 30 | ottla produce orders
 ottla consume orders --group billing -n 15
 ottla consume orders --group audit --group-protocol consumer -n 20
 await prints 'shop.orders +0 +15 ' standby ottla groups describe billing
+
+# A failover and a failback. Record 4 is mirrored late, so the two logs have different orders.
+ottla topics create payments
+seq 3 | ottla produce payments
+consume payments --group cashier -n 2
+await prints 'shop.payments +0 +2 +3 ' standby ottla groups describe cashier
+sed -i 's/state: running/state: stopped/' manifests.yaml
+await prints 'STOPPED.*STOPPED' ottla get kafkamirrormaker2 mirror
+echo 4 | ottla produce payments
+seq 5 6 | standby ottla produce shop.payments
+standby consume shop.payments --group cashier -n 3 | diff - <(printf '%s\n' 3 5 6)
+await prints 'payments +0 +3 +6 ' ottla groups describe cashier
+sed -i 's/state: stopped/state: running/' manifests.yaml
+prints '^4$' standby consume shop.payments --group cashier -n 1
+echo 7 | standby ottla produce shop.payments
+await prints 'payments +0 +6 +7 ' ottla groups describe cashier
+echo 8 | ottla produce payments
+prints '^7$' consume payments --group cashier -n 1
+await prints 'shop.payments +0 +7 +8 ' standby ottla groups describe cashier
+
+cp -r .ottla/team expected
+as_owner topics create private
+seq 5 | as_tenant password produce team.events
+as_tenant certificate consume team.events --group team.readers -n 3
+
+ottla topics create diskless --config diskless.enable=true
+seq 100 | ottla produce diskless
 
 ottla topics create tiered --config remote.storage.enable=true,local.retention.bytes=1,segment.bytes=1048576
 seq -f %01000.0f 3500 | ottla produce tiered
@@ -36,6 +64,14 @@ seq 3 | ottla produce jobs
 work 3
 await prints 'jobs +0 +3 ' ottla groups describe workers
 seq 4 6 | ottla produce jobs
+
+# A broker returns without one of its logs, which the controller notes in the metadata.
+node=$(pgrep --parent "$up" --full shop-nodes-2)
+kill -STOP "$node"
+rm -r .ottla/default/volumes/*shop-nodes-2/kafka-log*/jobs-0
+kill -KILL "$node"
+await prints '[eE]mptied_?[rR]eplica[": =]+2' ottla dump-log --records .ottla/default/volumes/*shop-nodes-0/kafka-log*/__cluster_metadata-0
+await prints '^$' ottla topics describe --under-replicated-partitions
 
 ottla quotas alter --client reports --add-config consumer_byte_rate=123456
 ottla acls add --allow-principal 'User:*' --operation Describe --topic jobs
@@ -66,8 +102,11 @@ ottla topics create interrupted
 ottla produce interrupted --transactional-id interrupted < <(echo aborted && sleep 600) &
 ottla consume interrupted -n 1
 
+# A broker deletes its parcels after 30 seconds, so these records come last. The first write of a leader epoch gets no parcel.
+for first in 101 126 151 176; do seq $first $((first + 24)) | ottla produce diskless; done
+
 # The processes stop first, so that none sees another one end.
-up=$(<.ottla/ottla.lock)
 for signal in STOP KILL; do pgrep --parent "$up" | xargs kill -s $signal "$up"; done
+prints . parcels
 rm .ottla/up.log .ottla/default/{nodes,workers}/*/*log
 tar --create --sparse --gzip --numeric-owner --file "$(dirname "$0")/format-$1.tar.gz" .
