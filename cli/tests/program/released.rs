@@ -1,5 +1,5 @@
 //! The data directories that released brokers left behind when they were killed open whole, and can be continued.
-//! `../released/README.md` says what is in them. Format 1 is from commit b1fa8c57, and format 2 from 0e1e38a3.
+//! `../released/README.md` says what is in them, and which commit wrote each format.
 
 use ottla_client::Settings;
 use ottla_client::socket::Socket;
@@ -52,6 +52,25 @@ fn format_1_opens() {
 #[test]
 fn format_2_opens_with_its_transactions_and_groups() {
     let (shell, _broker) = open(2);
+    continue_transactions_and_groups(&shell);
+}
+
+#[test]
+fn format_3_opens_with_its_transactions_and_groups() {
+    let (shell, _broker) = open(3);
+    continue_transactions_and_groups(&shell);
+}
+
+#[test]
+fn a_log_of_format_3_recovers_from_its_resume_point() {
+    let mut shell = extract("format-3");
+    let _broker = start(&mut shell, &[]);
+    shell.run("cmp <(seq -f %01000.0f 2500) <(ottla consume plain --end)");
+    // Recovery removes a point that it cannot use.
+    shell.run("test -f data/plain-0/00000000000000002499.resume.deleted");
+}
+
+fn continue_transactions_and_groups(shell: &Shell) {
     shell.run("echo 5 | ottla produce transactions --transactional-id writer");
     assert_eq!(shell.run("ottla consume transactions --isolation-level read_committed -n 5"), "1\n2\n3\n4\n5\n");
     assert_eq!(shell.run("ottla consume packed --group members --group-protocol consumer -n 1"), "51\n");
@@ -59,7 +78,16 @@ fn format_2_opens_with_its_transactions_and_groups() {
 
 #[test]
 fn a_token_of_format_2_logs_in_as_its_owner_unless_it_was_revoked() {
-    let mut shell = extract("format-2-tokens-and-streams");
+    check_tokens(2);
+}
+
+#[test]
+fn a_token_of_format_3_logs_in_as_its_owner_unless_it_was_revoked() {
+    check_tokens(3);
+}
+
+fn check_tokens(format: u8) {
+    let mut shell = extract(&format!("format-{format}-tokens-and-streams"));
     let [port] = ports::free().unwrap();
     let listener = format!("listeners+=SASL_PLAINTEXT://127.0.0.1:{port}");
     let properties = [
@@ -87,14 +115,23 @@ fn topics_of(subtopology: &Subtopology<'_>) -> String {
 
 #[tokio::test]
 async fn a_streams_group_of_format_2_continues_without_a_rebalance() {
-    let mut shell = extract("format-2-tokens-and-streams");
+    continue_streams_group(2, "EnKD0OI8TDSYs2KR2JoEyA", 7).await;
+}
+
+#[tokio::test]
+async fn a_streams_group_of_format_3_continues_without_a_rebalance() {
+    continue_streams_group(3, "9Zq5DYDSTduYkWCkLzctEw", 6).await;
+}
+
+async fn continue_streams_group(format: u8, member_id: &str, repartition_offset: i64) {
+    let mut shell = extract(&format!("format-{format}-tokens-and-streams"));
     // The member's session starts again when the group is loaded, and must outlast the test.
     let keep_member = ["group.streams.session.timeout.ms=86400000", "group.streams.max.session.timeout.ms=86400000"];
     let _broker = start(&mut shell, &keep_member);
-    let (member_id, repartition) = ("EnKD0OI8TDSYs2KR2JoEyA", "counter-KSTREAM-REPARTITION-0000000001-repartition");
+    let repartition = "counter-KSTREAM-REPARTITION-0000000001-repartition";
     // This command waits until the coordinator has loaded the group.
     let offsets = shell.cells("ottla groups describe counter", "topic currentOffset consumerId");
-    assert_eq!(offsets, format!("{repartition} 7 {member_id}; input 5 {member_id}"));
+    assert_eq!(offsets, format!("{repartition} {repartition_offset} {member_id}; input 5 {member_id}"));
     assert_eq!(shell.cells("ottla groups list", "group type state"), "counter streams Stable");
 
     // A heartbeat with another client id would raise the epoch.

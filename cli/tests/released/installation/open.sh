@@ -3,6 +3,7 @@
 # it. Writes the console's journal to a file. Usage: open.sh FORMAT FILE
 # shellcheck source=/dev/null
 source "$(dirname "$0")/machine.sh"
+format=$1
 
 # Checks what both the cluster and its backup hold.
 check_contents() {
@@ -13,13 +14,56 @@ check_contents() {
     await prints 654321 ottla configs describe --topic jobs
     await prints 'reports .* 123456' ottla quotas describe
     await prints 'Describe +Topic +Literal +jobs' ottla acls list --principal 'User:*'
+    if ((3 <= format)); then
+        await prints 'diskless.enable +topic +no +true' ottla configs describe --topic diskless
+        consume diskless -n 100 | diff - <(seq 100)
+    fi
 }
 
-consume() { ottla consume --timeout-ms 120000 "$@"; }
+check_diskless() {
+    ottla consume diskless --end | diff - <(seq 200)
+    # No broker knows the release's parcels, so only the sweep can find them.
+    for parcel in $released_parcels; do await test ! -e "$parcel"; done
+    await sends_parcel
+}
+
+# The first write of a leader epoch gets no parcel, and neither does a follower that is catching up.
+sends_parcel() { echo more | ottla produce diskless && prints . parcels; }
+
+check_failback() {
+    # If a mirror took the other's copies for originals, it would return them ahead of these records.
+    echo 9 | standby ottla produce shop.payments
+    consume payments -n 9 | diff - <(seq 9)
+    echo 10 | ottla produce payments
+    standby consume shop.payments -n 10 | diff - <(printf '%s\n' 1 2 3 5 6 4 7 8 9 10)
+    prints '^8$' consume payments --group cashier -n 1
+    await prints 'shop.payments +0 +8 +10 ' standby ottla groups describe cashier
+    # Only the release's runs say that a group which has read 5 and 6 there still lacks 4.
+    standby consume shop.payments --group latecomer -n 5
+    await prints 'payments +0 +3 +10 ' ottla groups describe latecomer
+}
+
+check_tenant() {
+    await prints private as_owner topics list
+    for file in password/password certificate/user.crt; do cmp {expected,.ottla}/team/users/$file; done
+    echo 6 | as_tenant password produce team.events
+    as_tenant certificate consume team.events --group team.readers --end | diff - <(seq 4 6)
+    prints '^team.events$' grep -oE 'private|team.events' <(as_tenant certificate topics list)
+    prints 'team/password .* 234567' as_owner quotas describe
+    # The operator recognizes the release's users as the tenant's, and withdraws their rights with the grant.
+    prints team/ as_owner acls list
+    sed -i '/^  tenants:/d' manifests.yaml
+    await prints '^\[\]$' as_owner acls list --output json
+    as_owner consume team.events --end | diff - <(seq 6)
+}
 
 digest() { records "$1" | sha256sum; }
 
-tar --extract --no-same-owner --file "$(dirname "$0")/format-$1.tar.gz"
+tar --extract --no-same-owner --file "$(dirname "$0")/format-$format.tar.gz"
+if ((3 <= format)); then
+    prints . parcels
+    released_parcels=$(parcels)
+fi
 # Once they run, the other replicas would repair one that cannot be read.
 ottla dump-log .ottla/default/volumes/*/kafka-log*
 ottla up --detach -f manifests.yaml
@@ -52,6 +96,12 @@ await prints 'shop.orders +0 +25 ' standby ottla groups describe billing
 seq -f %01000.0f 3501 5000 | ottla produce tiered
 consume tiered -n 5000 | cmp - <(seq -f %01000.0f 5000)
 consume __ottla_console_changes -n 1 >"$2"
+
+if ((3 <= format)); then
+    check_diskless
+    check_failback
+    check_tenant
+fi
 
 # A new backup builds on the release's, of which a copy is restored into a new cluster.
 cp -r backups released

@@ -1,4 +1,4 @@
-//! Opens the installation that a release left behind when it was killed. `cli/tests/released` has the sample and its
+//! Opens the installations that releases left behind when they were killed. `cli/tests/released` has the samples and their
 //! checks. The tests of `cli` have short timeouts, and must not run beside so many processes.
 
 use std::process::Command;
@@ -10,12 +10,21 @@ use serde_json::{Value, json};
 
 #[test]
 fn format_2_opens_as_a_whole_installation() {
-    let (ottla, journal) =
-        (process::built("ottla", "OTTLA", "ottla-cli").unwrap(), tempfile::NamedTempFile::new().unwrap());
+    check("2");
+}
+
+#[test]
+fn format_3_opens_with_its_parcels_its_tenant_and_its_failback() {
+    check("3");
+}
+
+fn check(format: &str) {
+    let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let journal = tempfile::NamedTempFile::new().unwrap();
     let mut open = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../cli/tests/released/installation/open.sh"));
     open.env("PATH", format!("{}:{}", ottla.parent().unwrap().display(), std::env::var("PATH").unwrap()));
     let output =
-        open.arg("2").arg(journal.path()).env("CLASSPATH", Jars::Tools.class_path().unwrap()).output().unwrap();
+        open.arg(format).arg(journal.path()).env("CLASSPATH", Jars::Tools.class_path().unwrap()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 
     // The console hides entries after 30 days, so only their decoding can be checked.
