@@ -247,6 +247,7 @@ fn records_that_are_deleted_after_the_time_of_a_backup_stay_in_it() {
 }
 
 #[test]
+#[ignore = "needs s3"]
 fn a_real_s3_server_holds_backups() {
     let ((shell, _old), (new, _broker)) = (Shell::with_broker(&[]), Shell::with_broker(&[]));
     let server = S3Server::start(&shell.folder.path().join("s3")).unwrap();

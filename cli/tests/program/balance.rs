@@ -206,6 +206,7 @@ fn a_job_stops_cleanly_outlives_brokers_and_leaves_a_foreign_move_alone() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn apache_kafka_is_throttled_and_evened_out_and_keeps_only_its_users_throttles() {
     let (mut cluster, shell) = start(Shape::Apache(2));
     create(&mut cluster, &shell, "bulk", &[&[1][..]; 2]);

@@ -33,6 +33,7 @@ fn eventually(what: &str, log: &Path, mut condition: impl FnMut() -> bool) {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
@@ -76,6 +77,7 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn a_worker_out_of_memory_exits_and_says_why() {
     let folder = tempfile::tempdir().unwrap();
     // Scanning the class path needs far more than this heap.
@@ -87,6 +89,7 @@ fn a_worker_out_of_memory_exits_and_says_why() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn the_launchers_own_errors_become_the_termination_message() {
     for (name, value, expected) in [
         ("JAVA_HOME", "/nowhere", "cannot run java. Install Java 17 or later"),

@@ -5,6 +5,7 @@ use ottla_harness::apache_kafka::Setup;
 use ottla_harness::java::{self, Jars};
 
 #[test]
+#[ignore = "needs java"]
 fn apache_kafka_starts_and_its_tools_list_what_they_created() {
     let folder = tempfile::tempdir().unwrap();
     let kafka = ApacheKafka::start(folder.path(), &Setup::default()).unwrap();

@@ -54,6 +54,7 @@ fn project_root() -> Result<PathBuf> {
 #[cfg(test)]
 mod tests {
     #[test]
+    #[ignore = "needs rustfmt"]
     fn the_committed_code_is_what_the_schema_says() {
         super::run(true).unwrap();
     }

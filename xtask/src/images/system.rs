@@ -153,6 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "needs debian"]
     fn an_image_lists_the_unpacked_packages_and_not_those_of_this_machine() {
         let folder = tempfile::tempdir().unwrap();
         let build = "umask 022; mkdir -p p/DEBIAN p/bin p/usr/share/doc/shell p/usr/share/common-licenses

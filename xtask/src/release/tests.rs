@@ -52,6 +52,7 @@ fn assert_refused<T: std::fmt::Debug>(result: Result<T>, reason: &str) {
 }
 
 #[test]
+#[ignore = "needs curl, helm, openssl, registry, signing"]
 fn a_published_release_verifies_with_its_key_alone_and_is_never_replaced() {
     let rehearsal = Rehearsal::start().unwrap();
     let first = build(&rehearsal, "first", Some(rehearsal.signer().unwrap()), &["broker"]);
@@ -76,6 +77,7 @@ fn a_published_release_verifies_with_its_key_alone_and_is_never_replaced() {
 }
 
 #[test]
+#[ignore = "needs curl, helm, openssl, registry, signing"]
 fn the_installer_takes_the_signed_archive_for_its_machine_or_changes_nothing() {
     let rehearsal = Rehearsal::start().unwrap();
     rehearsal.publish(&build(&rehearsal, "good", Some(rehearsal.signer().unwrap()), &[]), false).unwrap();

@@ -91,6 +91,7 @@ async fn call_with_tls(peers: &Peers, port: u16, method: &str, path: &str) -> (u
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn replicas_with_tls_forward_to_each_other() {
     let (rig, ports) = (Rig::start(""), ports::free::<2>().unwrap());
     let file = Certificates::create(rig.folder.path()).unwrap().broker;
@@ -137,6 +138,7 @@ fn a_bridge_logs_in_with_tokens_from_its_provider() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn callers_log_in_with_their_own_tokens_and_certificates() {
     let provider = Provider::start(None);
     let (rig, own) = broker_for_tokens(&provider);

@@ -25,6 +25,7 @@ fn oracle(lines: &[String]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn signatures_of_every_algorithm_are_verified() {
     let answers = oracle(&ALGORITHMS.map(|algorithm| format!("sign\t{algorithm}\t{{\"sub\":\"a\"}}")));
     for (algorithm, answer) in ALGORITHMS.into_iter().zip(answers) {
@@ -41,6 +42,7 @@ fn signatures_of_every_algorithm_are_verified() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn claim_checks_mean_what_they_mean_in_strimzi() {
     let claims = json!({"name": "al-ice", "level": 9, "code": "9", "ok": true, "no": false, "none": null, "empty": [],
         "aud": ["kafka", "web"], "realm-access": {"roles": ["admin"]}, "https://x.y/z": "web"});
@@ -104,6 +106,7 @@ fn claim_checks_mean_what_they_mean_in_strimzi() {
 }
 
 #[tokio::test]
+#[ignore = "needs java"]
 async fn tokens_are_judged_as_by_kafka_and_strimzi() {
     let provider = Provider::start(None);
     let changed = |changes: Value| provider.key.sign(&with(claims("alice"), &changes));

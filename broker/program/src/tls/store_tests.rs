@@ -85,6 +85,7 @@ impl Folder {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn stores_of_openssl_are_read_with_old_and_new_encryption() {
     let folder = Folder::new();
     let expected = folder.expected();
@@ -106,6 +107,7 @@ fn stores_of_openssl_are_read_with_old_and_new_encryption() {
 }
 
 #[test]
+#[ignore = "needs java, openssl"]
 fn stores_of_keytool_are_read_and_may_hold_both_the_key_and_the_authorities() {
     let folder = Folder::new();
     folder.export("");
@@ -127,6 +129,7 @@ fn stores_of_keytool_are_read_and_may_hold_both_the_key_and_the_authorities() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn an_encrypted_pem_key_is_read_with_its_password() {
     let folder = Folder::new();
     let expected = folder.expected();
@@ -148,6 +151,7 @@ fn an_encrypted_pem_key_is_read_with_its_password() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_store_of_the_wrong_kind_is_refused_with_the_remedy() {
     let folder = Folder::new();
     folder.export("");
@@ -160,6 +164,7 @@ fn a_store_of_the_wrong_kind_is_refused_with_the_remedy() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn changed_stores_are_reported_once_they_are_in_force() {
     let folder = Folder::new();
     folder.export("");

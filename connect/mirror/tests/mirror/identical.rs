@@ -46,6 +46,7 @@ async fn fill(source: &mut Cluster) {
 }
 
 #[tokio::test]
+#[ignore = "needs java"]
 async fn records_and_groups_keep_their_offsets_across_kills_and_producers_follow_after_the_cut_over() {
     let mut pair = Pair::of(Cluster::apache().await, Cluster::ottla().await, SETTINGS);
     fill(&mut pair.source).await;

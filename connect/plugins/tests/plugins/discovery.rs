@@ -18,6 +18,7 @@ const SOURCES: [(&str, &str); 4] = [
 ];
 
 #[test]
+#[ignore = "needs java"]
 fn a_transform_is_found_through_its_base_class_in_another_jar() {
     let root = tempfile::tempdir().unwrap();
     let mut javac = Command::new("javac");

@@ -148,6 +148,7 @@ fn a_login_follows_redirects_only_within_its_server() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_private_certificate_needs_its_ca_or_insecure() {
     let directory = tempdir().unwrap();
     let certificates = Certificates::create(directory.path()).unwrap();

@@ -40,6 +40,7 @@ fn serve(mut control: &TcpStream) {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_file_is_downloaded_and_failures_hide_the_password() {
     let (address, directory) = (server(), tempdir().unwrap());
     let options = FetchOptions::new(directory.path());

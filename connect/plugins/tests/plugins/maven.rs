@@ -24,6 +24,7 @@ fn pom(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs java, openssl"]
 fn a_jar_with_its_dependencies_and_an_archive_come_from_a_private_repository() {
     let directory = tempdir().unwrap();
     let certificates = Certificates::create(directory.path()).unwrap();
@@ -67,6 +68,7 @@ fn a_jar_with_its_dependencies_and_an_archive_come_from_a_private_repository() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn a_mirror_replaces_every_repository_and_its_failure_is_quoted() {
     let mirror = Server::start(None, |_| status(404, ""));
     let plugins = plugin(&[json!({

@@ -95,6 +95,7 @@ impl Builder {
 }
 
 #[test]
+#[ignore = "needs registry"]
 fn every_platform_is_copied_to_another_registry_and_the_digest_is_reproducible() {
     let (builder, source, target) = (Builder::new(), Registry::start(&[]), Registry::start(&[]));
     let (base, image) = (source.image("connect:1"), target.image("team/mine:1"));
@@ -111,6 +112,7 @@ fn every_platform_is_copied_to_another_registry_and_the_digest_is_reproducible()
 }
 
 #[test]
+#[ignore = "needs openssl, registry"]
 fn a_registry_with_a_private_ca_and_passwords_shares_the_base_layers() {
     let builder = Builder::new();
     let certificates = Certificates::create(builder.folder.path()).unwrap();
@@ -140,6 +142,7 @@ fn a_registry_with_a_private_ca_and_passwords_shares_the_base_layers() {
 }
 
 #[test]
+#[ignore = "needs registry"]
 fn a_token_is_requested_with_the_login_and_the_scopes() {
     let tokens = Server::start(None, |request| match request.authorization.as_deref() {
         Some(LOGIN) => ok(r#"{"token": "granted"}"#),

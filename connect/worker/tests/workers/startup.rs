@@ -22,6 +22,7 @@ fn a_worker_tells_what_it_waits_for() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_worker_logs_in_over_tls_with_secrets_from_files() {
     const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
     let (folder, [port]) = (tempfile::tempdir().unwrap(), ports::free().unwrap());

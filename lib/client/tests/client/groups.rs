@@ -135,6 +135,7 @@ async fn a_member_that_stops_within_a_batch_leaves_the_rest_to_the_next() {
 }
 
 #[tokio::test]
+#[ignore = "needs python"]
 async fn a_member_shares_a_group_with_kafka_python_whoever_of_them_leads() {
     let (_folder, broker, mut producer) = broker_with_records(4).await;
     let mut numbers = Vec::new();

@@ -28,6 +28,7 @@ fn batch(follows: i64, offsets: &[i64]) -> Vec<u8> {
 }
 
 #[tokio::test]
+#[ignore = "needs java, python"]
 async fn imports_keep_their_offsets_and_producers_continue_after_them() {
     let properties =
         ["transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1", "broker.session.timeout.ms=9000"];
@@ -89,6 +90,7 @@ async fn imports_keep_their_offsets_and_producers_continue_after_them() {
 }
 
 #[tokio::test]
+#[ignore = "needs java, python"]
 async fn apache_kafka_recovers_and_serves_an_imported_log() {
     let folder = tempfile::tempdir().unwrap();
     let place = Place::new(folder.path(), &["log.retention.ms=-1", "offsets.topic.num.partitions=1"]).unwrap();

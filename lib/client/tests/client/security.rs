@@ -115,6 +115,7 @@ async fn on_a_broker_of_ours() {
 }
 
 #[tokio::test]
+#[ignore = "needs java"]
 async fn on_apache_kafka() {
     let folder = tempfile::tempdir().unwrap();
     let setup = Setup { properties: PROPERTIES.lines().map(str::to_owned).collect(), ..Setup::default() };

@@ -26,6 +26,7 @@ async fn get(peers: Peers, rig: &Rig) -> Option<Bytes> {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn certificates_are_verified_and_replaced() {
     let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [ours, theirs] = folders.each_ref().map(|folder| Certificates::create(folder.path()).unwrap());

@@ -27,6 +27,7 @@ struct Node {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     let openssl = OpenSsl::new();
     let term = Term::new(365, 30).expect("Strimzi's defaults");

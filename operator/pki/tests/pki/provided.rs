@@ -37,6 +37,7 @@ fn soon_after(certificate: &[u8]) -> Timestamp {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_company_s_authority_issues_certificates_that_clients_of_its_root_accept() {
     let openssl = company();
     openssl.make("rsa -in ca.key -traditional -out ca.pkcs1");
@@ -74,6 +75,7 @@ fn a_company_s_authority_issues_certificates_that_clients_of_its_root_accept() {
 }
 
 #[test]
+#[ignore = "needs java, openssl"]
 fn apache_kafka_loads_the_keystore_and_truststore_of_a_node() {
     let openssl = company();
     let (root, issuing) = (openssl.read("root.crt"), openssl.read("ca.crt"));
@@ -97,6 +99,7 @@ fn apache_kafka_loads_the_keystore_and_truststore_of_a_node() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_message_says_what_is_wrong_with_a_user_s_authority_and_what_to_do() {
     let openssl = company();
     openssl.make("req -x509 -key ca.key -subj /CN=server -out server.crt");
@@ -138,6 +141,7 @@ fn a_message_says_what_is_wrong_with_a_user_s_authority_and_what_to_do() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn the_renewal_of_an_inherited_authority_locks_nobody_out() {
     let (openssl, term) = (OpenSsl::new(), Term::new(365, 30).expect("valid"));
     openssl.make("ecparam -name prime256v1 -genkey -out ca.key");
@@ -162,6 +166,7 @@ fn the_renewal_of_an_inherited_authority_locks_nobody_out() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn the_successor_of_a_lost_certificate_has_its_key_identifier() {
     let (openssl, term) = (OpenSsl::new(), Term::new(365, 30).expect("valid"));
     openssl.make("ecparam -name prime256v1 -genkey -out ca.key");

@@ -21,6 +21,7 @@ fn issued(name: &str) -> (Authority, Identity) {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_user_s_certificate_is_for_clients_only() {
     let (authority, identity) = issued("alice");
     assert_eq!(identity.chain[0].subject, "CN=alice");
@@ -30,6 +31,7 @@ fn a_user_s_certificate_is_for_clients_only() {
 }
 
 #[test]
+#[ignore = "needs java, openssl"]
 fn java_and_openssl_open_a_user_s_keystore_with_its_password_only() {
     let (_, identity) = issued("my-user");
     let password = random_password().expect("the system has random numbers");
@@ -55,6 +57,7 @@ fn java_and_openssl_open_a_user_s_keystore_with_its_password_only() {
 }
 
 #[test]
+#[ignore = "needs java, openssl"]
 fn keytool_and_openssl_find_the_old_and_the_new_certificate_in_an_authority_s_truststore() {
     let (authority, _) = issued("alice");
     let first = Secret { data: authority.pkcs12_entries(&Secret::default()).into(), ..Secret::default() };

@@ -12,6 +12,7 @@ use crate::rig::{Client, Rig};
 const FORMATS: [&str; 3] = ["AVRO", "JSON", "PROTOBUF"];
 
 #[tokio::test]
+#[ignore = "needs go, java, node, python"]
 async fn serializers_exchange_records_while_schemas_evolve() {
     exchange(&[Language::Python, Language::Java, Language::JavaScript, Language::Go]).await;
 }

@@ -14,6 +14,7 @@ use ottla_wire_oracle::{render, schema};
 use ottla_wire_schema::{Kind, Message};
 
 #[test]
+#[ignore = "needs java"]
 fn kafkas_bytes_say_to_us_what_they_say_to_kafka_in_every_version() -> Result<()> {
     let mut values = 0;
     for (message, ours) in schema::kafkas_messages().into_iter().zip(schema::messages()) {
@@ -47,6 +48,7 @@ fn kafkas_bytes_say_to_us_what_they_say_to_kafka_in_every_version() -> Result<()
 }
 
 #[test]
+#[ignore = "needs java"]
 fn a_value_without_a_place_in_a_version_is_refused_exactly_where_kafka_refuses_it() -> Result<()> {
     let (mut written, mut refused) = (0, 0);
     for message in schema::kafkas_messages() {
@@ -77,6 +79,7 @@ fn a_value_without_a_place_in_a_version_is_refused_exactly_where_kafka_refuses_i
 }
 
 #[test]
+#[ignore = "needs java"]
 fn versions_and_keys_are_kafkas() -> Result<()> {
     for message in schema::messages() {
         let codec = codec_of(&message);
@@ -93,6 +96,7 @@ fn versions_and_keys_are_kafkas() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn apis_are_advertised_and_headed_as_kafkas() -> Result<()> {
     let theirs = ask("apis")?.map_err(anyhow::Error::msg)?;
     let theirs: Vec<String> = serde_json::from_str(&theirs)?;
@@ -123,6 +127,7 @@ fn apis_are_advertised_and_headed_as_kafkas() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn errors_are_kafkas() -> Result<()> {
     let theirs = ask("errors")?.map_err(anyhow::Error::msg)?;
     let theirs: Vec<String> = serde_json::from_str(&theirs)?;
@@ -139,6 +144,7 @@ fn errors_are_kafkas() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn every_schema_has_a_codec() {
     let mut names: Vec<&str> = CODECS.iter().map(|codec| codec.name).collect();
     names.sort_unstable();

@@ -14,6 +14,7 @@ use ottla_wire_oracle::schema;
 use ottla_wire_schema::{Kind, Message};
 
 #[test]
+#[ignore = "needs java"]
 fn metadata_records_are_kafkas_with_all_that_stands_around_them() -> Result<()> {
     let mut records = 0;
     let messages = schema::messages();
@@ -37,6 +38,7 @@ fn metadata_records_are_kafkas_with_all_that_stands_around_them() -> Result<()> 
 }
 
 #[test]
+#[ignore = "needs java"]
 fn coordinator_records_are_kafkas_with_all_that_stands_around_them() -> Result<()> {
     let group: Rewrite = |kind, key, version, value| {
         let key = GroupRecordKey::read_body(kind, 0, &mut Reader::new(key))?.to_bytes()?;

@@ -93,6 +93,7 @@ fn records_of(image: &Image) -> Vec<Record> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn a_log_and_snapshots_of_apache_kafka_are_read_as_kafka_reads_them() {
     let folder = tempfile::tempdir().unwrap();
     let properties = [
@@ -186,6 +187,7 @@ fn emptied_directory(setup: &Setup) -> Directory {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn apache_kafka_starts_on_a_directory_that_we_formatted() {
     let setup = Setup::default();
     let Directory { folder, formatted, voters, directory_id } = emptied_directory(&setup);
@@ -316,6 +318,7 @@ impl Controller {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
     let setup = Setup::default();
     let Directory { folder, formatted, voters, directory_id } = emptied_directory(&setup);

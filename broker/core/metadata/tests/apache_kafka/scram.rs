@@ -105,6 +105,7 @@ fn our_answers() -> String {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn credentials_change_as_kafkas_controller_changes_them() {
     let kafkas = kafkas_answers();
     assert_eq!(kafkas.matches("end").count(), REQUESTS.len(), "{kafkas}");

@@ -16,6 +16,7 @@ fn oracle(arguments: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn quorum_state_files_are_the_same_byte_for_byte() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("quorum-state");

@@ -68,6 +68,7 @@ fn world(seed: u64, commands: &mut String) -> Vec<(u64, u32)> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn throttle_times_are_those_of_apache_kafka() {
     let mut commands = String::new();
     let ours: Vec<_> = (0..WORLDS).flat_map(|seed| world(seed, &mut commands)).collect();

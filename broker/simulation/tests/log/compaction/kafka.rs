@@ -27,6 +27,7 @@ fn export(table: &Table, to: &Path) {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn kafka_reads_our_compacted_log_and_its_cleaner_leaves_the_same() {
     const LOGS: usize = 10;
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/log/compaction/CleanerOracle.java");

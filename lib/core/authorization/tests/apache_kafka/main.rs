@@ -171,6 +171,7 @@ fn answers(commands: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn verdicts_are_those_of_apache_kafka() {
     let mut commands = String::new();
     let cases: Vec<Case> = (0..WORLDS).flat_map(|seed| world(seed, &mut commands)).collect();
@@ -192,6 +193,7 @@ fn verdicts_are_those_of_apache_kafka() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn hosts_are_refused_in_kafkas_words() {
     let hosts = [
         "10.0.0.0/8",

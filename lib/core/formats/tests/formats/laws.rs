@@ -67,6 +67,7 @@ fn check_outcomes(outcomes: &BTreeMap<String, Vec<&Case>>, expected: &[(&str, us
 }
 
 #[test]
+#[ignore = "needs java"]
 fn avro_agrees_with_java_on_texts_and_reasons_and_java_reads_what_is_compatible() {
     let cases = cases(Format::Avro, Draw::avro);
     let answers = ask(Format::Avro, cases.iter().map(|case| json!(case.texts)));
@@ -94,6 +95,7 @@ fn avro_agrees_with_java_on_texts_and_reasons_and_java_reads_what_is_compatible(
 }
 
 #[test]
+#[ignore = "needs java"]
 fn java_loads_our_descriptors_and_reads_what_is_compatible() {
     let cases = cases(Format::Protobuf, Draw::protobuf);
     let serialized = |schema: &Schema| schema.render(Output::Serialized).unwrap();

@@ -64,6 +64,7 @@ fn login(mechanism: SaslMechanism, (user, password): (&str, &str)) -> Login {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn scram_works_between_kafka_and_us_in_both_directions() {
     let mut kafka = Kafka::start();
     for (mechanism, account) in ScramMechanism::ALL.into_iter().flat_map(|one| ACCOUNTS.map(|account| (one, account))) {
@@ -88,6 +89,7 @@ fn scram_works_between_kafka_and_us_in_both_directions() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn kafka_accepts_and_refuses_our_passwords_in_plain() {
     let mut kafka = Kafka::start();
     for account in ACCOUNTS {

@@ -34,6 +34,7 @@ const CASES: &[[&str; 4]] = &[
 const KINDS: [&str; 5] = ["topic", "broker", "cluster", "group", "client-metrics"];
 
 #[test]
+#[ignore = "needs java"]
 fn descriptions_are_kafkas() {
     let mut questions = Vec::new();
     for [file, cluster, broker, own] in CASES {

@@ -194,6 +194,7 @@ const CASES: &[(&str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "needs java"]
 fn whole_files_are_accepted_and_refused_as_by_kafka() {
     let texts: Vec<String> = CASES.iter().map(|(base, more)| format!("{base}{more}")).collect();
     let questions: Vec<Vec<&str>> = texts.iter().map(|text| vec!["load", text]).collect();

@@ -26,6 +26,7 @@ fn rules() -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn kerberos_names_are_shortened_as_by_kafka() {
     let rules = rules();
     let cases: Vec<[&str; 2]> = rules.iter().flat_map(|rules| NAMES.map(|name| [rules.as_str(), name])).collect();

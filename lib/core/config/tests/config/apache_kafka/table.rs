@@ -8,6 +8,7 @@ use ottla_config::key::{Default, Key};
 use crate::apache_kafka::kafka::ask;
 
 #[test]
+#[ignore = "needs java"]
 fn the_table_says_what_kafka_says() {
     let mut theirs = BTreeMap::new();
     for line in ask(&[vec!["table"]]) {
@@ -54,6 +55,7 @@ fn insert(ours: &mut BTreeMap<(String, String), String>, kind: &str, rows: &[Key
 }
 
 #[test]
+#[ignore = "needs java"]
 fn the_synonyms_are_kafkas() {
     for line in ask(&[vec!["synonyms"]]) {
         let [_, Some(kind), Some(name), Some(names), _] = line.as_slice() else { panic!("{line:?}") };

@@ -123,6 +123,7 @@ const TEXTS: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "needs java"]
 fn values_are_read_and_refused_as_by_kafka() {
     let broker = catalogue::broker_keys().map(|key| {
         let dynamic_only = catalogue::REPLICATION_QUOTA.iter().any(|other| other.name == key.name);
@@ -168,6 +169,7 @@ fn a_known_class_is_accepted() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn topic_configurations_are_checked_as_by_kafka() {
     let cases = [
         ("", "retention.ms=1000\ncleanup.policy=compact,delete"),
@@ -202,6 +204,7 @@ fn topic_configurations_are_checked_as_by_kafka() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn dynamic_changes_are_checked_as_by_kafka() {
     let cases = [
         "num.io.threads=16",
@@ -241,6 +244,7 @@ fn dynamic_changes_are_checked_as_by_kafka() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn properties_are_read_as_by_java() {
     // Short texts of the significant characters, from a fixed pseudo-random sequence.
     const CHARACTERS: &[u8] = b"a=: \\#!\n\r\tu0b4f";

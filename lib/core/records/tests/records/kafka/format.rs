@@ -34,6 +34,7 @@ fn record(key: Option<&str>, value: Option<&str>, headers: &[(&str, Option<&str>
 }
 
 #[test]
+#[ignore = "needs java"]
 fn each_side_reads_what_the_other_builds() {
     let mut oracle = Oracle::start();
     let shapes = [
@@ -67,6 +68,7 @@ fn each_side_reads_what_the_other_builds() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn random_batches_are_read_by_both_sides() {
     let mut oracle = Oracle::start();
     let mut runner = TestRunner::deterministic();
@@ -77,6 +79,7 @@ fn random_batches_are_read_by_both_sides() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn every_level_is_read_by_both_sides() {
     let mut oracle = Oracle::start();
     let text: Vec<u8> =
@@ -97,6 +100,7 @@ fn every_level_is_read_by_both_sides() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn control_batches_are_kafkas_byte_for_byte() {
     let mut oracle = Oracle::start();
     let options = BatchOptions {

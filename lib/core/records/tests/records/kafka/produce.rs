@@ -110,6 +110,7 @@ fn with_header(bytes: &[u8], change: impl FnOnce(&mut BatchHeader)) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn headers_are_judged_as_kafka_judges_them() {
     let mut oracle = Oracle::start();
     let rules = ProduceRules::default();
@@ -158,6 +159,7 @@ fn headers_are_judged_as_kafka_judges_them() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn bytes_around_the_batch_are_judged_as_kafka_judges_them() {
     let mut oracle = Oracle::start();
     let rules = ProduceRules::default();
@@ -194,6 +196,7 @@ fn bytes_around_the_batch_are_judged_as_kafka_judges_them() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn framing_that_java_cannot_read_is_refused() {
     let (mut oracle, rules) = (Oracle::start(), ProduceRules::default());
     for (case, codec, at, patch) in [
@@ -210,6 +213,7 @@ fn framing_that_java_cannot_read_is_refused() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn rules_of_the_topic_are_kafkas() {
     let mut oracle = Oracle::start();
     let plain = ProduceRules::default();
@@ -247,6 +251,7 @@ fn rules_of_the_topic_are_kafkas() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn gaps_in_the_offsets_are_refused() {
     let mut oracle = Oracle::start();
     for codec in Codec::ALL {
@@ -260,6 +265,7 @@ fn gaps_in_the_offsets_are_refused() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn random_batches_are_judged_as_kafka_judges_them() {
     let mut oracle = Oracle::start();
     let mut runner = TestRunner::deterministic();
