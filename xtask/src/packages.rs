@@ -41,6 +41,9 @@ pub const OPENSSL: Package = package("openssl", "openssl version | grep -E '^Ope
 /// Downloads files.
 pub const CURL: Package = package("curl", "curl --fail-with-body --version | grep -w ftp");
 
+/// Runs a command in a terminal.
+pub const SCRIPT: Package = package("bsdutils", "script --quiet --return --command true /dev/null");
+
 /// For etcd and the API server.
 pub const CONTROL_PLANE: &[Package] = &[package("etcd-server", "etcd --unsafe-no-fsync --version"), OPENSSL];
 

@@ -66,6 +66,7 @@ fn a_group_reads_to_the_end_and_commits() {
 }
 
 #[test]
+#[ignore = "needs script"]
 fn text_of_users_reaches_a_terminal_as_text_and_a_pipe_unchanged() {
     let (shell, _broker) = Shell::with_broker(&[]);
     shell.run(r"printf 'k\033[1m:v\033[2J\302\233\n' | ottla produce a -K :");
@@ -140,6 +141,7 @@ fn a_port_of_another_protocol_is_recognized() {
 }
 
 #[test]
+#[ignore = "needs script"]
 fn a_topic_of_a_resource_is_deleted_only_after_a_note_and_a_question() {
     let [port] = ports::free().unwrap();
     let shell = Shell::new(&format!("localhost:{port}"));

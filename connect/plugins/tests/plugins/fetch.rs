@@ -168,6 +168,7 @@ fn a_private_certificate_needs_its_ca_or_insecure() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn downloads_follow_the_proxies_of_the_environment() {
     if !is_rerun() {
         let (test, proxy) = ("fetch::downloads_follow_the_proxies_of_the_environment", start_proxy());
