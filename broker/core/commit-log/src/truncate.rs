@@ -209,7 +209,7 @@ impl Log {
             let [log, offset_index, time_index, transactions] = self.segments[last].paths(&self.folder);
             // Remove the `.log` first: the next start removes orphaned indexes.
             for path in [log, offset_index, time_index, transactions] {
-                self.files.remove(&path)?;
+                self.files.remove(&path).inspect_err(|_| self.sealed_bytes = self.count_sealed())?;
             }
             self.segments.pop();
         }

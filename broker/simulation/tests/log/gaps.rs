@@ -7,7 +7,7 @@ use ottla_commit_log::checkpoint::write_offsets;
 use ottla_commit_log::layout::{CLEANER_OFFSETS, LOG, segment_path};
 use ottla_commit_log::{Files, Log, LogDirectory, LogSettings, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, BatchView};
-use ottla_simulation::SimulatedDisk;
+use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
 
 fn flights() -> TopicPartition {
@@ -119,5 +119,21 @@ fn a_log_that_is_cut_in_a_gap_ends_with_its_last_batch() {
         log.truncate_unchecked(Offset(offset), Now::default()).unwrap();
         assert_eq!(log.log_end(), Offset(end), "cut at {offset}");
         log.append_replicated(&batch(end), Now::default()).unwrap();
+    }
+}
+
+#[test]
+fn a_truncation_that_fails_halfway_leaves_the_size_of_the_remaining_segments() {
+    for operation in 0.. {
+        let disk = log_of(0..8);
+        let mut log = open(&disk);
+        disk.plan(disk.operations() + operation, Fault::Io);
+        let truncated = log.truncate_unchecked(Offset(1), Now::default());
+        let bytes = log.bytes();
+        if log.segment_count() == 1 {
+            break;
+        }
+        truncated.unwrap_err();
+        assert_eq!(bytes, (2 * log.segment_count() * batch(0).len()) as u64, "at operation {operation}");
     }
 }
