@@ -91,7 +91,7 @@ impl World {
     }
 
     /// Returns whether a request was for the current incarnation of its topic.
-    fn is_current(&self, place: &Place) -> bool {
+    pub(crate) fn is_current(&self, place: &Place) -> bool {
         self.model.topics[self.model.partitions[place.number].topic].incarnation == place.incarnation
     }
 
@@ -106,12 +106,21 @@ impl World {
         let Some(reported) = response.responses.iter().next() else { broken!("DeleteTopics response has no topic") };
         match self.code(correlation, reported.error_code) {
             ErrorCode::None => {}
+            // A broker that cannot follow the metadata still shows the deleted topic, so the client has to ask again.
+            ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again && self.is_in_image(topic) => {
+                return self.excused(question, ErrorCode::RequestTimedOut);
+            }
             // The previous attempt may have deleted it while the image used for name lookups still had it.
             ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again => {}
             code => return self.excused(question, code),
         }
         self.model.deleted(topic);
         Ok(())
+    }
+
+    fn is_in_image(&self, topic: usize) -> bool {
+        let name = &self.scenario.topics[topic].name;
+        self.node().is_some_and(|node| node.image().topics.iter().any(|known| known.name.as_str() == *name))
     }
 
     fn topic_created(&mut self, correlation: i32, question: &Question, place: usize, bytes: &[u8]) -> Kept {

@@ -49,6 +49,10 @@ impl World {
     pub(crate) fn close_excused(&self, question: &Question, close: &Close) -> Kept {
         let codes: &[ErrorCode] = match close {
             Close::NoController => &[ErrorCode::NotController],
+            // The topic was deleted while the produce waited.
+            Close::UnacknowledgedProduce if question.place().is_some_and(|place| !self.is_current(place)) => {
+                return Ok(());
+            }
             Close::UnacknowledgedProduce => {
                 &[ErrorCode::KafkaStorageError, ErrorCode::NotLeaderOrFollower, ErrorCode::RequestTimedOut]
             }

@@ -32,6 +32,13 @@ fn whatever_a_world_does_to_a_node_it_keeps_its_promises() {
 }
 
 #[test]
+fn a_topic_is_deleted_while_the_metadata_is_unreadable_or_a_produce_waits() {
+    for seed in [117_882_761_381_554, 117_882_761_380_012, 117_882_761_380_913] {
+        run(seed, None, false).unwrap_or_else(|story| panic!("seed {seed}:\n{story}"));
+    }
+}
+
+#[test]
 fn a_seed_gives_the_same_trace_twice() {
     for seed in [0, 7, 12, 47, 259] {
         assert_eq!(run(seed, None, false), run(seed, None, false), "seed {seed}");
