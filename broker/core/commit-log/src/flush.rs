@@ -106,6 +106,7 @@ impl Log {
     /// # Errors
     /// If the log has failed or its files cannot be opened.
     pub fn begin_flush(&mut self) -> Result<Option<FlushWork>, FileError> {
+        self.flush_end = self.log_end;
         let end = self.log_end;
         self.flush_work(end).map_err(|error| self.noted(error))
     }

@@ -47,6 +47,8 @@ pub struct Log {
     /// The highest recovery point that a written or pending checkpoint may contain; never below the recovery point.
     /// Recovery does not check the segments before it, so they must all be synced.
     pub(crate) trusted: Offset,
+    /// The log end when the latest flush began. That flush may still be running, and will then raise the recovery point to it.
+    pub(crate) flush_end: Offset,
     pub(crate) epochs: EpochHistory,
     /// Whether the next flush must write the epoch file.
     pub(crate) are_epochs_unwritten: bool,

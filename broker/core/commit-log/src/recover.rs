@@ -84,6 +84,7 @@ impl Log {
             high_watermark: Offset::ZERO,
             recovery_point: checkpointed.recovery_point.max(Offset::ZERO),
             trusted: checkpointed.recovery_point.max(Offset::ZERO),
+            flush_end: Offset::NONE,
             epochs: EpochHistory::default(),
             are_epochs_unwritten: false,
             producers: ProducerState::default(),

@@ -68,12 +68,12 @@ impl Log {
     fn roll_at(&mut self, base: Offset, now: Now, old: After) -> Result<(), FileError> {
         let (place, active) = self.active();
         active.finish_indexes(place)?;
-        if self.trusted < base {
+        if self.trusted < base && self.flush_end != base {
             let last = self.segments.len() - 1;
             self.note_indexes_unsynced(last);
         } else {
-            // The old segment is fully synced, so recovery would not check it and notice missing indexes. Such a log is
-            // synced on every append, so three more syncs per segment are negligible.
+            // The old segment is fully synced, or a running flush will make it so. Recovery would then not check it and
+            // notice missing indexes. Such a log is usually synced on every append, so three more syncs per segment are negligible.
             let (place, active) = self.active();
             active.sync_cut(place)?;
             // If a power failure restores a removed segment, its offset and time indexes are rebuilt. Its transaction

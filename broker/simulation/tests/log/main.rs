@@ -110,6 +110,12 @@ fn a_disk_error_at_any_moment_stops_writes_and_no_read() {
 }
 
 #[test]
+fn a_roll_that_overtakes_a_flush_keeps_the_indexes_of_the_old_segment() {
+    let (disk, model) = run_with(207, Some((88, Fault::Full)));
+    check(&disk.after_power_loss(207 ^ 88), &model, "seed 207");
+}
+
+#[test]
 fn a_seed_is_deterministic() {
     let (first, first_model) = run_with(3, None);
     let (second, second_model) = run_with(3, None);
