@@ -183,6 +183,7 @@ impl Log {
         self.lineage = Arc::default();
         self.forget_resume_points_after(Offset::NONE)?;
         self.drop_segments_after(0)?;
+        self.note_folder_unsynced(); // even if a step fails, no segment's name implies the log start any more
         for path in self.segments[0].paths(&self.folder) {
             self.files.remove(&path)?;
         }

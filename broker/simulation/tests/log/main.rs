@@ -116,6 +116,12 @@ fn a_roll_that_overtakes_a_flush_keeps_the_indexes_of_the_old_segment() {
 }
 
 #[test]
+fn a_reset_that_fails_halfway_leaves_the_log_start_to_the_checkpoint() {
+    let (disk, model) = run_with(247, Some((93, Fault::Io)));
+    check(&disk.after_power_loss(247 ^ 93), &model, "seed 247");
+}
+
+#[test]
 fn a_seed_is_deterministic() {
     let (first, first_model) = run_with(3, None);
     let (second, second_model) = run_with(3, None);
