@@ -105,6 +105,9 @@ impl LogDirectory {
         }
         if clean_stop.is_some() {
             clean_shutdown::remove(&*files, path)?;
+        } else if !partitions.is_empty() {
+            // A killed process may have renamed a checkpoint without syncing it, and unchanged ones are not rewritten.
+            files.sync_folder(path)?;
         }
         Ok(LogDirectory {
             files,

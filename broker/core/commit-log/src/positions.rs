@@ -70,15 +70,25 @@ pub(crate) struct Checkpoints {
 
 type Offsets = BTreeMap<TopicPartition, Offset>;
 
+/// One checkpoint file.
+#[derive(Debug)]
+struct OffsetsFile {
+    name: &'static str,
+    /// The content of its last successful write.
+    offsets: Offsets,
+    /// Set if a later write failed after its rename, so that the file may have either content.
+    is_in_doubt: bool,
+}
+
 /// The current content of the files.
 #[derive(Debug)]
 struct Written {
     /// The number of the latest write.
     number: u64,
-    recovery_points: Offsets,
-    high_watermarks: Offsets,
-    log_starts: Offsets,
-    cleaned: Offsets,
+    recovery_points: OffsetsFile,
+    high_watermarks: OffsetsFile,
+    log_starts: OffsetsFile,
+    cleaned: OffsetsFile,
     /// The names of the files that were unusable, with the reasons. They count as empty.
     damaged: Vec<(&'static str, CheckpointError)>,
     /// Set until the damaged files have been rewritten.
@@ -244,12 +254,13 @@ impl Checkpoints {
             }
             read => read,
         };
+        let mut file = |name| offsets(name).map(|offsets| OffsetsFile { name, offsets, is_in_doubt: false });
         let written = Written {
             number: 0,
-            recovery_points: offsets(RECOVERY_POINTS)?,
-            high_watermarks: offsets(HIGH_WATERMARKS)?,
-            log_starts: offsets(LOG_STARTS)?,
-            cleaned: offsets(CLEANER_OFFSETS)?,
+            recovery_points: file(RECOVERY_POINTS)?,
+            high_watermarks: file(HIGH_WATERMARKS)?,
+            log_starts: file(LOG_STARTS)?,
+            cleaned: file(CLEANER_OFFSETS)?,
             must_rewrite: !damaged.is_empty(),
             damaged,
             unrecovered: BTreeSet::new(),
@@ -273,7 +284,7 @@ impl Checkpoints {
     /// Returns the checkpointed offsets of a partition.
     pub(crate) fn of(&self, partition: &TopicPartition, clean_stop: bool) -> Checkpointed {
         let written = self.written.lock();
-        let of = |offsets: &Offsets| offsets.get(partition).copied().unwrap_or(Offset::ZERO);
+        let of = |file: &OffsetsFile| file.offsets.get(partition).copied().unwrap_or(Offset::ZERO);
         Checkpointed {
             clean_stop,
             recovery_point: of(&written.recovery_points),
@@ -286,7 +297,7 @@ impl Checkpoints {
 
     /// Returns the log start offset of a partition, if the checkpoint has one.
     pub(crate) fn log_start(&self, partition: &TopicPartition) -> Option<Offset> {
-        self.written.lock().log_starts.get(partition).copied()
+        self.written.lock().log_starts.offsets.get(partition).copied()
     }
 
     /// Removes a partition from the files, so that the offsets of a deleted partition are not applied to a new one with
@@ -296,17 +307,11 @@ impl Checkpoints {
         written.number = self.next_number();
         written.unrecovered.remove(partition);
         let Written { recovery_points, high_watermarks, log_starts, cleaned, .. } = &mut *written;
-        let all = [
-            (RECOVERY_POINTS, recovery_points),
-            (HIGH_WATERMARKS, high_watermarks),
-            (LOG_STARTS, log_starts),
-            (CLEANER_OFFSETS, cleaned),
-        ];
-        for (name, known) in all {
-            if known.contains_key(partition) {
-                let mut left = known.clone();
+        for file in [recovery_points, high_watermarks, log_starts, cleaned] {
+            if file.is_in_doubt || file.offsets.contains_key(partition) {
+                let mut left = file.offsets.clone();
                 left.retain(|other, _| other != partition && self.is_there(other));
-                self.replace(name, known, left)?;
+                self.replace(file, left)?;
             }
         }
         Ok(())
@@ -328,27 +333,26 @@ impl Checkpoints {
         let Written { recovery_points, high_watermarks, log_starts, cleaned, must_rewrite, unrecovered, .. } = written;
         if which == Checkpoint::All {
             if unrecovered.iter().all(|partition| given.contains_key(partition) || !self.is_there(partition)) {
-                self.update(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
+                self.update(recovery_points, given, |log| Some(log.recovery_point))?;
                 unrecovered.clear();
             }
-            self.update(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
+            self.update(high_watermarks, given, |log| Some(log.high_watermark))?;
         }
         if which == Checkpoint::HighWatermarks && !given.is_empty() {
-            let mut updated = high_watermarks.clone();
+            let mut updated = high_watermarks.offsets.clone();
             updated.extend(given.iter().map(|(partition, log)| ((*partition).clone(), log.high_watermark)));
-            self.replace(HIGH_WATERMARKS, high_watermarks, updated)?;
+            self.replace(high_watermarks, updated)?;
         }
         if matches!(which, Checkpoint::All | Checkpoint::LogStarts) {
             // Omit log starts that the first segment's name implies.
-            self.update(LOG_STARTS, log_starts, given, |log| (!log.is_start_on_disk).then_some(log.log_start))?;
+            self.update(log_starts, given, |log| (!log.is_start_on_disk).then_some(log.log_start))?;
         }
         if matches!(which, Checkpoint::All | Checkpoint::Cleaned) {
-            self.update(CLEANER_OFFSETS, cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
+            self.update(cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
         }
         if which == Checkpoint::All && *must_rewrite && unrecovered.is_empty() {
-            let all = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS];
-            for (name, known) in all.into_iter().zip([recovery_points, high_watermarks, log_starts, cleaned]) {
-                checkpoint::write_offsets(&*self.files, &self.directory.join(name), known)?;
+            for file in [recovery_points, high_watermarks, log_starts, cleaned] {
+                checkpoint::write_offsets(&*self.files, &self.directory.join(file.name), &file.offsets)?;
             }
             *must_rewrite = false;
         }
@@ -364,18 +368,19 @@ impl Checkpoints {
     fn lower_recovery_points(&self, lowered: &[(&TopicPartition, LogPositions)]) -> Result<(), FileError> {
         let mut written = self.written.lock();
         written.number = self.next_number();
-        let (mut recovery_points, mut cleaned) = (written.recovery_points.clone(), written.cleaned.clone());
+        let mut recovery_points = written.recovery_points.offsets.clone();
+        let mut cleaned = written.cleaned.offsets.clone();
         for (partition, log) in lowered {
             recovery_points.insert((*partition).clone(), log.recovery_point);
             if let Some(cleaned) = cleaned.get_mut(*partition) {
                 *cleaned = log.cleaned.min(*cleaned);
             }
         }
-        self.replace(CLEANER_OFFSETS, &mut written.cleaned, cleaned)?;
+        self.replace(&mut written.cleaned, cleaned)?;
         if !written.unrecovered.is_empty() {
             return Ok(());
         }
-        self.replace(RECOVERY_POINTS, &mut written.recovery_points, recovery_points)
+        self.replace(&mut written.recovery_points, recovery_points)
     }
 
     fn next_number(&self) -> u64 {
@@ -385,24 +390,26 @@ impl Checkpoints {
     /// Writes one file, with new offsets for the given partitions and the previous offsets for all others.
     fn update(
         &self,
-        name: &str,
-        known: &mut Offsets,
+        file: &mut OffsetsFile,
         given: &BTreeMap<&TopicPartition, LogPositions>,
         offset: impl Fn(&LogPositions) -> Option<Offset>,
     ) -> Result<(), FileError> {
         let stays = |partition: &TopicPartition| !given.contains_key(partition) && self.is_there(partition);
-        let kept = known.iter().filter(|(partition, _)| stays(partition));
+        let kept = file.offsets.iter().filter(|(partition, _)| stays(partition));
         let kept = kept.map(|(partition, offset)| (partition.clone(), *offset));
         let updated = given.iter().filter_map(|(partition, log)| Some(((*partition).clone(), offset(log)?)));
         let updated = kept.chain(updated).collect();
-        self.replace(name, known, updated)
+        self.replace(file, updated)
     }
 
     /// Replaces a file if its content changes.
-    fn replace(&self, name: &str, known: &mut Offsets, updated: Offsets) -> Result<(), FileError> {
-        if updated != *known {
-            checkpoint::write_offsets(&*self.files, &self.directory.join(name), &updated)?;
-            *known = updated;
+    fn replace(&self, file: &mut OffsetsFile, updated: Offsets) -> Result<(), FileError> {
+        if file.is_in_doubt || updated != file.offsets {
+            // The sync of the directory is the only step after the rename.
+            checkpoint::write_offsets(&*self.files, &self.directory.join(file.name), &updated)
+                .inspect_err(|error| file.is_in_doubt |= error.path == self.directory)?;
+            file.offsets = updated;
+            file.is_in_doubt = false;
         }
         Ok(())
     }

@@ -76,6 +76,40 @@ fn a_topic_created_again_inherits_no_checkpoint() {
     assert_eq!(log.recovery_point(), Offset(0), "and nothing of it was synced yet");
 }
 
+/// Returns a log that starts at 10, with a checkpoint that was renamed into place, but whose folder was not synced.
+fn with_unsynced_checkpoint(disk: &SimulatedDisk) -> (LogDirectory, Log) {
+    let mut directory = open(disk);
+    let mut log = create(&mut directory, 0, FIRST);
+    append(&mut log, 20);
+    log.delete_records(Offset(10)).unwrap();
+    log.flush().unwrap();
+    disk.plan(disk.operations() + 4, Fault::Io); // after create, write, sync and rename
+    directory.begin_checkpoint(Checkpoint::LogStarts).run([(&flights(0), log.positions())]).unwrap_err();
+    assert_eq!(checkpointed(disk, LOG_STARTS), [(0, 10)]);
+    (directory, log)
+}
+
+#[test]
+fn a_topic_created_again_inherits_no_checkpoint_that_failed() {
+    let disk = SimulatedDisk::new(1);
+    let (mut directory, log) = with_unsynced_checkpoint(&disk);
+    directory.delete_log(&flights(0), log, Uuid::ONE).unwrap();
+    append(&mut create(&mut directory, 0, SECOND), 3);
+    let log = find(&mut open(&disk.after_kill(2)), 0);
+    assert_eq!((log.log_start(), log.log_end()), (Offset(0), Offset(3)));
+}
+
+#[test]
+fn a_checkpoint_that_is_found_after_a_kill_survives_a_power_loss() {
+    let disk = SimulatedDisk::new(1);
+    drop(with_unsynced_checkpoint(&disk));
+    let disk = disk.after_kill(2);
+    assert_eq!(find(&mut open(&disk), 0).log_start(), Offset(10));
+    for seed in 0..20 {
+        assert_eq!(checkpointed(&disk.after_power_loss(seed), LOG_STARTS), [(0, 10)], "seed {seed}");
+    }
+}
+
 #[test]
 fn what_is_checkpointed_of_a_log_stays_while_it_is_not_opened_and_goes_with_its_folder() {
     let disk = SimulatedDisk::new(1);
