@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ottla_commit_log::layout::{LOG, OFFSET_INDEX, PRODUCER_SNAPSHOT, segment_path};
 use ottla_commit_log::{Checkpointed, Files, Log, LogSettings, NewBatch, Origin, ReadError, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
-use ottla_simulation::SimulatedDisk;
+use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::retention::aborted;
@@ -57,6 +57,28 @@ fn a_corrupt_index_is_rebuilt() {
     let batch_bytes = six_batches(&disk);
     disk.file(&path(OFFSET_INDEX)).write_at(4, &[IoSlice::new(&1_u32.to_be_bytes())]).unwrap();
     assert_eq!(position(&mut open(&disk, 0), 1), Ok(batch_bytes));
+}
+
+/// Retention would otherwise take the segment for older than it is.
+#[test]
+fn an_interrupted_rebuild_is_repeated_after_a_restart() {
+    for (operation, seed) in (0..30).flat_map(|operation| (0..8).map(move |seed| (operation, seed))) {
+        let disk = SimulatedDisk::new(seed);
+        let mut log = open(&disk, 0);
+        (0..200).for_each(|_| append(&mut log));
+        log.roll(Now::default()).unwrap();
+        log.close(Now::default()).unwrap();
+        disk.sync_folder(Path::new("/")).unwrap();
+        disk.file(&path(OFFSET_INDEX)).truncate(3).unwrap();
+
+        let mut log = open(&disk, 0);
+        disk.plan(disk.operations() + operation, Fault::Io);
+        let _interrupted = log.offset_for_time(Timestamp(199));
+        for after in [disk.after_kill(seed), disk.after_power_loss(seed)] {
+            let found = open(&after, 0).offset_for_time(Timestamp(199)).unwrap();
+            assert_eq!(found.map(|found| found.offset), Some(Offset(199)), "operation {operation}, seed {seed}");
+        }
+    }
 }
 
 #[test]
