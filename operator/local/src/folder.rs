@@ -112,6 +112,7 @@ impl Folder {
             lock.read_to_string(&mut process).map_err(refused(&file))?;
             return Err(FolderError::Busy { path: path.display().to_string(), process });
         }
+        disown_view(&path);
         let process = std::process::id().to_string();
         let written = lock.rewind().and_then(|()| lock.set_len(0)).and_then(|()| lock.write_all(process.as_bytes()));
         written.map_err(refused(&file))?;
@@ -162,6 +163,17 @@ impl Folder {
     /// Returns whether the folder still exists.
     pub(crate) fn exists(&self) -> bool {
         self.path.join(LOCK).exists()
+    }
+}
+
+/// Keeps the last run's view from passing for that of this process, which has the same id in a restarted container.
+/// After a failure, the first view of this run corrects it.
+fn disown_view(path: &Path) {
+    if let Ok(Some(mut view)) = view::<Value>(path)
+        && view["process"] == std::process::id()
+    {
+        view["process"] = 0.into();
+        let _ = files::write(&path.join(VIEW), view.to_string().as_bytes());
     }
 }
 
@@ -327,7 +339,18 @@ fn refused(path: &Path) -> impl Fn(io::Error) -> FolderError {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn the_view_of_an_earlier_process_with_the_same_id_is_not_current() {
+        let place = tempfile::tempdir().unwrap();
+        let earlier = json!({"process": std::process::id(), "files": ["kafka.yaml"]});
+        Folder::open(place.path()).unwrap().show(&earlier).unwrap();
+        let _folder = Folder::open(place.path()).unwrap();
+        assert_eq!(view(place.path()).unwrap(), Some(json!({"process": 0, "files": ["kafka.yaml"]})));
+    }
 
     #[test]
     fn one_program_at_a_time_has_a_folder_and_no_foreign_one_is_taken() {
