@@ -72,6 +72,9 @@ impl Log {
         let contents = leftovers::tidy(&*files, &folder)?;
         let segments = find_segments(&*files, &folder, &contents, now)?;
         let offloaded = contents.has_offloaded.then(|| Offloaded::read(&*files, &folder)).transpose()?;
+        if offloaded.is_some() && !checkpointed.clean_stop {
+            files.sync_folder(&folder)?; // the start in that file counts as durable, even if its rename was not synced
+        }
         let mut log = Log {
             files,
             folder,
