@@ -7,7 +7,9 @@ use std::fs::OpenOptions;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use ottla_commit_log::layout::{LEADER_EPOCHS, OFFSET_INDEX, PRODUCER_SNAPSHOT, TIME_INDEX, TRANSACTION_INDEX};
+use ottla_commit_log::layout::{
+    LEADER_EPOCHS, OFFSET_INDEX, PRODUCER_SNAPSHOT, REBUILDING, TIME_INDEX, TRANSACTION_INDEX,
+};
 use ottla_commit_log::{FileError, FileFault};
 use parking_lot::Mutex;
 use rustix::fs::{FallocateFlags, StatVfs, fallocate, fstatvfs};
@@ -21,7 +23,7 @@ const SHARE: u64 = 32;
 /// The number of bytes to release before the first retry. It doubles with each further retry.
 const STEP_BYTES: u64 = 4096;
 /// The files that the recovery of a log writes.
-const REBUILT: [&str; 5] = [LEADER_EPOCHS, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, PRODUCER_SNAPSHOT];
+const REBUILT: [&str; 6] = [LEADER_EPOCHS, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, PRODUCER_SNAPSHOT, REBUILDING];
 
 /// The reserve of the directory with the metadata log.
 #[derive(Debug)]

@@ -20,6 +20,8 @@ pub const PRODUCER_SNAPSHOT: &str = ".snapshot";
 pub const RESUME_POINT: &str = ".resume.deleted";
 /// Additional suffix of a file that awaits removal.
 pub const DELETED: &str = ".deleted";
+/// Marks an index that is being rebuilt. It ends in [`DELETED`], so that a start removes it, in Kafka too.
+pub const REBUILDING: &str = ".tmp.deleted";
 /// Additional suffix of a file that compaction is writing. Recovery discards it.
 pub const CLEANED: &str = ".cleaned";
 /// Additional suffix of a file that compaction has finished. Recovery swaps it in.
@@ -66,7 +68,7 @@ pub fn segment_path(folder: &Path, base: Offset, suffix: &str) -> PathBuf {
     folder.join(segment_file(base, suffix))
 }
 
-/// Returns the path of a segment's file with an additional suffix: [`CLEANED`], [`SWAP`] or [`DELETED`].
+/// Returns the path of a segment's file with an additional suffix: [`CLEANED`], [`SWAP`], [`DELETED`] or [`REBUILDING`].
 pub fn staged_path(folder: &Path, base: Offset, suffix: &str, stage: &str) -> PathBuf {
     folder.join(segment_file(base, suffix) + stage)
 }

@@ -59,6 +59,16 @@ fn a_corrupt_index_is_rebuilt() {
     assert_eq!(position(&mut open(&disk, 0), 1), Ok(batch_bytes));
 }
 
+#[test]
+fn a_corrupt_index_that_cannot_be_rebuilt_is_bypassed() {
+    let disk = SimulatedDisk::new(1);
+    let batch_bytes = six_batches(&disk);
+    disk.file(&path(OFFSET_INDEX)).write_at(4, &[IoSlice::new(&1_u32.to_be_bytes())]).unwrap();
+    let mut log = open(&disk, 0);
+    (0..10).for_each(|next| disk.plan(disk.operations() + next, Fault::Io));
+    assert_eq!(position(&mut log, 1), Ok(batch_bytes));
+}
+
 /// Retention would otherwise take the segment for older than it is.
 #[test]
 fn an_interrupted_rebuild_is_repeated_after_a_restart() {

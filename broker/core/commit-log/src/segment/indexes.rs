@@ -1,13 +1,12 @@
 //! Maintains the offset and time indexes of a segment: loading, extending, writing and rebuilding them.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use ottla_vocabulary::Timestamp;
 
 use super::{BatchSummary, Place, Segment};
 use crate::files::{Descriptor, FileError, LogFile};
-use crate::layout::{DELETED, OFFSET_INDEX, TIME_INDEX, segment_path, staged_path};
+use crate::layout::{OFFSET_INDEX, REBUILDING, TIME_INDEX, segment_path, staged_path};
 use crate::offset_index::{OffsetIndex, OffsetPosition};
 use crate::time_index::{TimeIndex, TimestampOffset};
 use crate::walk::FoundBatch;
@@ -37,7 +36,7 @@ impl Segment {
         self.used = true;
         if self.indexes.is_none() {
             let indexes = self.open_indexes(place)?;
-            let is_valid = self.size == 0 || self.is_plausible(&indexes)?;
+            let is_valid = self.size == 0 || (!self.is_half_indexed && self.is_plausible(&indexes)?);
             self.indexes = Some(indexes);
             if !is_valid {
                 self.rebuild_indexes(place)?;
@@ -145,44 +144,49 @@ impl Segment {
         let rebuilt = self.try_rebuild_indexes(place, size);
         // Restore the size even if the rebuild failed, so that appends go after the existing batches.
         self.size = size;
-        if rebuilt.is_err() {
+        self.is_half_indexed = rebuilt.is_err();
+        if self.is_half_indexed {
             (self.indexes, self.largest, self.first_timestamp) = (None, None, None);
         }
         rebuilt
     }
 
-    /// Incomplete indexes look plausible, and recovery skips the segments before the recovery point. The offset index is
-    /// therefore missing until both are complete. Its temporary name is one that a start removes, in Kafka too.
+    /// Incomplete indexes look plausible, so the new files get their names only at the end.
     fn try_rebuild_indexes(&mut self, place: Place<'_>, size: u32) -> Result<(), FileError> {
+        let base = self.base;
         let mut walk = self.walk(place, 0);
-        let path = segment_path(place.folder, self.base, OFFSET_INDEX);
-        let temporary = staged_path(place.folder, self.base, OFFSET_INDEX, DELETED);
-        place.files.remove(&path)?;
-        place.files.sync_folder(place.folder)?;
-        self.begin_rebuild(place, &temporary)?;
+        self.begin_rebuild(place)?;
         while let Some(batch) = walk.next_valid()? {
             self.note_found(place, &batch)?;
         }
         self.size = size; // garbage at the end stays unreachable: no index entry or scan leads there
         self.finish_indexes(place)?;
+        // The recovery point may already be past this segment, so recovery would not rebuild the indexes.
         let indexes = self.load_indexes(place)?;
         indexes.offset_file.sync()?;
         indexes.time_file.sync()?;
-        place.files.rename(&temporary, &path)?;
-        indexes.offset_file = place.files.file(&path);
+        // The time index goes first: an incomplete one gives wrong results, and an incomplete offset index only slow ones.
+        for (suffix, file) in [(TIME_INDEX, &mut indexes.time_file), (OFFSET_INDEX, &mut indexes.offset_file)] {
+            let path = segment_path(place.folder, base, suffix);
+            place.files.rename(&staged_path(place.folder, base, suffix, REBUILDING), &path)?;
+            *file = place.files.file(&path);
+        }
         Ok(())
     }
 
-    /// Empties the indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
-    fn begin_rebuild(&mut self, place: Place<'_>, offset_path: &Path) -> Result<(), FileError> {
-        let mut indexes = self.open_indexes(place)?;
-        indexes.offset_file = place.files.create(offset_path)?;
-        indexes.offset_file_exists = true;
-        indexes.time = TimeIndex::of_length(self.base, 0, &*indexes.time_file)?;
-        if indexes.time_file_exists {
-            indexes.time_file.truncate(0)?;
-        }
-        self.indexes = Some(indexes);
+    /// Starts empty indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
+    fn begin_rebuild(&mut self, place: Place<'_>) -> Result<(), FileError> {
+        let create = |suffix| place.files.create(&staged_path(place.folder, self.base, suffix, REBUILDING));
+        let time_file = create(TIME_INDEX)?;
+        self.indexes = Some(Box::new(Indexes {
+            offset: OffsetIndex::of_length(self.base, 0),
+            offset_file: create(OFFSET_INDEX)?,
+            offset_file_exists: true,
+            time: TimeIndex::of_length(self.base, 0, &*time_file)?,
+            time_file,
+            time_file_exists: true,
+            has_torn_entry: false,
+        }));
         self.first_timestamp = None;
         self.largest = Some(TimestampOffset { timestamp: Timestamp::NONE, offset: self.base });
         self.size = 0;
