@@ -4,9 +4,10 @@ use std::io::{BufReader, Read};
 use std::net::TcpListener;
 
 use ottla_harness::ports;
+use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape};
 use serde_json::json;
 
-use crate::rig::{BINARY, DEADLINE, JSON, Rig, TEXT, offsets, read_head, until};
+use crate::rig::{BINARY, Bridge, DEADLINE, JSON, Rig, TEXT, offsets, read_head, until};
 
 #[test]
 fn records_are_written_in_each_format_and_each_has_its_own_outcome() {
@@ -59,6 +60,28 @@ fn records_are_written_in_each_format_and_each_has_its_own_outcome() {
         bridge.expect(200, "GET /openapi", "")["info"]["version"],
         bridge.expect(200, "GET /", "")["bridge_version"]
     );
+}
+
+#[test]
+fn the_replica_of_a_stopped_broker_is_listed_as_out_of_sync() {
+    let shape = Shape::Separate { controllers: 1, brokers: 2 };
+    let mut cluster = Cluster::start_with(shape, |_| vec![LONG_SESSIONS.to_owned()]).unwrap();
+    cluster.create("t", 1, 2, 1).unwrap();
+    let brokers = cluster.partitions("t").unwrap().remove(0).replicas;
+    cluster.end_node(3).unwrap();
+    let [port] = ports::free().unwrap();
+    let bridge = Bridge::start(cluster.folder(), &cluster.brokers()[&2], port, "", &[]);
+    until("broker 2 leads alone", || {
+        let partition = cluster.partitions("t").unwrap().remove(0);
+        partition.leader == 2 && partition.in_sync == [2]
+    });
+
+    let replica = |id: i32| json!({ "broker": id, "leader": id == 2, "in_sync": id == 2 });
+    let replicas = Vec::from_iter(brokers.into_iter().map(replica));
+    let expected = json!({ "partition": 0, "leader": 2, "replicas": replicas });
+    assert_eq!(bridge.expect(200, "GET /topics/t", "")["partitions"][0], expected);
+    assert_eq!(bridge.expect(200, "GET /topics/t/partitions", "")[0], expected);
+    assert_eq!(bridge.expect(200, "GET /topics/t/partitions/0", ""), expected);
 }
 
 #[test]

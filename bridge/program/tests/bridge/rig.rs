@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -42,8 +43,21 @@ impl Rig {
     }
 
     pub(crate) fn bridge_with(&self, port: u16, properties: &str, variables: &[(&str, &str)]) -> Bridge {
-        let ([management], bootstrap) = (ports::free().unwrap(), &self.broker.bootstrap);
-        let file = self.folder.path().join(format!("{management}.properties"));
+        Bridge::start(self.folder.path(), &self.broker.bootstrap, port, properties, variables)
+    }
+}
+
+impl Bridge {
+    /// Starts a bridge whose files are in `folder`, and waits until it is ready.
+    pub(crate) fn start(
+        folder: &Path,
+        bootstrap: &str,
+        port: u16,
+        properties: &str,
+        variables: &[(&str, &str)],
+    ) -> Bridge {
+        let [management] = ports::free().unwrap();
+        let file = folder.join(format!("{management}.properties"));
         let text = format!(
             "http.host=127.0.0.1\nhttp.port={port}\nhttp.management.port={management}\nkafka.bootstrap.servers={bootstrap}\n\
              kafka.consumer.auto.offset.reset=earliest\nkafka.consumer.heartbeat.interval.ms=100\n{properties}"
@@ -57,9 +71,7 @@ impl Rig {
         until("the bridge is ready", || bridge.manage("/ready").0 == 200);
         bridge
     }
-}
 
-impl Bridge {
     pub(crate) fn manage(&self, path: &str) -> (u16, String) {
         ottla_harness::http::call(&format!("127.0.0.1:{}", self.management), "GET", path, "", DEADLINE).unwrap()
     }
