@@ -21,7 +21,7 @@ use ottla_mirror::Kind;
 use ottla_mirroring::formats::{Checkpoint, OffsetSync};
 use ottla_mirroring::runs::Page;
 use ottla_vocabulary::{Offset, Timestamp};
-use pair::{Pair, until};
+use pair::{Cluster, Pair, until};
 
 fn records(partition: i32, numbers: std::ops::Range<usize>, bytes: usize) -> Vec<NewRecord> {
     let record = |number: usize| NewRecord {
@@ -174,6 +174,19 @@ async fn topics_follow_the_source_and_its_batches_keep_their_records() {
     let mut producer = Producer::connect(&pair.source.bootstrap, ProducerSettings::default()).await.unwrap();
     producer.send("logs", &records(0, 0..3000, 10)).await.unwrap();
     until("the recreated topic", async || (pair.target.read("a.logs", 1).await?[0].len() == 5500).then_some(())).await;
+}
+
+#[tokio::test]
+async fn new_topics_get_the_configured_replication_factor_instead_of_the_brokers_default() {
+    // All replication factors of the pair are 1. A single broker refuses a topic that relies on this default.
+    let target = Cluster::with_property("default.replication.factor=3").await;
+    let mut pair = Pair::of(Cluster::ottla().await, target, "offset-syncs.topic.location=target");
+    pair.source.create("orders", 1, &[]).await;
+    let _connectors = [Kind::Source, Kind::Checkpoint, Kind::Heartbeat].map(|kind| pair.connector(kind));
+    for name in ["a.orders", "mm2-offset-syncs.a.internal", "a.checkpoints.internal", "heartbeats"] {
+        let topic = until(name, async || pair.target.admin.topic(name).await.unwrap()).await;
+        assert_eq!(topic.partitions[0].replicas.len(), 1, "{name}");
+    }
 }
 
 #[tokio::test]

@@ -156,6 +156,15 @@ impl Cluster {
             .await
     }
 
+    /// Starts a broker with an additional `key=value`.
+    pub(crate) async fn with_property(property: &str) -> Cluster {
+        Cluster::start(|folder, mut properties| {
+            properties.push(property.to_owned());
+            Broker::start_configured(folder, &properties).unwrap()
+        })
+        .await
+    }
+
     /// Starts our broker behind a gate.
     pub(crate) async fn gated() -> (Cluster, Gate) {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
