@@ -35,6 +35,26 @@ fn text_is_found_however_it_is_escaped_or_encoded() {
 }
 
 #[test]
+fn a_message_matches_only_if_every_term_holds() {
+    check(
+        &single(Some(b"k"), Some(b"order was paid"), &[("source", b"web"), ("tag", b"new"), ("tag", b"big")]),
+        &[
+            ("header:source header:tag", "match"),
+            ("header:tag=new header:tag=big", "match"),
+            ("header:source header:absent", "miss"),
+            ("header:absent header:source", "miss"),
+            ("header:source=web header:tag=old", "miss"),
+            ("header:source=new", "miss"),
+            ("key:k header:source=web paid where offset == 0", "match"),
+            ("key:x header:source=web paid where offset == 0", "miss"),
+            ("key:k header:source=app paid where offset == 0", "miss"),
+            ("key:k header:source=web lost where offset == 0", "miss"),
+            ("key:k header:source=web paid where offset == 1", "miss"),
+        ],
+    );
+}
+
+#[test]
 fn expressions_see_exact_numbers_and_report_their_failures() {
     let json =
         br#"{"id":9007199254740993,"big":18446744073709551615,"price":1.5,"items":[{"n":1},{"n":2}],"s":"Error"}"#;
