@@ -354,3 +354,32 @@ fn is_unserved(error: &ClientError, code: ErrorCode) -> bool {
         _ => false,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::admin::quotas::{CLIENT_ID, IP};
+
+    use super::*;
+
+    #[test]
+    fn a_user_owns_only_the_quotas_that_name_it_alone() {
+        let values = Quotas::from([("producer_byte_rate".to_owned(), 1024.0)]);
+        for (parts, username) in [
+            (vec![(USER, Some("alice"))], Some("alice")),
+            (vec![(USER, Some("CN=alice"))], Some("CN=alice")),
+            (vec![(USER, Some("CN=alice,O=other"))], None),
+            (vec![(USER, Some("alice")), (CLIENT_ID, Some("shop"))], None),
+            (vec![(USER, Some("alice")), (CLIENT_ID, None)], None),
+            (vec![(USER, None)], None),
+            (vec![(CLIENT_ID, Some("alice"))], None),
+            (vec![(IP, Some("127.0.0.1"))], None),
+        ] {
+            let entity: QuotaEntity =
+                parts.iter().map(|&(kind, name)| (kind.to_owned(), name.map(str::to_owned))).collect();
+            let found = quotas_by_name(BTreeMap::from([(entity, values.clone())]));
+            let owned = username.map(|username| UserQuotas::from([(username.to_owned(), values.clone())]));
+            let expected = BTreeMap::from_iter(owned.map(|owned| ("alice".to_owned(), owned)));
+            assert_eq!(found, expected, "{parts:?}");
+        }
+    }
+}
