@@ -72,9 +72,6 @@ impl Log {
         let contents = leftovers::tidy(&*files, &folder)?;
         let segments = find_segments(&*files, &folder, &contents, now)?;
         let offloaded = contents.has_offloaded.then(|| Offloaded::read(&*files, &folder)).transpose()?;
-        if offloaded.is_some() && !checkpointed.clean_stop {
-            files.sync_folder(&folder)?; // the start in that file counts as durable, even if its rename was not synced
-        }
         let mut log = Log {
             files,
             folder,
@@ -127,7 +124,7 @@ impl Log {
             log.files.remove(&sync_failed)?;
         }
         if !checkpointed.clean_stop {
-            log.suppose_nothing_synced();
+            log.suppose_nothing_synced()?;
         }
         if checkpointed.is_recovery_point_lost {
             log.flush()?; // the next recovery would not accept the gaps that this one has
@@ -202,7 +199,10 @@ impl Log {
 
     /// Marks the folder and the auxiliary files for the next flush. The writes of a killed process are visible, but may
     /// not be on disk.
-    fn suppose_nothing_synced(&mut self) {
+    fn suppose_nothing_synced(&mut self) -> Result<(), FileError> {
+        if self.offloaded.is_some() {
+            self.files.sync_folder(&self.folder)?; // the log start in that file counts as durable at once
+        }
         self.note_folder_unsynced();
         self.is_parent_unsynced = true;
         self.active().1.assume_unsynced_cut();
@@ -211,6 +211,7 @@ impl Log {
         for offset in self.snapshots.clone() {
             self.note_unsynced(self.snapshot_path(offset));
         }
+        Ok(())
     }
 
     /// Returns the log end offset, or `None` if the end of the active segment is corrupt.
