@@ -35,7 +35,9 @@ impl EpochHistory {
     /// If the file cannot be read or is malformed.
     pub fn read(files: &dyn Files, path: &Path) -> Result<EpochHistory, CheckpointError> {
         let Some(text) = read_whole(files, path, BYTES_MAX)? else { return Ok(EpochHistory::default()) };
-        let entries = checkpoint::parse(path, &text, |line| {
+        // The file is renamed before it is synced, so a power failure can cut its last offset short.
+        let whole_lines = text.iter().rposition(|byte| *byte == b'\n').map_or(&text[..], |last| &text[..=last]);
+        let entries = checkpoint::parse(path, whole_lines, |line| {
             let mut words = line.split_whitespace();
             let epoch = words.next()?.parse().ok().filter(|epoch| *epoch >= 0)?;
             let start = words.next()?.parse().ok().filter(|start| *start >= 0)?;

@@ -314,6 +314,10 @@ pub fn replace_whole(files: &dyn Files, path: &Path, bytes: &[u8], durability: D
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".tmp");
     let temporary = PathBuf::from(temporary);
+    if durability == Durability::Unsynced {
+        // If the leftover of a crash were reused, a power failure could restore its content under the final name.
+        files.remove(&temporary)?;
+    }
     let file = files.create(&temporary)?;
     file.write_at(0, &[IoSlice::new(bytes)])?;
     if durability == Durability::Synced {

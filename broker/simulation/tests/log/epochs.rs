@@ -1,9 +1,10 @@
-//! Leader epochs of a log whose disk is full for a while.
+//! Leader epochs of a log whose disk is full for a while, or loses power.
 
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{LogDirectory, LogSettings};
+use ottla_commit_log::files::{Durability, replace_whole};
+use ottla_commit_log::{EpochHistory, LogDirectory, LogSettings};
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
@@ -45,4 +46,25 @@ fn epochs_begin_where_they_began_after_a_full_disk_refused_the_next_ones() {
     let disk = disk.after_kill(2);
     let mut directory = LogDirectory::open(Arc::new(disk), Path::new("/data")).unwrap();
     assert_eq!(ends(&directory.open_log(&flights, settings, now).unwrap().0), expected);
+}
+
+#[test]
+fn an_offset_that_was_cut_short_is_not_believed() {
+    let disk = SimulatedDisk::new(1);
+    let path = Path::new("/epochs");
+    replace_whole(&disk, path, b"0\n2\n2 11\n3 1", Durability::Synced).unwrap();
+    EpochHistory::read(&disk, path).unwrap_err();
+}
+
+/// Seed 86 of the power losses met this in an interrupted recovery.
+#[test]
+fn a_power_loss_does_not_restore_the_temporary_file_of_an_earlier_crash() {
+    let disk = SimulatedDisk::new(1);
+    let path = Path::new("/epochs");
+    replace_whole(&disk, Path::new("/epochs.tmp"), b"0\n1\n7 7\n", Durability::Synced).unwrap();
+    EpochHistory::default().write(&disk, path, Durability::Unsynced).unwrap();
+    for seed in 0..50 {
+        let found = EpochHistory::read(&disk.after_power_loss(seed), path).unwrap_or_default();
+        assert_eq!(found.entries(), [], "seed {seed}");
+    }
 }
