@@ -268,7 +268,9 @@ pub fn apt() -> Command {
 pub fn rust_program(name: &str, version: &str) -> Result<PathBuf> {
     cached_program(name, version, |folder| {
         let mut cargo = Command::new(env!("CARGO"));
-        program::run(cargo.args(["install", "--locked", name, "--version", version, "--root"]).arg(folder))
+        // Optimizing takes minutes, and these programs run for seconds.
+        cargo.env("CARGO_PROFILE_DEV_DEBUG", "false");
+        program::run(cargo.args(["install", "--debug", "--locked", name, "--version", version, "--root"]).arg(folder))
     })
 }
 
