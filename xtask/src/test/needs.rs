@@ -7,6 +7,7 @@ use std::fmt;
 
 use anyhow::{Result, anyhow, ensure};
 use clap::ValueEnum;
+use ottla_harness::cache;
 use ottla_harness::java::{self, Jars};
 use ottla_test_clients::install;
 
@@ -39,6 +40,7 @@ pub enum Need {
     Signing,
     Namespaces,
     Mounts,
+    FreeSpace,
     ApiServer,
     Kubernetes,
 }
@@ -83,6 +85,9 @@ impl Need {
     pub fn check(self) -> Result<()> {
         for (probe, description) in self.abilities() {
             ensure!(packages::succeeds(probe), "it takes {description}");
+        }
+        if self == Need::FreeSpace {
+            check_free_space()?;
         }
         packages::ensure(&self.packages())
     }
@@ -146,6 +151,16 @@ impl Need {
             _ => Vec::new(),
         }
     }
+}
+
+/// The volumes of pods are folders in the cache, and the operator moves no replica onto a disk that is 90 % full.
+fn check_free_space() -> Result<()> {
+    const PERCENT_MIN: u64 = 11;
+    let folder = cache::folder("kubernetes")?;
+    let disk = rustix::fs::statvfs(&folder)?;
+    let percent = (100 * disk.f_bavail).checked_div(disk.f_blocks).unwrap_or(100);
+    ensure!(PERCENT_MIN <= percent, "it takes {PERCENT_MIN} % of free space in {}; got {percent} %", folder.display());
+    Ok(())
 }
 
 impl fmt::Display for Need {
