@@ -43,6 +43,8 @@ impl RecoveryPoints {
         (log.unreadable, log.lineage) = (failure.get().cloned(), Arc::default());
         let stored = self.checkpointed(partition);
         let checkpointed = Checkpointed {
+            // Recovery cuts the indexes from this offset on. If it then fails, the old log's offset may still be checkpointed.
+            recovery_point: stored.recovery_point.max(log.recovery_point),
             log_start: stored.log_start.max(log.partition_start()),
             high_watermark: log.high_watermark,
             ..stored

@@ -64,7 +64,7 @@ pub(crate) struct Segment {
     /// Whether a failed lookup has already rebuilt the indexes or found a corrupt batch. Repeating that cannot help.
     was_checked: bool,
     /// True if an index rebuild failed, so that the files cannot be trusted even if they look plausible.
-    is_half_indexed: bool,
+    has_rebuild_failed: bool,
     /// The number of failed writes that were truncated away. Until the file is synced, a power failure can restore
     /// them.
     cuts: u32,
@@ -121,7 +121,7 @@ impl Segment {
             aborted: None,
             used: true,
             was_checked: false,
-            is_half_indexed: false,
+            has_rebuild_failed: false,
             cuts: 0,
             synced_cuts: 0,
             resume_position: 0,

@@ -14,14 +14,14 @@ use ottla_vocabulary::{
     Uuid,
 };
 
-const FIRST: TopicId = TopicId(Uuid([1; 16]));
+pub(crate) const FIRST: TopicId = TopicId(Uuid([1; 16]));
 const SECOND: TopicId = TopicId(Uuid([2; 16]));
 
-fn flights(index: i32) -> TopicPartition {
+pub(crate) fn flights(index: i32) -> TopicPartition {
     TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(index))
 }
 
-fn open(disk: &SimulatedDisk) -> LogDirectory {
+pub(crate) fn open(disk: &SimulatedDisk) -> LogDirectory {
     LogDirectory::open(Arc::new(disk.clone()), Path::new("/data")).unwrap()
 }
 

@@ -11,6 +11,7 @@ mod compaction;
 mod directory;
 mod epochs;
 mod flush;
+mod full_disk;
 mod gaps;
 mod import;
 mod legacy;

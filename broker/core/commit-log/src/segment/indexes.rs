@@ -36,7 +36,7 @@ impl Segment {
         self.used = true;
         if self.indexes.is_none() {
             let indexes = self.open_indexes(place)?;
-            let is_valid = self.size == 0 || (!self.is_half_indexed && self.is_plausible(&indexes)?);
+            let is_valid = self.size == 0 || (!self.has_rebuild_failed && self.is_plausible(&indexes)?);
             self.indexes = Some(indexes);
             if !is_valid {
                 self.rebuild_indexes(place)?;
@@ -144,9 +144,13 @@ impl Segment {
         let rebuilt = self.try_rebuild_indexes(place, size);
         // Restore the size even if the rebuild failed, so that appends go after the existing batches.
         self.size = size;
-        self.is_half_indexed = rebuilt.is_err();
-        if self.is_half_indexed {
+        self.has_rebuild_failed = rebuilt.is_err();
+        if self.has_rebuild_failed {
             (self.indexes, self.largest, self.first_timestamp) = (None, None, None);
+            for suffix in [TIME_INDEX, OFFSET_INDEX] {
+                // If this fails too, the next start frees the space.
+                drop(place.files.remove(&staged_path(place.folder, self.base, suffix, REBUILDING)));
+            }
         }
         rebuilt
     }

@@ -149,16 +149,31 @@ impl Segment {
         Ok(largest)
     }
 
+    /// Returns the maximum timestamp, or `NONE`. A full disk has no room to rebuild a damaged index, and retention must free it
+    /// all the same, so then this reads the batch headers.
+    fn max_timestamp(&mut self, place: Place<'_>) -> Result<Timestamp, FileError> {
+        match self.largest(place) {
+            Err(error) if error.may_be_transient() => {}
+            indexed => return Ok(indexed?.timestamp),
+        }
+        let mut walk = self.walk(place, 0);
+        let mut largest = Timestamp::NONE;
+        while let Some(batch) = walk.next_valid()? {
+            largest = largest.max(batch.header.max_timestamp);
+        }
+        Ok(largest)
+    }
+
     /// Returns the maximum timestamp, or the file's modification time if no record has a timestamp.
     pub(crate) fn latest_time(&mut self, place: Place<'_>) -> Result<Timestamp, FileError> {
-        let largest = self.largest(place)?.timestamp;
+        let largest = self.max_timestamp(place)?;
         Ok(if largest > Timestamp::NONE { largest } else { self.written })
     }
 
     /// Returns the time from which retention counts. A closed segment with neither records nor timestamps, such as the
     /// gap before an import, counts as ancient, so that it does not keep the segments after it.
     pub(crate) fn retained_since(&mut self, place: Place<'_>, is_active: bool) -> Result<Timestamp, FileError> {
-        if !is_active && self.largest(place)?.timestamp <= Timestamp::NONE {
+        if !is_active && self.max_timestamp(place)? <= Timestamp::NONE {
             let (mut walk, mut end) = (Walk::new(self.log(place), 0, self.size.into(), LOOKUP_BYTES), 0);
             while let Some(batch) = walk.next_valid()?.filter(|batch| batch.header.records_count == 0) {
                 end = batch.end();
