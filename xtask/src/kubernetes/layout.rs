@@ -100,7 +100,7 @@ impl Layout {
     pub fn etcd_ports(&self) -> (u16, u16) {
         match self.shape {
             Shape::Whole => (12379, 12380),
-            Shape::ControlPlane => (22379, 22380),
+            Shape::ControlPlane => (12381, 12382),
         }
     }
 

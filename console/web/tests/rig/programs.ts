@@ -38,9 +38,10 @@ export function run(program: string, args: readonly string[], input: string | Bu
 
 /**
  * Ports lie below the ephemeral range, so that no connection takes one during a restart. They also lie below those of
- * `tests/harness` and of `ottla up`, which other suites use at the same time.
+ * `tests/harness` and of `ottla up`, which other suites use at the same time. Further brokers of a cluster
+ * follow in steps of 100.
  */
-const PORTS = { first: 11_000, count: 2000 };
+const PORTS = { first: 11_000, count: 1000 };
 let nextPort = process.pid * 7919;
 
 /** Returns an unused port of 127.0.0.1. */
