@@ -92,7 +92,7 @@ impl Derived {
 
 /// Returns the chart's copies of the CRDs.
 pub fn definitions(chart: &Path) -> Result<Vec<Derived>> {
-    let source = place::checkout().join("operator/crds/yaml");
+    let source = place::checkout().join("crds/yaml");
     files(&source, "yaml")?
         .into_iter()
         .map(|path| {

@@ -1,4 +1,4 @@
-//! `cargo xtask crds`: regenerates `operator/crds/yaml/` from `operator/crds/schema/`, or with `--check` verifies that it is up to date.
+//! `cargo xtask crds`: regenerates `crds/yaml/` from `crds/schema/`, or with `--check` verifies that it is up to date.
 //!
 //! The generator is a binary of `ottla-crds`, so that xtask does not depend on Kubernetes libraries.
 
@@ -16,7 +16,7 @@ pub struct Arguments {
     pub check: bool,
 }
 
-/// Runs the generator over `operator/crds/yaml`.
+/// Runs the generator over `crds/yaml`.
 ///
 /// # Errors
 /// When it does not compile, cannot write, or (with `--check`) finds a stale file.
@@ -26,5 +26,5 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     if arguments.check {
         generator.arg("--check");
     }
-    program::run(generator.arg(place::checkout().join("operator/crds/yaml")).current_dir(place::checkout()))
+    program::run(generator.arg(place::checkout().join("crds/yaml")).current_dir(place::checkout()))
 }

@@ -132,7 +132,7 @@ pub fn api_server() -> &'static Kubectl {
         let environment = setup.split(' ').filter_map(|word| word.split_once('='));
         let environment = environment.map(|(name, value)| (name.to_owned(), value.replace("$PATH", &path))).collect();
         let server = Kubectl { environment, reader: OnceLock::new() };
-        let definitions = checkout().join("operator/crds/yaml");
+        let definitions = checkout().join("crds/yaml");
         server.run(&["apply", "--server-side", "--force-conflicts", "-f", &definitions.to_string_lossy()]);
         server.await_definitions();
         server

@@ -36,7 +36,7 @@ fn a_client_side_apply_installs_and_upgrades_the_definitions() {
 #[test]
 fn a_definition_that_lacks_fields_of_a_status_costs_only_those() {
     let (server, _turn) = (api_server(), take_turn());
-    let ours = documents(&checkout().join("operator/crds/yaml/kafkas.yaml")).remove(0);
+    let ours = documents(&checkout().join("crds/yaml/kafkas.yaml")).remove(0);
     let mut theirs = ours.clone();
     for version in theirs["spec"]["versions"].as_array_mut().expect("there are versions") {
         version.as_object_mut().expect("it is an object").remove("additionalPrinterColumns");
@@ -106,7 +106,7 @@ fn the_operator_works_without_optional_definitions_and_notices_when_they_arrive(
     gets_status("kafka.strimzi.io/v1beta2", "KafkaConnect", json!({"bootstrapServers": "a:9092"}));
 
     for kind in missing {
-        server.apply(&documents(&checkout().join(format!("operator/crds/yaml/{}.yaml", kind.plural())))[0]);
+        server.apply(&documents(&checkout().join(format!("crds/yaml/{}.yaml", kind.plural())))[0]);
     }
     server.await_definitions();
     gets_status("access.strimzi.io/v1alpha1", "KafkaAccess", json!({"kafka": {"name": "absent"}}));

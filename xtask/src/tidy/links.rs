@@ -9,7 +9,7 @@ use crate::place;
 
 /// The folders whose files commands may name. Files under `target/` are created by the commands themselves.
 const FOLDERS: &[&str] =
-    &["broker/", "charts/", "deploy/", "docs/", "images/", "lib/", "operator/", "tests/", "xtask/"];
+    &["broker/", "charts/", "crds/", "deploy/", "docs/", "images/", "lib/", "operator/", "tests/", "xtask/"];
 
 /// Returns the broken links and file names.
 ///

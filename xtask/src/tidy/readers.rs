@@ -24,7 +24,7 @@ const EXEMPT: &[&str] = &[
     "connect/program/src/launch/host.rs",
     "connect/program/src/training.rs",
     "console/program/src/page.rs",
-    "operator/crds/src/bin/",
+    "crds/src/bin/",
     "lib/core/metrics/src/process.rs",
     "operator/local/src/files.rs",
     "operator/local/src/folder.rs",

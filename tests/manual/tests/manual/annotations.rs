@@ -41,7 +41,7 @@ pub(crate) fn keys() -> sources::Found {
     let own = r"\b((?:strimzi|ottla)\.io/[a-z0-9{-]+)";
     let mut found = sources::find(&["*.rs", "charts/ottla/templates", "console/web/src"], ".io/", own);
     let any = r#""((?:[a-z0-9-]+\.)+(?:io|sh|tf)/[a-z0-9.-]+)""#;
-    found.extend(sources::find(&["operator/*.rs", "console/*.rs", "cli/*.rs"], "/", any));
+    found.extend(sources::find(&["crds/src/*.rs", "operator/*.rs", "console/*.rs", "cli/*.rs"], "/", any));
     // The rest are API versions and the prefixes of keys.
     found.retain(|key, _| !key.contains("/v1") && !key.contains('{') && !key.ends_with('-'));
     found

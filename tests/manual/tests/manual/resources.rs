@@ -1,4 +1,4 @@
-//! Generates docs/reference/resources from `operator/crds/schema`: an index, a page for each kind, and a page for the
+//! Generates docs/reference/resources from `crds/schema`: an index, a page for each kind, and a page for the
 //! shapes that several kinds use.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -187,12 +187,12 @@ impl<'a> Reference<'a> {
 }
 
 fn head(title: &str, introduction: &str) -> String {
-    markdown::head(title, "resources", "operator/crds/schema", introduction)
+    markdown::head(title, "resources", "crds/schema", introduction)
 }
 
 #[test]
 fn the_pages_are_fresh() {
-    let schemas = pages::files(&["operator/crds/schema/*.schema"]).unwrap();
+    let schemas = pages::files(&["crds/schema/*.schema"]).unwrap();
     let definitions = Definitions::parse(&Vec::from_iter(schemas.iter().map(|(_, text)| text.as_str()))).unwrap();
     let reference = Reference::new(&definitions);
 

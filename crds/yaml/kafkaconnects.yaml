@@ -1,4 +1,4 @@
-# Generated from operator/crds/schema by `cargo xtask crds`; do not edit.
+# Generated from crds/schema by `cargo xtask crds`; do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -7,7 +7,7 @@ metadata:
   labels:
     app: strimzi
     strimzi.io/crd-install: 'true'
-  name: kafkaconnects2is.kafka.strimzi.io
+  name: kafkaconnects.kafka.strimzi.io
 spec:
   conversion:
     strategy: None
@@ -15,12 +15,12 @@ spec:
   names:
     categories:
     - strimzi
-    kind: KafkaConnectS2I
-    listKind: KafkaConnectS2IList
-    plural: kafkaconnects2is
+    kind: KafkaConnect
+    listKind: KafkaConnectList
+    plural: kafkaconnects
     shortNames:
-    - kcs2i
-    singular: kafkaconnects2i
+    - kc
+    singular: kafkaconnect
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
@@ -36,7 +36,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    name: v1beta2
+    name: v1
     schema:
       openAPIV3Schema:
         properties:
@@ -47,7 +47,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the workers; use KafkaConnect for new clusters
+            description: the desired state of the workers
             properties:
               affinity:
                 description: as in Kubernetes; template.pod.affinity takes precedence
@@ -688,34 +688,16 @@ spec:
                 required:
                 - plugins
                 type: object
-              buildResources:
-                description: as in Kubernetes; used if build has no resources
-                properties:
-                  claims:
-                    items:
-                      properties:
-                        name:
-                          type: string
-                        request:
-                          type: string
-                      type: object
-                    type: array
-                  limits:
-                    description: 'limits, such as `memory: 4Gi`'
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  requests:
-                    description: 'requests, such as `cpu: 500m`'
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                type: object
               clientRackInitImage:
                 description: 'no effect: the operator tells the workers their racks'
                 type: string
               config:
-                description: configuration of the workers, with their group and storage topics, by Kafka's own keys
+                description: configuration of the workers, by Kafka's own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              configStorageTopic:
+                description: topic for the configuration of connectors
+                type: string
               externalConfiguration:
                 description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
@@ -802,12 +784,12 @@ spec:
                       type: object
                     type: array
                 type: object
+              groupId:
+                description: group of the workers, which no other Connect cluster may use
+                type: string
               image:
                 description: image of the workers; the operator's default when absent, and always for KafkaMirrorMaker and KafkaConnectS2I
                 type: string
-              insecureSourceRepository:
-                description: 'no effect: there is no Source-to-Image build'
-                type: boolean
               jmxOptions:
                 description: opens the JMX port 9999 of a Java worker
                 properties:
@@ -942,6 +924,42 @@ spec:
                 required:
                 - type
                 type: object
+              offsetStorageTopic:
+                description: topic for the offsets of source connectors
+                type: string
+              plugins:
+                description: plugins that are mounted from OCI images
+                items:
+                  properties:
+                    artifacts:
+                      description: the images with its files
+                      items:
+                        properties:
+                          pullPolicy:
+                            description: Always, Never or IfNotPresent
+                            type: string
+                          reference:
+                            description: name of the image
+                            type: string
+                          type:
+                            description: always image
+                            enum:
+                            - image
+                            type: string
+                        required:
+                        - type
+                        - reference
+                        type: object
+                      type: array
+                    name:
+                      description: name of the plugin's directory
+                      pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
+                      type: string
+                  required:
+                  - name
+                  - artifacts
+                  type: object
+                type: array
               rack:
                 description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
@@ -999,6 +1017,9 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
+              statusStorageTopic:
+                description: topic for the status of connectors
+                type: string
               template:
                 description: templates for the generated objects
                 properties:
@@ -2952,9 +2973,6 @@ spec:
                 description: the group and the storage topics that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-              buildConfigName:
-                description: only Strimzi writes it
-                type: string
               conditions:
                 description: the state and any warnings, as in Kubernetes
                 items:
@@ -3021,7 +3039,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    name: v1beta1
+    name: v1beta2
     schema:
       openAPIV3Schema:
         properties:
@@ -3598,29 +3616,13 @@ spec:
                 required:
                 - plugins
                 type: object
-              buildResources:
-                properties:
-                  claims:
-                    items:
-                      properties:
-                        name:
-                          type: string
-                        request:
-                          type: string
-                      type: object
-                    type: array
-                  limits:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  requests:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                type: object
               clientRackInitImage:
                 type: string
               config:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              configStorageTopic:
+                type: string
               externalConfiguration:
                 properties:
                   env:
@@ -3704,10 +3706,10 @@ spec:
                       type: object
                     type: array
                 type: object
+              groupId:
+                type: string
               image:
                 type: string
-              insecureSourceRepository:
-                type: boolean
               jmxOptions:
                 properties:
                   authentication:
@@ -3817,6 +3819,35 @@ spec:
                 required:
                 - type
                 type: object
+              offsetStorageTopic:
+                type: string
+              plugins:
+                items:
+                  properties:
+                    artifacts:
+                      items:
+                        properties:
+                          pullPolicy:
+                            type: string
+                          reference:
+                            type: string
+                          type:
+                            enum:
+                            - image
+                            type: string
+                        required:
+                        - type
+                        - reference
+                        type: object
+                      type: array
+                    name:
+                      pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
+                      type: string
+                  required:
+                  - name
+                  - artifacts
+                  type: object
+                type: array
               rack:
                 properties:
                   envVarName:
@@ -3865,6 +3896,8 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
+              statusStorageTopic:
+                type: string
               template:
                 properties:
                   apiService:
@@ -5727,8 +5760,2784 @@ spec:
               applied:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-              buildConfigName:
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  type: object
+                type: array
+              connectorPlugins:
+                items:
+                  properties:
+                    class:
+                      type: string
+                    type:
+                      type: string
+                    version:
+                      type: string
+                  type: object
+                type: array
+              labelSelector:
                 type: string
+              observedGeneration:
+                type: integer
+              replicas:
+                type: integer
+              url:
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: false
+    subresources:
+      scale:
+        labelSelectorPath: .status.labelSelector
+        specReplicasPath: .spec.replicas
+        statusReplicasPath: .status.replicas
+      status: {}
+  - additionalPrinterColumns:
+    - description: Desired number of workers
+      jsonPath: .spec.replicas
+      name: Desired replicas
+      type: integer
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Time since the resource was created
+      jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1beta1
+    schema:
+      openAPIV3Schema:
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            properties:
+              affinity:
+                properties:
+                  nodeAffinity:
+                    properties:
+                      preferredDuringSchedulingIgnoredDuringExecution:
+                        items:
+                          properties:
+                            preference:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchFields:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                              type: object
+                            weight:
+                              type: integer
+                          type: object
+                        type: array
+                      requiredDuringSchedulingIgnoredDuringExecution:
+                        properties:
+                          nodeSelectorTerms:
+                            items:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchFields:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                              type: object
+                            type: array
+                        type: object
+                    type: object
+                  podAffinity:
+                    properties:
+                      preferredDuringSchedulingIgnoredDuringExecution:
+                        items:
+                          properties:
+                            podAffinityTerm:
+                              properties:
+                                labelSelector:
+                                  properties:
+                                    matchExpressions:
+                                      items:
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      type: array
+                                    matchLabels:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                  type: object
+                                matchLabelKeys:
+                                  items:
+                                    type: string
+                                  type: array
+                                mismatchLabelKeys:
+                                  items:
+                                    type: string
+                                  type: array
+                                namespaceSelector:
+                                  properties:
+                                    matchExpressions:
+                                      items:
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      type: array
+                                    matchLabels:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                  type: object
+                                namespaces:
+                                  items:
+                                    type: string
+                                  type: array
+                                topologyKey:
+                                  type: string
+                              type: object
+                            weight:
+                              type: integer
+                          type: object
+                        type: array
+                      requiredDuringSchedulingIgnoredDuringExecution:
+                        items:
+                          properties:
+                            labelSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            matchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            mismatchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            namespaceSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            namespaces:
+                              items:
+                                type: string
+                              type: array
+                            topologyKey:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  podAntiAffinity:
+                    properties:
+                      preferredDuringSchedulingIgnoredDuringExecution:
+                        items:
+                          properties:
+                            podAffinityTerm:
+                              properties:
+                                labelSelector:
+                                  properties:
+                                    matchExpressions:
+                                      items:
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      type: array
+                                    matchLabels:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                  type: object
+                                matchLabelKeys:
+                                  items:
+                                    type: string
+                                  type: array
+                                mismatchLabelKeys:
+                                  items:
+                                    type: string
+                                  type: array
+                                namespaceSelector:
+                                  properties:
+                                    matchExpressions:
+                                      items:
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      type: array
+                                    matchLabels:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                  type: object
+                                namespaces:
+                                  items:
+                                    type: string
+                                  type: array
+                                topologyKey:
+                                  type: string
+                              type: object
+                            weight:
+                              type: integer
+                          type: object
+                        type: array
+                      requiredDuringSchedulingIgnoredDuringExecution:
+                        items:
+                          properties:
+                            labelSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            matchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            mismatchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            namespaceSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            namespaces:
+                              items:
+                                type: string
+                              type: array
+                            topologyKey:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                type: object
+              authentication:
+                properties:
+                  accessToken:
+                    properties:
+                      key:
+                        type: string
+                      secretName:
+                        type: string
+                    required:
+                    - secretName
+                    - key
+                    type: object
+                  accessTokenIsJwt:
+                    type: boolean
+                  accessTokenLocation:
+                    type: string
+                  audience:
+                    type: string
+                  certificateAndKey:
+                    properties:
+                      certificate:
+                        type: string
+                      key:
+                        type: string
+                      secretName:
+                        type: string
+                    required:
+                    - secretName
+                    - certificate
+                    - key
+                    type: object
+                  clientAssertion:
+                    properties:
+                      key:
+                        type: string
+                      secretName:
+                        type: string
+                    required:
+                    - secretName
+                    - key
+                    type: object
+                  clientAssertionLocation:
+                    type: string
+                  clientAssertionType:
+                    type: string
+                  clientId:
+                    type: string
+                  clientSecret:
+                    properties:
+                      key:
+                        type: string
+                      secretName:
+                        type: string
+                    required:
+                    - secretName
+                    - key
+                    type: object
+                  config:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  connectTimeoutSeconds:
+                    type: integer
+                  disableTlsHostnameVerification:
+                    type: boolean
+                  enableMetrics:
+                    type: boolean
+                  grantType:
+                    type: string
+                  httpRetries:
+                    type: integer
+                  httpRetryPauseMs:
+                    type: integer
+                  includeAcceptHeader:
+                    type: boolean
+                  maxTokenExpirySeconds:
+                    type: integer
+                  passwordSecret:
+                    properties:
+                      password:
+                        type: string
+                      secretName:
+                        type: string
+                    required:
+                    - secretName
+                    - password
+                    type: object
+                  readTimeoutSeconds:
+                    type: integer
+                  refreshToken:
+                    properties:
+                      key:
+                        type: string
+                      secretName:
+                        type: string
+                    required:
+                    - secretName
+                    - key
+                    type: object
+                  sasl:
+                    type: boolean
+                  saslExtensions:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  scope:
+                    type: string
+                  tlsTrustedCertificates:
+                    items:
+                      properties:
+                        certificate:
+                          type: string
+                        pattern:
+                          type: string
+                        secretName:
+                          type: string
+                      required:
+                      - secretName
+                      type: object
+                    type: array
+                  tokenEndpointUri:
+                    type: string
+                  type:
+                    enum:
+                    - tls
+                    - scram-sha-256
+                    - scram-sha-512
+                    - plain
+                    - oauth
+                    - custom
+                    type: string
+                  username:
+                    type: string
+                required:
+                - type
+                type: object
+              bootstrapServers:
+                type: string
+              build:
+                properties:
+                  output:
+                    properties:
+                      additionalBuildOptions:
+                        items:
+                          type: string
+                        type: array
+                      additionalKanikoOptions:
+                        items:
+                          type: string
+                        type: array
+                      additionalPushOptions:
+                        items:
+                          type: string
+                        type: array
+                      image:
+                        type: string
+                      pushSecret:
+                        type: string
+                      type:
+                        enum:
+                        - docker
+                        - imagestream
+                        type: string
+                    required:
+                    - type
+                    - image
+                    type: object
+                  plugins:
+                    items:
+                      properties:
+                        artifacts:
+                          items:
+                            properties:
+                              artifact:
+                                type: string
+                              fileName:
+                                type: string
+                              group:
+                                type: string
+                              includeScope:
+                                enum:
+                                - compile
+                                - provided
+                                - runtime
+                                - system
+                                - test
+                                type: string
+                              insecure:
+                                type: boolean
+                              mirrors:
+                                items:
+                                  properties:
+                                    url:
+                                      type: string
+                                  required:
+                                  - url
+                                  type: object
+                                type: array
+                              repository:
+                                type: string
+                              sha512sum:
+                                type: string
+                              type:
+                                enum:
+                                - jar
+                                - tgz
+                                - zip
+                                - maven
+                                - other
+                                type: string
+                              url:
+                                type: string
+                              version:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          type: array
+                        name:
+                          pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
+                          type: string
+                      required:
+                      - name
+                      - artifacts
+                      type: object
+                    type: array
+                  resources:
+                    properties:
+                      claims:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            request:
+                              type: string
+                          type: object
+                        type: array
+                      limits:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      requests:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                    type: object
+                required:
+                - plugins
+                type: object
+              clientRackInitImage:
+                type: string
+              config:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              configStorageTopic:
+                type: string
+              externalConfiguration:
+                properties:
+                  env:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        valueFrom:
+                          properties:
+                            configMapKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            secretKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                          type: object
+                      required:
+                      - name
+                      - valueFrom
+                      type: object
+                    type: array
+                  volumes:
+                    items:
+                      properties:
+                        configMap:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            name:
+                              type: string
+                            optional:
+                              type: boolean
+                          type: object
+                        name:
+                          type: string
+                        secret:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            optional:
+                              type: boolean
+                            secretName:
+                              type: string
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    type: array
+                type: object
+              groupId:
+                type: string
+              image:
+                type: string
+              jmxOptions:
+                properties:
+                  authentication:
+                    properties:
+                      type:
+                        enum:
+                        - password
+                        type: string
+                    required:
+                    - type
+                    type: object
+                type: object
+              jvmOptions:
+                properties:
+                  -XX:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  -Xms:
+                    pattern: '[0-9]+[mMgG]?'
+                    type: string
+                  -Xmx:
+                    pattern: '[0-9]+[mMgG]?'
+                    type: string
+                  gcLoggingEnabled:
+                    type: boolean
+                  javaSystemProperties:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        value:
+                          type: string
+                      type: object
+                    type: array
+                type: object
+              livenessProbe:
+                properties:
+                  failureThreshold:
+                    type: integer
+                  initialDelaySeconds:
+                    minimum: 0
+                    type: integer
+                  periodSeconds:
+                    type: integer
+                  successThreshold:
+                    type: integer
+                  timeoutSeconds:
+                    minimum: 0
+                    type: integer
+                type: object
+              logging:
+                properties:
+                  loggers:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  name:
+                    type: string
+                  type:
+                    enum:
+                    - inline
+                    - external
+                    type: string
+                  valueFrom:
+                    properties:
+                      configMapKeyRef:
+                        properties:
+                          key:
+                            type: string
+                          name:
+                            type: string
+                          optional:
+                            type: boolean
+                        type: object
+                    type: object
+                required:
+                - type
+                type: object
+              metrics:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              metricsConfig:
+                properties:
+                  type:
+                    enum:
+                    - jmxPrometheusExporter
+                    - strimziMetricsReporter
+                    type: string
+                  valueFrom:
+                    properties:
+                      configMapKeyRef:
+                        properties:
+                          key:
+                            type: string
+                          name:
+                            type: string
+                          optional:
+                            type: boolean
+                        type: object
+                    type: object
+                  values:
+                    properties:
+                      allowList:
+                        items:
+                          type: string
+                        type: array
+                    type: object
+                required:
+                - type
+                type: object
+              offsetStorageTopic:
+                type: string
+              plugins:
+                items:
+                  properties:
+                    artifacts:
+                      items:
+                        properties:
+                          pullPolicy:
+                            type: string
+                          reference:
+                            type: string
+                          type:
+                            enum:
+                            - image
+                            type: string
+                        required:
+                        - type
+                        - reference
+                        type: object
+                      type: array
+                    name:
+                      pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
+                      type: string
+                  required:
+                  - name
+                  - artifacts
+                  type: object
+                type: array
+              rack:
+                properties:
+                  envVarName:
+                    type: string
+                  topologyKey:
+                    type: string
+                  type:
+                    enum:
+                    - topology-label
+                    - environment-variable
+                    type: string
+                type: object
+              readinessProbe:
+                properties:
+                  failureThreshold:
+                    type: integer
+                  initialDelaySeconds:
+                    minimum: 0
+                    type: integer
+                  periodSeconds:
+                    type: integer
+                  successThreshold:
+                    type: integer
+                  timeoutSeconds:
+                    minimum: 0
+                    type: integer
+                type: object
+              replicas:
+                minimum: 0
+                type: integer
+              resources:
+                properties:
+                  claims:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        request:
+                          type: string
+                      type: object
+                    type: array
+                  limits:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  requests:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                type: object
+              statusStorageTopic:
+                type: string
+              template:
+                properties:
+                  apiService:
+                    properties:
+                      ipFamilies:
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  buildConfig:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      pullSecret:
+                        type: string
+                    type: object
+                  buildContainer:
+                    properties:
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                              type: object
+                          type: object
+                        type: array
+                      securityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              type: string
+                            mountPropagation:
+                              type: string
+                            name:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            recursiveReadOnly:
+                              type: string
+                            subPath:
+                              type: string
+                            subPathExpr:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  buildPod:
+                    properties:
+                      affinity:
+                        properties:
+                          nodeAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    preference:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                      type: object
+                                    weight:
+                                      type: integer
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                properties:
+                                  nodeSelectorTerms:
+                                    items:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                      type: object
+                                    type: array
+                                type: object
+                            type: object
+                          podAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      type: object
+                                    weight:
+                                      type: integer
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  type: object
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      type: object
+                                    weight:
+                                      type: integer
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  type: object
+                                type: array
+                            type: object
+                        type: object
+                      dnsConfig:
+                        properties:
+                          nameservers:
+                            items:
+                              type: string
+                            type: array
+                          options:
+                            items:
+                              properties:
+                                name:
+                                  type: string
+                                value:
+                                  type: string
+                              type: object
+                            type: array
+                          searches:
+                            items:
+                              type: string
+                            type: array
+                        type: object
+                      dnsPolicy:
+                        enum:
+                        - ClusterFirst
+                        - ClusterFirstWithHostNet
+                        - Default
+                        - None
+                        type: string
+                      enableServiceLinks:
+                        type: boolean
+                      hostAliases:
+                        items:
+                          properties:
+                            hostnames:
+                              items:
+                                type: string
+                              type: array
+                            ip:
+                              type: string
+                          type: object
+                        type: array
+                      hostUsers:
+                        type: boolean
+                      imagePullSecrets:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                          type: object
+                        type: array
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      priorityClassName:
+                        type: string
+                      schedulerName:
+                        type: string
+                      securityContext:
+                        properties:
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          fsGroup:
+                            type: integer
+                          fsGroupChangePolicy:
+                            type: string
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxChangePolicy:
+                            type: string
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          supplementalGroups:
+                            items:
+                              type: integer
+                            type: array
+                          supplementalGroupsPolicy:
+                            type: string
+                          sysctls:
+                            items:
+                              properties:
+                                name:
+                                  type: string
+                                value:
+                                  type: string
+                              type: object
+                            type: array
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      templatedVolumes:
+                        items:
+                          properties:
+                            configMap:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            name:
+                              type: string
+                            persistentVolumeClaim:
+                              properties:
+                                claimName:
+                                  type: string
+                                readOnly:
+                                  type: boolean
+                              type: object
+                            secret:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                optional:
+                                  type: boolean
+                                secretName:
+                                  type: string
+                              type: object
+                          type: object
+                        type: array
+                      terminationGracePeriodSeconds:
+                        minimum: 0
+                        type: integer
+                      tmpDirSizeLimit:
+                        pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
+                        type: string
+                      tolerations:
+                        items:
+                          properties:
+                            effect:
+                              type: string
+                            key:
+                              type: string
+                            operator:
+                              type: string
+                            tolerationSeconds:
+                              type: integer
+                            value:
+                              type: string
+                          type: object
+                        type: array
+                      topologySpreadConstraints:
+                        items:
+                          properties:
+                            labelSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            matchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            maxSkew:
+                              type: integer
+                            minDomains:
+                              type: integer
+                            nodeAffinityPolicy:
+                              type: string
+                            nodeTaintsPolicy:
+                              type: string
+                            topologyKey:
+                              type: string
+                            whenUnsatisfiable:
+                              type: string
+                          type: object
+                        type: array
+                      volumes:
+                        items:
+                          properties:
+                            configMap:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            csi:
+                              properties:
+                                driver:
+                                  type: string
+                                fsType:
+                                  type: string
+                                nodePublishSecretRef:
+                                  properties:
+                                    name:
+                                      type: string
+                                  type: object
+                                readOnly:
+                                  type: boolean
+                                volumeAttributes:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            emptyDir:
+                              properties:
+                                medium:
+                                  type: string
+                                sizeLimit:
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            image:
+                              properties:
+                                pullPolicy:
+                                  type: string
+                                reference:
+                                  type: string
+                              type: object
+                            name:
+                              type: string
+                            persistentVolumeClaim:
+                              properties:
+                                claimName:
+                                  type: string
+                                readOnly:
+                                  type: boolean
+                              type: object
+                            secret:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                optional:
+                                  type: boolean
+                                secretName:
+                                  type: string
+                              type: object
+                          type: object
+                        type: array
+                    type: object
+                  buildServiceAccount:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  clusterRoleBinding:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  connectContainer:
+                    properties:
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                              type: object
+                          type: object
+                        type: array
+                      securityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              type: string
+                            mountPropagation:
+                              type: string
+                            name:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            recursiveReadOnly:
+                              type: string
+                            subPath:
+                              type: string
+                            subPathExpr:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  deployment:
+                    properties:
+                      deploymentStrategy:
+                        enum:
+                        - RollingUpdate
+                        - Recreate
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  headlessService:
+                    properties:
+                      ipFamilies:
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  initContainer:
+                    properties:
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                              type: object
+                          type: object
+                        type: array
+                      securityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              type: string
+                            mountPropagation:
+                              type: string
+                            name:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            recursiveReadOnly:
+                              type: string
+                            subPath:
+                              type: string
+                            subPathExpr:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  jmxSecret:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  pod:
+                    properties:
+                      affinity:
+                        properties:
+                          nodeAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    preference:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                      type: object
+                                    weight:
+                                      type: integer
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                properties:
+                                  nodeSelectorTerms:
+                                    items:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                      type: object
+                                    type: array
+                                type: object
+                            type: object
+                          podAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      type: object
+                                    weight:
+                                      type: integer
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  type: object
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      type: object
+                                    weight:
+                                      type: integer
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  type: object
+                                type: array
+                            type: object
+                        type: object
+                      dnsConfig:
+                        properties:
+                          nameservers:
+                            items:
+                              type: string
+                            type: array
+                          options:
+                            items:
+                              properties:
+                                name:
+                                  type: string
+                                value:
+                                  type: string
+                              type: object
+                            type: array
+                          searches:
+                            items:
+                              type: string
+                            type: array
+                        type: object
+                      dnsPolicy:
+                        enum:
+                        - ClusterFirst
+                        - ClusterFirstWithHostNet
+                        - Default
+                        - None
+                        type: string
+                      enableServiceLinks:
+                        type: boolean
+                      hostAliases:
+                        items:
+                          properties:
+                            hostnames:
+                              items:
+                                type: string
+                              type: array
+                            ip:
+                              type: string
+                          type: object
+                        type: array
+                      hostUsers:
+                        type: boolean
+                      imagePullSecrets:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                          type: object
+                        type: array
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      priorityClassName:
+                        type: string
+                      schedulerName:
+                        type: string
+                      securityContext:
+                        properties:
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          fsGroup:
+                            type: integer
+                          fsGroupChangePolicy:
+                            type: string
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxChangePolicy:
+                            type: string
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          supplementalGroups:
+                            items:
+                              type: integer
+                            type: array
+                          supplementalGroupsPolicy:
+                            type: string
+                          sysctls:
+                            items:
+                              properties:
+                                name:
+                                  type: string
+                                value:
+                                  type: string
+                              type: object
+                            type: array
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      templatedVolumes:
+                        items:
+                          properties:
+                            configMap:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            name:
+                              type: string
+                            persistentVolumeClaim:
+                              properties:
+                                claimName:
+                                  type: string
+                                readOnly:
+                                  type: boolean
+                              type: object
+                            secret:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                optional:
+                                  type: boolean
+                                secretName:
+                                  type: string
+                              type: object
+                          type: object
+                        type: array
+                      terminationGracePeriodSeconds:
+                        minimum: 0
+                        type: integer
+                      tmpDirSizeLimit:
+                        pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
+                        type: string
+                      tolerations:
+                        items:
+                          properties:
+                            effect:
+                              type: string
+                            key:
+                              type: string
+                            operator:
+                              type: string
+                            tolerationSeconds:
+                              type: integer
+                            value:
+                              type: string
+                          type: object
+                        type: array
+                      topologySpreadConstraints:
+                        items:
+                          properties:
+                            labelSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            matchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            maxSkew:
+                              type: integer
+                            minDomains:
+                              type: integer
+                            nodeAffinityPolicy:
+                              type: string
+                            nodeTaintsPolicy:
+                              type: string
+                            topologyKey:
+                              type: string
+                            whenUnsatisfiable:
+                              type: string
+                          type: object
+                        type: array
+                      volumes:
+                        items:
+                          properties:
+                            configMap:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            csi:
+                              properties:
+                                driver:
+                                  type: string
+                                fsType:
+                                  type: string
+                                nodePublishSecretRef:
+                                  properties:
+                                    name:
+                                      type: string
+                                  type: object
+                                readOnly:
+                                  type: boolean
+                                volumeAttributes:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            emptyDir:
+                              properties:
+                                medium:
+                                  type: string
+                                sizeLimit:
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            image:
+                              properties:
+                                pullPolicy:
+                                  type: string
+                                reference:
+                                  type: string
+                              type: object
+                            name:
+                              type: string
+                            persistentVolumeClaim:
+                              properties:
+                                claimName:
+                                  type: string
+                                readOnly:
+                                  type: boolean
+                              type: object
+                            secret:
+                              properties:
+                                defaultMode:
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        type: integer
+                                      path:
+                                        type: string
+                                    type: object
+                                  type: array
+                                optional:
+                                  type: boolean
+                                secretName:
+                                  type: string
+                              type: object
+                          type: object
+                        type: array
+                    type: object
+                  podDisruptionBudget:
+                    properties:
+                      maxUnavailable:
+                        minimum: 0
+                        type: integer
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  podSet:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  serviceAccount:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                type: object
+              tls:
+                properties:
+                  trustedCertificates:
+                    items:
+                      properties:
+                        certificate:
+                          type: string
+                        pattern:
+                          type: string
+                        secretName:
+                          type: string
+                      required:
+                      - secretName
+                      type: object
+                    type: array
+                type: object
+              tolerations:
+                items:
+                  properties:
+                    effect:
+                      type: string
+                    key:
+                      type: string
+                    operator:
+                      type: string
+                    tolerationSeconds:
+                      type: integer
+                    value:
+                      type: string
+                  type: object
+                type: array
+              tracing:
+                properties:
+                  type:
+                    enum:
+                    - opentelemetry
+                    - jaeger
+                    type: string
+                required:
+                - type
+                type: object
+              version:
+                type: string
+            required:
+            - bootstrapServers
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            properties:
+              applied:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               conditions:
                 items:
                   properties:
@@ -6363,29 +9172,13 @@ spec:
                 required:
                 - plugins
                 type: object
-              buildResources:
-                properties:
-                  claims:
-                    items:
-                      properties:
-                        name:
-                          type: string
-                        request:
-                          type: string
-                      type: object
-                    type: array
-                  limits:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  requests:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                type: object
               clientRackInitImage:
                 type: string
               config:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              configStorageTopic:
+                type: string
               externalConfiguration:
                 properties:
                   env:
@@ -6469,10 +9262,10 @@ spec:
                       type: object
                     type: array
                 type: object
+              groupId:
+                type: string
               image:
                 type: string
-              insecureSourceRepository:
-                type: boolean
               jmxOptions:
                 properties:
                   authentication:
@@ -6582,6 +9375,35 @@ spec:
                 required:
                 - type
                 type: object
+              offsetStorageTopic:
+                type: string
+              plugins:
+                items:
+                  properties:
+                    artifacts:
+                      items:
+                        properties:
+                          pullPolicy:
+                            type: string
+                          reference:
+                            type: string
+                          type:
+                            enum:
+                            - image
+                            type: string
+                        required:
+                        - type
+                        - reference
+                        type: object
+                      type: array
+                    name:
+                      pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
+                      type: string
+                  required:
+                  - name
+                  - artifacts
+                  type: object
+                type: array
               rack:
                 properties:
                   envVarName:
@@ -6630,6 +9452,8 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
+              statusStorageTopic:
+                type: string
               template:
                 properties:
                   apiService:
@@ -8492,8 +11316,6 @@ spec:
               applied:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-              buildConfigName:
-                type: string
               conditions:
                 items:
                   properties:

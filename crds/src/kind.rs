@@ -229,7 +229,7 @@ impl Kind {
     /// Returns the CustomResourceDefinition as stored in `yaml/`.
     pub fn to_yaml(self) -> String {
         let body = serde_yaml::to_string(&self.definition()).expect("a tree of plain values is YAML");
-        format!("# Generated from operator/crds/schema by `cargo xtask crds`; do not edit.\n{body}")
+        format!("# Generated from crds/schema by `cargo xtask crds`; do not edit.\n{body}")
     }
 
     fn version(self, version: &str) -> Value {

@@ -54,5 +54,5 @@ fn every_field_is_described() {
     for kind in Kind::ALL {
         undescribed(kind.schema(), kind.name(), &mut found);
     }
-    assert!(found.is_empty(), "describe these fields in operator/crds/schema: {found:#?}");
+    assert!(found.is_empty(), "describe these fields in crds/schema: {found:#?}");
 }

@@ -1,4 +1,4 @@
-# Generated from operator/crds/schema by `cargo xtask crds`; do not edit.
+# Generated from crds/schema by `cargo xtask crds`; do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -7,7 +7,7 @@ metadata:
   labels:
     app: strimzi
     strimzi.io/crd-install: 'true'
-  name: kafkamirrormakers.kafka.strimzi.io
+  name: kafkamirrormaker2s.kafka.strimzi.io
 spec:
   conversion:
     strategy: None
@@ -15,12 +15,12 @@ spec:
   names:
     categories:
     - strimzi
-    kind: KafkaMirrorMaker
-    listKind: KafkaMirrorMakerList
-    plural: kafkamirrormakers
+    kind: KafkaMirrorMaker2
+    listKind: KafkaMirrorMaker2List
+    plural: kafkamirrormaker2s
     shortNames:
-    - kmm
-    singular: kafkamirrormaker
+    - kmm2
+    singular: kafkamirrormaker2
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
@@ -28,16 +28,6 @@ spec:
       jsonPath: .spec.replicas
       name: Desired replicas
       type: integer
-    - description: The source
-      jsonPath: .spec.consumer.bootstrapServers
-      name: Consumer Bootstrap Servers
-      priority: 1
-      type: string
-    - description: The target
-      jsonPath: .spec.producer.bootstrapServers
-      name: Producer Bootstrap Servers
-      priority: 1
-      type: string
     - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
@@ -50,7 +40,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    name: v1beta2
+    name: v1
     schema:
       openAPIV3Schema:
         properties:
@@ -61,7 +51,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the mirror; use KafkaMirrorMaker2 for new mirrors
+            description: the desired state of the mirror
             properties:
               affinity:
                 description: as in Kubernetes; template.pod.affinity takes precedence
@@ -384,237 +374,337 @@ spec:
                         type: array
                     type: object
                 type: object
-              consumer:
-                description: the source cluster
+              clientRackInitImage:
+                description: 'no effect: the operator tells the workers their racks'
+                type: string
+              clusters:
+                description: the target and the sources, in versions before v1
+                items:
+                  properties:
+                    alias:
+                      description: name of the cluster in the names of topics and connectors
+                      pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                      type: string
+                    authentication:
+                      description: how the pods authenticate to the brokers
+                      properties:
+                        accessToken:
+                          description: 'oauth: a fixed access token'
+                          properties:
+                            key:
+                              description: key of the entry
+                              type: string
+                            secretName:
+                              description: name of the Secret
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        accessTokenIsJwt:
+                          description: 'oauth: false for opaque tokens'
+                          type: boolean
+                        accessTokenLocation:
+                          description: 'oauth: a file with an access token'
+                          type: string
+                        audience:
+                          description: 'oauth: the audience to ask for'
+                          type: string
+                        certificateAndKey:
+                          description: the client certificate, for the type tls
+                          properties:
+                            certificate:
+                              description: the entry with the certificate chain
+                              type: string
+                            key:
+                              description: the entry with the private key
+                              type: string
+                            secretName:
+                              description: name of the Secret
+                              type: string
+                          required:
+                          - secretName
+                          - certificate
+                          - key
+                          type: object
+                        clientAssertion:
+                          description: 'oauth: a signed assertion, instead of a secret'
+                          properties:
+                            key:
+                              description: key of the entry
+                              type: string
+                            secretName:
+                              description: name of the Secret
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        clientAssertionLocation:
+                          description: 'oauth: a file with such an assertion'
+                          type: string
+                        clientAssertionType:
+                          description: 'oauth: the type of the assertion'
+                          type: string
+                        clientId:
+                          description: 'oauth: the client''s id at the provider'
+                          type: string
+                        clientSecret:
+                          description: 'oauth: the client''s secret'
+                          properties:
+                            key:
+                              description: key of the entry
+                              type: string
+                            secretName:
+                              description: name of the Secret
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        config:
+                          description: settings that start with sasl. or ssl.keystore., for the type custom
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        connectTimeoutSeconds:
+                          description: 'oauth: time limit for connecting to the provider'
+                          type: integer
+                        disableTlsHostnameVerification:
+                          description: 'oauth: accepts a provider''s certificate for another host'
+                          type: boolean
+                        enableMetrics:
+                          description: 'oauth: metrics about calls to the provider; only Java workers have them'
+                          type: boolean
+                        grantType:
+                          description: 'oauth: the grant type, instead of client_credentials'
+                          type: string
+                        httpRetries:
+                          description: 'oauth: repetitions of a failed call'
+                          type: integer
+                        httpRetryPauseMs:
+                          description: 'oauth: pause between them'
+                          type: integer
+                        includeAcceptHeader:
+                          description: 'oauth: sends an Accept header; true by default'
+                          type: boolean
+                        maxTokenExpirySeconds:
+                          description: 'oauth: the longest use of one token'
+                          type: integer
+                        passwordSecret:
+                          description: that user's password
+                          properties:
+                            password:
+                              description: key of the entry
+                              type: string
+                            secretName:
+                              description: name of the Secret
+                              type: string
+                          required:
+                          - secretName
+                          - password
+                          type: object
+                        readTimeoutSeconds:
+                          description: 'oauth: time limit for its answer'
+                          type: integer
+                        refreshToken:
+                          description: 'oauth: a refresh token'
+                          properties:
+                            key:
+                              description: key of the entry
+                              type: string
+                            secretName:
+                              description: name of the Secret
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        sasl:
+                          description: whether the type custom uses SASL
+                          type: boolean
+                        saslExtensions:
+                          description: 'oauth: extensions that are sent with the token'
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        scope:
+                          description: 'oauth: the scope to ask for'
+                          type: string
+                        tlsTrustedCertificates:
+                          description: 'oauth: the provider''s CAs, instead of the public ones'
+                          items:
+                            properties:
+                              certificate:
+                                description: one entry, such as ca.crt
+                                type: string
+                              pattern:
+                                description: instead, a pattern for several entries, such as *.crt
+                                type: string
+                              secretName:
+                                description: name of the Secret
+                                type: string
+                            required:
+                            - secretName
+                            type: object
+                          type: array
+                        tokenEndpointUri:
+                          description: 'oauth: where tokens are requested'
+                          type: string
+                        type:
+                          description: must match the listener's authentication
+                          enum:
+                          - tls
+                          - scram-sha-256
+                          - scram-sha-512
+                          - plain
+                          - oauth
+                          - custom
+                          type: string
+                        username:
+                          description: the user, for SCRAM, plain, and the password grant of oauth
+                          type: string
+                      required:
+                      - type
+                      type: object
+                    bootstrapServers:
+                      description: addresses of the brokers, separated by commas
+                      type: string
+                    config:
+                      description: configuration of the workers for a target, and TLS and SASL settings for a source, by Kafka's own keys
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    tls:
+                      description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
+                      properties:
+                        trustedCertificates:
+                          description: entries of Secrets with CA certificates in PEM form
+                          items:
+                            properties:
+                              certificate:
+                                description: one entry, such as ca.crt
+                                type: string
+                              pattern:
+                                description: instead, a pattern for several entries, such as *.crt
+                                type: string
+                              secretName:
+                                description: name of the Secret
+                                type: string
+                            required:
+                            - secretName
+                            type: object
+                          type: array
+                      type: object
+                  required:
+                  - alias
+                  - bootstrapServers
+                  type: object
+                type: array
+              connectCluster:
+                description: alias of the target among `clusters`, in versions before v1
+                type: string
+              externalConfiguration:
+                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
-                  authentication:
-                    description: how the pods authenticate to the brokers
-                    properties:
-                      accessToken:
-                        description: 'oauth: a fixed access token'
-                        properties:
-                          key:
-                            description: key of the entry
-                            type: string
-                          secretName:
-                            description: name of the Secret
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      accessTokenIsJwt:
-                        description: 'oauth: false for opaque tokens'
-                        type: boolean
-                      accessTokenLocation:
-                        description: 'oauth: a file with an access token'
-                        type: string
-                      audience:
-                        description: 'oauth: the audience to ask for'
-                        type: string
-                      certificateAndKey:
-                        description: the client certificate, for the type tls
-                        properties:
-                          certificate:
-                            description: the entry with the certificate chain
-                            type: string
-                          key:
-                            description: the entry with the private key
-                            type: string
-                          secretName:
-                            description: name of the Secret
-                            type: string
-                        required:
-                        - secretName
-                        - certificate
-                        - key
-                        type: object
-                      clientAssertion:
-                        description: 'oauth: a signed assertion, instead of a secret'
-                        properties:
-                          key:
-                            description: key of the entry
-                            type: string
-                          secretName:
-                            description: name of the Secret
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      clientAssertionLocation:
-                        description: 'oauth: a file with such an assertion'
-                        type: string
-                      clientAssertionType:
-                        description: 'oauth: the type of the assertion'
-                        type: string
-                      clientId:
-                        description: 'oauth: the client''s id at the provider'
-                        type: string
-                      clientSecret:
-                        description: 'oauth: the client''s secret'
-                        properties:
-                          key:
-                            description: key of the entry
-                            type: string
-                          secretName:
-                            description: name of the Secret
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
-                        type: object
-                        x-kubernetes-preserve-unknown-fields: true
-                      connectTimeoutSeconds:
-                        description: 'oauth: time limit for connecting to the provider'
-                        type: integer
-                      disableTlsHostnameVerification:
-                        description: 'oauth: accepts a provider''s certificate for another host'
-                        type: boolean
-                      enableMetrics:
-                        description: 'oauth: metrics about calls to the provider; only Java workers have them'
-                        type: boolean
-                      grantType:
-                        description: 'oauth: the grant type, instead of client_credentials'
-                        type: string
-                      httpRetries:
-                        description: 'oauth: repetitions of a failed call'
-                        type: integer
-                      httpRetryPauseMs:
-                        description: 'oauth: pause between them'
-                        type: integer
-                      includeAcceptHeader:
-                        description: 'oauth: sends an Accept header; true by default'
-                        type: boolean
-                      maxTokenExpirySeconds:
-                        description: 'oauth: the longest use of one token'
-                        type: integer
-                      passwordSecret:
-                        description: that user's password
-                        properties:
-                          password:
-                            description: key of the entry
-                            type: string
-                          secretName:
-                            description: name of the Secret
-                            type: string
-                        required:
-                        - secretName
-                        - password
-                        type: object
-                      readTimeoutSeconds:
-                        description: 'oauth: time limit for its answer'
-                        type: integer
-                      refreshToken:
-                        description: 'oauth: a refresh token'
-                        properties:
-                          key:
-                            description: key of the entry
-                            type: string
-                          secretName:
-                            description: name of the Secret
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      sasl:
-                        description: whether the type custom uses SASL
-                        type: boolean
-                      saslExtensions:
-                        description: 'oauth: extensions that are sent with the token'
-                        type: object
-                        x-kubernetes-preserve-unknown-fields: true
-                      scope:
-                        description: 'oauth: the scope to ask for'
-                        type: string
-                      tlsTrustedCertificates:
-                        description: 'oauth: the provider''s CAs, instead of the public ones'
-                        items:
+                  env:
+                    description: environment variables, as in Kubernetes
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        valueFrom:
                           properties:
-                            certificate:
-                              description: one entry, such as ca.crt
-                              type: string
-                            pattern:
-                              description: instead, a pattern for several entries, such as *.crt
-                              type: string
-                            secretName:
-                              description: name of the Secret
-                              type: string
-                          required:
-                          - secretName
+                            configMapKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            secretKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
                           type: object
-                        type: array
-                      tokenEndpointUri:
-                        description: 'oauth: where tokens are requested'
-                        type: string
-                      type:
-                        description: must match the listener's authentication
-                        enum:
-                        - tls
-                        - scram-sha-256
-                        - scram-sha-512
-                        - plain
-                        - oauth
-                        - custom
-                        type: string
-                      username:
-                        description: the user, for SCRAM, plain, and the password grant of oauth
-                        type: string
-                    required:
-                    - type
-                    type: object
-                  bootstrapServers:
-                    description: addresses of the brokers, separated by commas
-                    type: string
-                  config:
-                    description: configuration of the consumer, by Kafka's own keys
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  groupId:
-                    description: the group whose committed offsets the mirror starts at
-                    type: string
-                  numStreams:
-                    description: tasks for each worker
-                    minimum: 1
-                    type: integer
-                  offsetCommitInterval:
-                    description: milliseconds between commits of the mirrored positions
-                    type: integer
-                  tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
-                    properties:
-                      trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
-                        items:
+                      required:
+                      - name
+                      - valueFrom
+                      type: object
+                    type: array
+                  volumes:
+                    description: as in Kubernetes; mounted in /opt/kafka/external-configuration
+                    items:
+                      properties:
+                        configMap:
                           properties:
-                            certificate:
-                              description: one entry, such as ca.crt
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            name:
                               type: string
-                            pattern:
-                              description: instead, a pattern for several entries, such as *.crt
-                              type: string
-                            secretName:
-                              description: name of the Secret
-                              type: string
-                          required:
-                          - secretName
+                            optional:
+                              type: boolean
                           type: object
-                        type: array
-                    type: object
-                required:
-                - bootstrapServers
-                - groupId
+                        name:
+                          type: string
+                        secret:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            optional:
+                              type: boolean
+                            secretName:
+                              type: string
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    type: array
                 type: object
               image:
                 description: image of the workers; the operator's default when absent, and always for KafkaMirrorMaker and KafkaConnectS2I
                 type: string
-              include:
-                description: regular expression for the topics to copy
-                type: string
+              jmxOptions:
+                description: opens the JMX port 9999 of a Java worker
+                properties:
+                  authentication:
+                    description: requires a login
+                    properties:
+                      type:
+                        description: a generated password in a Secret
+                        enum:
+                        - password
+                        type: string
+                    required:
+                    - type
+                    type: object
+                type: object
               jvmOptions:
                 description: options of the Java virtual machine, which a native mirror does not have
                 properties:
@@ -734,12 +824,502 @@ spec:
                 required:
                 - type
                 type: object
-              producer:
-                description: the target cluster
+              mirrors:
+                description: one entry for each source
+                items:
+                  properties:
+                    checkpointConnector:
+                      description: translates the offsets of consumer groups
+                      properties:
+                        alterOffsets:
+                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
+                          properties:
+                            fromConfigMap:
+                              description: the ConfigMap to read
+                              properties:
+                                name:
+                                  description: in the same namespace
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          description: restarts a failed connector or task, with growing delays
+                          properties:
+                            enabled:
+                              description: true by default
+                              type: boolean
+                            maxRestarts:
+                              description: unlimited by default
+                              type: integer
+                          type: object
+                        config:
+                          description: configuration of the connector, by its own keys
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
+                          properties:
+                            toConfigMap:
+                              description: the ConfigMap to write
+                              properties:
+                                name:
+                                  description: in the same namespace
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          description: 'the older form of state: paused'
+                          type: boolean
+                        state:
+                          description: running by default
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          description: maximum number of tasks
+                          minimum: 1
+                          type: integer
+                        version:
+                          description: version of the plugin, or a range of versions
+                          type: string
+                      type: object
+                    groupsBlacklistPattern:
+                      description: the older name of groupsExcludePattern
+                      type: string
+                    groupsExcludePattern:
+                      description: regular expressions for the groups to leave out
+                      type: string
+                    groupsPattern:
+                      description: regular expressions for the groups whose offsets are translated
+                      type: string
+                    heartbeatConnector:
+                      description: writes to the topic heartbeats
+                      properties:
+                        alterOffsets:
+                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
+                          properties:
+                            fromConfigMap:
+                              description: the ConfigMap to read
+                              properties:
+                                name:
+                                  description: in the same namespace
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          description: restarts a failed connector or task, with growing delays
+                          properties:
+                            enabled:
+                              description: true by default
+                              type: boolean
+                            maxRestarts:
+                              description: unlimited by default
+                              type: integer
+                          type: object
+                        config:
+                          description: configuration of the connector, by its own keys
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
+                          properties:
+                            toConfigMap:
+                              description: the ConfigMap to write
+                              properties:
+                                name:
+                                  description: in the same namespace
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          description: 'the older form of state: paused'
+                          type: boolean
+                        state:
+                          description: running by default
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          description: maximum number of tasks
+                          minimum: 1
+                          type: integer
+                        version:
+                          description: version of the plugin, or a range of versions
+                          type: string
+                      type: object
+                    source:
+                      description: the cluster that is read from
+                      properties:
+                        alias:
+                          description: name of the cluster in the names of topics and connectors
+                          pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                          type: string
+                        authentication:
+                          description: how the pods authenticate to the brokers
+                          properties:
+                            accessToken:
+                              description: 'oauth: a fixed access token'
+                              properties:
+                                key:
+                                  description: key of the entry
+                                  type: string
+                                secretName:
+                                  description: name of the Secret
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            accessTokenIsJwt:
+                              description: 'oauth: false for opaque tokens'
+                              type: boolean
+                            accessTokenLocation:
+                              description: 'oauth: a file with an access token'
+                              type: string
+                            audience:
+                              description: 'oauth: the audience to ask for'
+                              type: string
+                            certificateAndKey:
+                              description: the client certificate, for the type tls
+                              properties:
+                                certificate:
+                                  description: the entry with the certificate chain
+                                  type: string
+                                key:
+                                  description: the entry with the private key
+                                  type: string
+                                secretName:
+                                  description: name of the Secret
+                                  type: string
+                              required:
+                              - secretName
+                              - certificate
+                              - key
+                              type: object
+                            clientAssertion:
+                              description: 'oauth: a signed assertion, instead of a secret'
+                              properties:
+                                key:
+                                  description: key of the entry
+                                  type: string
+                                secretName:
+                                  description: name of the Secret
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            clientAssertionLocation:
+                              description: 'oauth: a file with such an assertion'
+                              type: string
+                            clientAssertionType:
+                              description: 'oauth: the type of the assertion'
+                              type: string
+                            clientId:
+                              description: 'oauth: the client''s id at the provider'
+                              type: string
+                            clientSecret:
+                              description: 'oauth: the client''s secret'
+                              properties:
+                                key:
+                                  description: key of the entry
+                                  type: string
+                                secretName:
+                                  description: name of the Secret
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            config:
+                              description: settings that start with sasl. or ssl.keystore., for the type custom
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              description: 'oauth: time limit for connecting to the provider'
+                              type: integer
+                            disableTlsHostnameVerification:
+                              description: 'oauth: accepts a provider''s certificate for another host'
+                              type: boolean
+                            enableMetrics:
+                              description: 'oauth: metrics about calls to the provider; only Java workers have them'
+                              type: boolean
+                            grantType:
+                              description: 'oauth: the grant type, instead of client_credentials'
+                              type: string
+                            httpRetries:
+                              description: 'oauth: repetitions of a failed call'
+                              type: integer
+                            httpRetryPauseMs:
+                              description: 'oauth: pause between them'
+                              type: integer
+                            includeAcceptHeader:
+                              description: 'oauth: sends an Accept header; true by default'
+                              type: boolean
+                            maxTokenExpirySeconds:
+                              description: 'oauth: the longest use of one token'
+                              type: integer
+                            passwordSecret:
+                              description: that user's password
+                              properties:
+                                password:
+                                  description: key of the entry
+                                  type: string
+                                secretName:
+                                  description: name of the Secret
+                                  type: string
+                              required:
+                              - secretName
+                              - password
+                              type: object
+                            readTimeoutSeconds:
+                              description: 'oauth: time limit for its answer'
+                              type: integer
+                            refreshToken:
+                              description: 'oauth: a refresh token'
+                              properties:
+                                key:
+                                  description: key of the entry
+                                  type: string
+                                secretName:
+                                  description: name of the Secret
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            sasl:
+                              description: whether the type custom uses SASL
+                              type: boolean
+                            saslExtensions:
+                              description: 'oauth: extensions that are sent with the token'
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            scope:
+                              description: 'oauth: the scope to ask for'
+                              type: string
+                            tlsTrustedCertificates:
+                              description: 'oauth: the provider''s CAs, instead of the public ones'
+                              items:
+                                properties:
+                                  certificate:
+                                    description: one entry, such as ca.crt
+                                    type: string
+                                  pattern:
+                                    description: instead, a pattern for several entries, such as *.crt
+                                    type: string
+                                  secretName:
+                                    description: name of the Secret
+                                    type: string
+                                required:
+                                - secretName
+                                type: object
+                              type: array
+                            tokenEndpointUri:
+                              description: 'oauth: where tokens are requested'
+                              type: string
+                            type:
+                              description: must match the listener's authentication
+                              enum:
+                              - tls
+                              - scram-sha-256
+                              - scram-sha-512
+                              - plain
+                              - oauth
+                              - custom
+                              type: string
+                            username:
+                              description: the user, for SCRAM, plain, and the password grant of oauth
+                              type: string
+                          required:
+                          - type
+                          type: object
+                        bootstrapServers:
+                          description: addresses of the brokers, separated by commas
+                          type: string
+                        config:
+                          description: configuration of the workers for a target, and TLS and SASL settings for a source, by Kafka's own keys
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        tls:
+                          description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
+                          properties:
+                            trustedCertificates:
+                              description: entries of Secrets with CA certificates in PEM form
+                              items:
+                                properties:
+                                  certificate:
+                                    description: one entry, such as ca.crt
+                                    type: string
+                                  pattern:
+                                    description: instead, a pattern for several entries, such as *.crt
+                                    type: string
+                                  secretName:
+                                    description: name of the Secret
+                                    type: string
+                                required:
+                                - secretName
+                                type: object
+                              type: array
+                          type: object
+                      required:
+                      - alias
+                      - bootstrapServers
+                      type: object
+                    sourceCluster:
+                      description: alias of the source among `clusters`, in versions before v1
+                      type: string
+                    sourceConnector:
+                      description: copies records, topic configuration and ACLs
+                      properties:
+                        alterOffsets:
+                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
+                          properties:
+                            fromConfigMap:
+                              description: the ConfigMap to read
+                              properties:
+                                name:
+                                  description: in the same namespace
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          description: restarts a failed connector or task, with growing delays
+                          properties:
+                            enabled:
+                              description: true by default
+                              type: boolean
+                            maxRestarts:
+                              description: unlimited by default
+                              type: integer
+                          type: object
+                        config:
+                          description: configuration of the connector, by its own keys
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
+                          properties:
+                            toConfigMap:
+                              description: the ConfigMap to write
+                              properties:
+                                name:
+                                  description: in the same namespace
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          description: 'the older form of state: paused'
+                          type: boolean
+                        state:
+                          description: running by default
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          description: maximum number of tasks
+                          minimum: 1
+                          type: integer
+                        version:
+                          description: version of the plugin, or a range of versions
+                          type: string
+                      type: object
+                    targetCluster:
+                      description: alias of the target, in versions before v1
+                      type: string
+                    topicsBlacklistPattern:
+                      description: the older name of topicsExcludePattern
+                      type: string
+                    topicsExcludePattern:
+                      description: regular expressions for the topics to leave out
+                      type: string
+                    topicsPattern:
+                      description: regular expressions for the topics to copy, separated by commas
+                      type: string
+                  type: object
+                type: array
+              rack:
+                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
-                  abortOnSendFailure:
-                    description: 'no effect: a record that the target rejects is never skipped'
-                    type: boolean
+                  envVarName:
+                    description: the variable with the rack, for the type environment-variable
+                    type: string
+                  topologyKey:
+                    description: label of the Kubernetes node that names the rack
+                    type: string
+                  type:
+                    description: topology-label by default
+                    enum:
+                    - topology-label
+                    - environment-variable
+                    type: string
+                type: object
+              readinessProbe:
+                description: timing of the probe, as in Kubernetes
+                properties:
+                  failureThreshold:
+                    type: integer
+                  initialDelaySeconds:
+                    minimum: 0
+                    type: integer
+                  periodSeconds:
+                    type: integer
+                  successThreshold:
+                    type: integer
+                  timeoutSeconds:
+                    minimum: 0
+                    type: integer
+                type: object
+              replicas:
+                description: number of workers; 3 by default
+                minimum: 0
+                type: integer
+              resources:
+                description: CPU and memory of each worker, as in Kubernetes
+                properties:
+                  claims:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        request:
+                          type: string
+                      type: object
+                    type: array
+                  limits:
+                    description: 'limits, such as `memory: 4Gi`'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  requests:
+                    description: 'requests, such as `cpu: 500m`'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                type: object
+              target:
+                description: the cluster that is written to, which also stores the state of the workers
+                properties:
+                  alias:
+                    description: name of the cluster in the names of topics and connectors
+                    pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                    type: string
                   authentication:
                     description: how the pods authenticate to the brokers
                     properties:
@@ -924,9 +1504,21 @@ spec:
                     description: addresses of the brokers, separated by commas
                     type: string
                   config:
-                    description: configuration of the producer, by Kafka's own keys
+                    description: configuration of the workers for a target, and TLS and SASL settings for a source, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  configStorageTopic:
+                    description: topic for the configuration of connectors
+                    type: string
+                  groupId:
+                    description: group of the workers, which no other mirror or Connect cluster may use
+                    type: string
+                  offsetStorageTopic:
+                    description: topic for the mirrored positions
+                    type: string
+                  statusStorageTopic:
+                    description: topic for the status of connectors
+                    type: string
                   tls:
                     description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
@@ -949,60 +1541,33 @@ spec:
                         type: array
                     type: object
                 required:
+                - alias
                 - bootstrapServers
-                type: object
-              readinessProbe:
-                description: timing of the probe, as in Kubernetes
-                properties:
-                  failureThreshold:
-                    type: integer
-                  initialDelaySeconds:
-                    minimum: 0
-                    type: integer
-                  periodSeconds:
-                    type: integer
-                  successThreshold:
-                    type: integer
-                  timeoutSeconds:
-                    minimum: 0
-                    type: integer
-                type: object
-              replicas:
-                description: number of workers; 3 by default
-                minimum: 0
-                type: integer
-              resources:
-                description: CPU and memory of each worker, as in Kubernetes
-                properties:
-                  claims:
-                    items:
-                      properties:
-                        name:
-                          type: string
-                        request:
-                          type: string
-                      type: object
-                    type: array
-                  limits:
-                    description: 'limits, such as `memory: 4Gi`'
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  requests:
-                    description: 'requests, such as `cpu: 500m`'
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
+                - groupId
+                - configStorageTopic
+                - offsetStorageTopic
+                - statusStorageTopic
                 type: object
               template:
                 description: templates for the generated objects
                 properties:
-                  deployment:
-                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
+                  apiService:
+                    description: the Service of the REST API
                     properties:
-                      deploymentStrategy:
-                        description: Recreate stops all pods before a change
+                      ipFamilies:
+                        description: as in Kubernetes
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
-                        - RollingUpdate
-                        - Recreate
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
                         type: string
                       metadata:
                         description: labels and annotations, as in Kubernetes
@@ -1015,8 +1580,61 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
-                  mirrorMakerContainer:
-                    description: template for the container
+                  buildConfig:
+                    description: metadata of the build's Job
+                    properties:
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      pullSecret:
+                        description: Secret with the credentials for pulling the base image
+                        type: string
+                    type: object
+                  buildContainer:
+                    description: 'no effect: mirrors build no image'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  buildPod:
+                    description: 'no effect: mirrors build no image'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  buildServiceAccount:
+                    description: metadata of the build's ServiceAccount
+                    properties:
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  clusterRoleBinding:
+                    description: 'no effect: the workers need no rights in Kubernetes'
+                    properties:
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  connectContainer:
+                    description: template for the worker's container
                     properties:
                       env:
                         description: additional environment variables, as in Kubernetes
@@ -1134,6 +1752,189 @@ spec:
                               type: string
                           type: object
                         type: array
+                    type: object
+                  deployment:
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
+                    properties:
+                      deploymentStrategy:
+                        description: Recreate stops all pods before a change
+                        enum:
+                        - RollingUpdate
+                        - Recreate
+                        type: string
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  headlessService:
+                    description: the headless Service of the workers
+                    properties:
+                      ipFamilies:
+                        description: as in Kubernetes
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
+                        description: as in Kubernetes
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  initContainer:
+                    description: template for the container that waits for the rack
+                    properties:
+                      env:
+                        description: additional environment variables, as in Kubernetes
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                              type: object
+                          type: object
+                        type: array
+                      securityContext:
+                        description: as in Kubernetes
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
+                        items:
+                          properties:
+                            mountPath:
+                              type: string
+                            mountPropagation:
+                              type: string
+                            name:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            recursiveReadOnly:
+                              type: string
+                            subPath:
+                              type: string
+                            subPathExpr:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  jmxSecret:
+                    description: metadata of the Secret with the JMX password
+                    properties:
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
                     type: object
                   pod:
                     description: template for the pods
@@ -1824,6 +2625,20 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
+                  podSet:
+                    description: metadata of the StatefulSet
+                    properties:
+                      metadata:
+                        description: labels and annotations, as in Kubernetes
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
                   serviceAccount:
                     description: metadata of the workers' ServiceAccount
                     properties:
@@ -1870,12 +2685,6 @@ spec:
               version:
                 description: version of Kafka; the image decides which one runs
                 type: string
-              whitelist:
-                description: the older name of include
-                type: string
-            required:
-            - consumer
-            - producer
             type: object
           status:
             default:
@@ -1974,16 +2783,6 @@ spec:
       jsonPath: .spec.replicas
       name: Desired replicas
       type: integer
-    - description: The source
-      jsonPath: .spec.consumer.bootstrapServers
-      name: Consumer Bootstrap Servers
-      priority: 1
-      type: string
-    - description: The target
-      jsonPath: .spec.producer.bootstrapServers
-      name: Producer Bootstrap Servers
-      priority: 1
-      type: string
     - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
@@ -1996,7 +2795,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    name: v1beta1
+    name: v1beta2
     schema:
       openAPIV3Schema:
         properties:
@@ -2328,178 +3127,273 @@ spec:
                         type: array
                     type: object
                 type: object
-              consumer:
-                properties:
-                  authentication:
-                    properties:
-                      accessToken:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      accessTokenIsJwt:
-                        type: boolean
-                      accessTokenLocation:
-                        type: string
-                      audience:
-                        type: string
-                      certificateAndKey:
-                        properties:
-                          certificate:
-                            type: string
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - certificate
-                        - key
-                        type: object
-                      clientAssertion:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      clientAssertionLocation:
-                        type: string
-                      clientAssertionType:
-                        type: string
-                      clientId:
-                        type: string
-                      clientSecret:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      config:
-                        type: object
-                        x-kubernetes-preserve-unknown-fields: true
-                      connectTimeoutSeconds:
-                        type: integer
-                      disableTlsHostnameVerification:
-                        type: boolean
-                      enableMetrics:
-                        type: boolean
-                      grantType:
-                        type: string
-                      httpRetries:
-                        type: integer
-                      httpRetryPauseMs:
-                        type: integer
-                      includeAcceptHeader:
-                        type: boolean
-                      maxTokenExpirySeconds:
-                        type: integer
-                      passwordSecret:
-                        properties:
-                          password:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - password
-                        type: object
-                      readTimeoutSeconds:
-                        type: integer
-                      refreshToken:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      sasl:
-                        type: boolean
-                      saslExtensions:
-                        type: object
-                        x-kubernetes-preserve-unknown-fields: true
-                      scope:
-                        type: string
-                      tlsTrustedCertificates:
-                        items:
+              clientRackInitImage:
+                type: string
+              clusters:
+                items:
+                  properties:
+                    alias:
+                      pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                      type: string
+                    authentication:
+                      properties:
+                        accessToken:
                           properties:
-                            certificate:
-                              type: string
-                            pattern:
+                            key:
                               type: string
                             secretName:
                               type: string
                           required:
                           - secretName
+                          - key
                           type: object
-                        type: array
-                      tokenEndpointUri:
-                        type: string
+                        accessTokenIsJwt:
+                          type: boolean
+                        accessTokenLocation:
+                          type: string
+                        audience:
+                          type: string
+                        certificateAndKey:
+                          properties:
+                            certificate:
+                              type: string
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - certificate
+                          - key
+                          type: object
+                        clientAssertion:
+                          properties:
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        clientAssertionLocation:
+                          type: string
+                        clientAssertionType:
+                          type: string
+                        clientId:
+                          type: string
+                        clientSecret:
+                          properties:
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        connectTimeoutSeconds:
+                          type: integer
+                        disableTlsHostnameVerification:
+                          type: boolean
+                        enableMetrics:
+                          type: boolean
+                        grantType:
+                          type: string
+                        httpRetries:
+                          type: integer
+                        httpRetryPauseMs:
+                          type: integer
+                        includeAcceptHeader:
+                          type: boolean
+                        maxTokenExpirySeconds:
+                          type: integer
+                        passwordSecret:
+                          properties:
+                            password:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - password
+                          type: object
+                        readTimeoutSeconds:
+                          type: integer
+                        refreshToken:
+                          properties:
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        sasl:
+                          type: boolean
+                        saslExtensions:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        scope:
+                          type: string
+                        tlsTrustedCertificates:
+                          items:
+                            properties:
+                              certificate:
+                                type: string
+                              pattern:
+                                type: string
+                              secretName:
+                                type: string
+                            required:
+                            - secretName
+                            type: object
+                          type: array
+                        tokenEndpointUri:
+                          type: string
+                        type:
+                          enum:
+                          - tls
+                          - scram-sha-256
+                          - scram-sha-512
+                          - plain
+                          - oauth
+                          - custom
+                          type: string
+                        username:
+                          type: string
+                      required:
+                      - type
+                      type: object
+                    bootstrapServers:
+                      type: string
+                    config:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    tls:
+                      properties:
+                        trustedCertificates:
+                          items:
+                            properties:
+                              certificate:
+                                type: string
+                              pattern:
+                                type: string
+                              secretName:
+                                type: string
+                            required:
+                            - secretName
+                            type: object
+                          type: array
+                      type: object
+                  required:
+                  - alias
+                  - bootstrapServers
+                  type: object
+                type: array
+              connectCluster:
+                type: string
+              externalConfiguration:
+                properties:
+                  env:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        valueFrom:
+                          properties:
+                            configMapKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            secretKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                          type: object
+                      required:
+                      - name
+                      - valueFrom
+                      type: object
+                    type: array
+                  volumes:
+                    items:
+                      properties:
+                        configMap:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            name:
+                              type: string
+                            optional:
+                              type: boolean
+                          type: object
+                        name:
+                          type: string
+                        secret:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            optional:
+                              type: boolean
+                            secretName:
+                              type: string
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    type: array
+                type: object
+              image:
+                type: string
+              jmxOptions:
+                properties:
+                  authentication:
+                    properties:
                       type:
                         enum:
-                        - tls
-                        - scram-sha-256
-                        - scram-sha-512
-                        - plain
-                        - oauth
-                        - custom
-                        type: string
-                      username:
+                        - password
                         type: string
                     required:
                     - type
                     type: object
-                  bootstrapServers:
-                    type: string
-                  config:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  groupId:
-                    type: string
-                  numStreams:
-                    minimum: 1
-                    type: integer
-                  offsetCommitInterval:
-                    type: integer
-                  tls:
-                    properties:
-                      trustedCertificates:
-                        items:
-                          properties:
-                            certificate:
-                              type: string
-                            pattern:
-                              type: string
-                            secretName:
-                              type: string
-                          required:
-                          - secretName
-                          type: object
-                        type: array
-                    type: object
-                required:
-                - bootstrapServers
-                - groupId
                 type: object
-              image:
-                type: string
-              include:
-                type: string
               jvmOptions:
                 properties:
                   -XX:
@@ -2597,10 +3491,382 @@ spec:
                 required:
                 - type
                 type: object
-              producer:
+              mirrors:
+                items:
+                  properties:
+                    checkpointConnector:
+                      properties:
+                        alterOffsets:
+                          properties:
+                            fromConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          properties:
+                            enabled:
+                              type: boolean
+                            maxRestarts:
+                              type: integer
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          properties:
+                            toConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          type: boolean
+                        state:
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          minimum: 1
+                          type: integer
+                        version:
+                          type: string
+                      type: object
+                    groupsBlacklistPattern:
+                      type: string
+                    groupsExcludePattern:
+                      type: string
+                    groupsPattern:
+                      type: string
+                    heartbeatConnector:
+                      properties:
+                        alterOffsets:
+                          properties:
+                            fromConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          properties:
+                            enabled:
+                              type: boolean
+                            maxRestarts:
+                              type: integer
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          properties:
+                            toConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          type: boolean
+                        state:
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          minimum: 1
+                          type: integer
+                        version:
+                          type: string
+                      type: object
+                    source:
+                      properties:
+                        alias:
+                          pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                          type: string
+                        authentication:
+                          properties:
+                            accessToken:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            accessTokenIsJwt:
+                              type: boolean
+                            accessTokenLocation:
+                              type: string
+                            audience:
+                              type: string
+                            certificateAndKey:
+                              properties:
+                                certificate:
+                                  type: string
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - certificate
+                              - key
+                              type: object
+                            clientAssertion:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            clientAssertionLocation:
+                              type: string
+                            clientAssertionType:
+                              type: string
+                            clientId:
+                              type: string
+                            clientSecret:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            config:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              type: integer
+                            disableTlsHostnameVerification:
+                              type: boolean
+                            enableMetrics:
+                              type: boolean
+                            grantType:
+                              type: string
+                            httpRetries:
+                              type: integer
+                            httpRetryPauseMs:
+                              type: integer
+                            includeAcceptHeader:
+                              type: boolean
+                            maxTokenExpirySeconds:
+                              type: integer
+                            passwordSecret:
+                              properties:
+                                password:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - password
+                              type: object
+                            readTimeoutSeconds:
+                              type: integer
+                            refreshToken:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            sasl:
+                              type: boolean
+                            saslExtensions:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            scope:
+                              type: string
+                            tlsTrustedCertificates:
+                              items:
+                                properties:
+                                  certificate:
+                                    type: string
+                                  pattern:
+                                    type: string
+                                  secretName:
+                                    type: string
+                                required:
+                                - secretName
+                                type: object
+                              type: array
+                            tokenEndpointUri:
+                              type: string
+                            type:
+                              enum:
+                              - tls
+                              - scram-sha-256
+                              - scram-sha-512
+                              - plain
+                              - oauth
+                              - custom
+                              type: string
+                            username:
+                              type: string
+                          required:
+                          - type
+                          type: object
+                        bootstrapServers:
+                          type: string
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        tls:
+                          properties:
+                            trustedCertificates:
+                              items:
+                                properties:
+                                  certificate:
+                                    type: string
+                                  pattern:
+                                    type: string
+                                  secretName:
+                                    type: string
+                                required:
+                                - secretName
+                                type: object
+                              type: array
+                          type: object
+                      required:
+                      - alias
+                      - bootstrapServers
+                      type: object
+                    sourceCluster:
+                      type: string
+                    sourceConnector:
+                      properties:
+                        alterOffsets:
+                          properties:
+                            fromConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          properties:
+                            enabled:
+                              type: boolean
+                            maxRestarts:
+                              type: integer
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          properties:
+                            toConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          type: boolean
+                        state:
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          minimum: 1
+                          type: integer
+                        version:
+                          type: string
+                      type: object
+                    targetCluster:
+                      type: string
+                    topicsBlacklistPattern:
+                      type: string
+                    topicsExcludePattern:
+                      type: string
+                    topicsPattern:
+                      type: string
+                  type: object
+                type: array
+              rack:
                 properties:
-                  abortOnSendFailure:
-                    type: boolean
+                  envVarName:
+                    type: string
+                  topologyKey:
+                    type: string
+                  type:
+                    enum:
+                    - topology-label
+                    - environment-variable
+                    type: string
+                type: object
+              readinessProbe:
+                properties:
+                  failureThreshold:
+                    type: integer
+                  initialDelaySeconds:
+                    minimum: 0
+                    type: integer
+                  periodSeconds:
+                    type: integer
+                  successThreshold:
+                    type: integer
+                  timeoutSeconds:
+                    minimum: 0
+                    type: integer
+                type: object
+              replicas:
+                minimum: 0
+                type: integer
+              resources:
+                properties:
+                  claims:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        request:
+                          type: string
+                      type: object
+                    type: array
+                  limits:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  requests:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                type: object
+              target:
+                properties:
+                  alias:
+                    pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                    type: string
                   authentication:
                     properties:
                       accessToken:
@@ -2740,6 +4006,14 @@ spec:
                   config:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  configStorageTopic:
+                    type: string
+                  groupId:
+                    type: string
+                  offsetStorageTopic:
+                    type: string
+                  statusStorageTopic:
+                    type: string
                   tls:
                     properties:
                       trustedCertificates:
@@ -2757,52 +4031,29 @@ spec:
                         type: array
                     type: object
                 required:
+                - alias
                 - bootstrapServers
-                type: object
-              readinessProbe:
-                properties:
-                  failureThreshold:
-                    type: integer
-                  initialDelaySeconds:
-                    minimum: 0
-                    type: integer
-                  periodSeconds:
-                    type: integer
-                  successThreshold:
-                    type: integer
-                  timeoutSeconds:
-                    minimum: 0
-                    type: integer
-                type: object
-              replicas:
-                minimum: 0
-                type: integer
-              resources:
-                properties:
-                  claims:
-                    items:
-                      properties:
-                        name:
-                          type: string
-                        request:
-                          type: string
-                      type: object
-                    type: array
-                  limits:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  requests:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
+                - groupId
+                - configStorageTopic
+                - offsetStorageTopic
+                - statusStorageTopic
                 type: object
               template:
                 properties:
-                  deployment:
+                  apiService:
                     properties:
-                      deploymentStrategy:
+                      ipFamilies:
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
                         enum:
-                        - RollingUpdate
-                        - Recreate
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
                         type: string
                       metadata:
                         properties:
@@ -2814,7 +4065,51 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
-                  mirrorMakerContainer:
+                  buildConfig:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      pullSecret:
+                        type: string
+                    type: object
+                  buildContainer:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  buildPod:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  buildServiceAccount:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  clusterRoleBinding:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  connectContainer:
                     properties:
                       env:
                         items:
@@ -2929,6 +4224,176 @@ spec:
                               type: string
                           type: object
                         type: array
+                    type: object
+                  deployment:
+                    properties:
+                      deploymentStrategy:
+                        enum:
+                        - RollingUpdate
+                        - Recreate
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  headlessService:
+                    properties:
+                      ipFamilies:
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  initContainer:
+                    properties:
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                              type: object
+                          type: object
+                        type: array
+                      securityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              type: string
+                            mountPropagation:
+                              type: string
+                            name:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            recursiveReadOnly:
+                              type: string
+                            subPath:
+                              type: string
+                            subPathExpr:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  jmxSecret:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
                     type: object
                   pod:
                     properties:
@@ -3596,6 +5061,18 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
+                  podSet:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
                   serviceAccount:
                     properties:
                       metadata:
@@ -3636,11 +5113,6 @@ spec:
                 type: object
               version:
                 type: string
-              whitelist:
-                type: string
-            required:
-            - consumer
-            - producer
             type: object
           status:
             default:
@@ -3721,16 +5193,6 @@ spec:
       jsonPath: .spec.replicas
       name: Desired replicas
       type: integer
-    - description: The source
-      jsonPath: .spec.consumer.bootstrapServers
-      name: Consumer Bootstrap Servers
-      priority: 1
-      type: string
-    - description: The target
-      jsonPath: .spec.producer.bootstrapServers
-      name: Producer Bootstrap Servers
-      priority: 1
-      type: string
     - description: Whether the resource is ready
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
@@ -4075,178 +5537,273 @@ spec:
                         type: array
                     type: object
                 type: object
-              consumer:
-                properties:
-                  authentication:
-                    properties:
-                      accessToken:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      accessTokenIsJwt:
-                        type: boolean
-                      accessTokenLocation:
-                        type: string
-                      audience:
-                        type: string
-                      certificateAndKey:
-                        properties:
-                          certificate:
-                            type: string
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - certificate
-                        - key
-                        type: object
-                      clientAssertion:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      clientAssertionLocation:
-                        type: string
-                      clientAssertionType:
-                        type: string
-                      clientId:
-                        type: string
-                      clientSecret:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      config:
-                        type: object
-                        x-kubernetes-preserve-unknown-fields: true
-                      connectTimeoutSeconds:
-                        type: integer
-                      disableTlsHostnameVerification:
-                        type: boolean
-                      enableMetrics:
-                        type: boolean
-                      grantType:
-                        type: string
-                      httpRetries:
-                        type: integer
-                      httpRetryPauseMs:
-                        type: integer
-                      includeAcceptHeader:
-                        type: boolean
-                      maxTokenExpirySeconds:
-                        type: integer
-                      passwordSecret:
-                        properties:
-                          password:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - password
-                        type: object
-                      readTimeoutSeconds:
-                        type: integer
-                      refreshToken:
-                        properties:
-                          key:
-                            type: string
-                          secretName:
-                            type: string
-                        required:
-                        - secretName
-                        - key
-                        type: object
-                      sasl:
-                        type: boolean
-                      saslExtensions:
-                        type: object
-                        x-kubernetes-preserve-unknown-fields: true
-                      scope:
-                        type: string
-                      tlsTrustedCertificates:
-                        items:
+              clientRackInitImage:
+                type: string
+              clusters:
+                items:
+                  properties:
+                    alias:
+                      pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                      type: string
+                    authentication:
+                      properties:
+                        accessToken:
                           properties:
-                            certificate:
-                              type: string
-                            pattern:
+                            key:
                               type: string
                             secretName:
                               type: string
                           required:
                           - secretName
+                          - key
                           type: object
-                        type: array
-                      tokenEndpointUri:
-                        type: string
+                        accessTokenIsJwt:
+                          type: boolean
+                        accessTokenLocation:
+                          type: string
+                        audience:
+                          type: string
+                        certificateAndKey:
+                          properties:
+                            certificate:
+                              type: string
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - certificate
+                          - key
+                          type: object
+                        clientAssertion:
+                          properties:
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        clientAssertionLocation:
+                          type: string
+                        clientAssertionType:
+                          type: string
+                        clientId:
+                          type: string
+                        clientSecret:
+                          properties:
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        connectTimeoutSeconds:
+                          type: integer
+                        disableTlsHostnameVerification:
+                          type: boolean
+                        enableMetrics:
+                          type: boolean
+                        grantType:
+                          type: string
+                        httpRetries:
+                          type: integer
+                        httpRetryPauseMs:
+                          type: integer
+                        includeAcceptHeader:
+                          type: boolean
+                        maxTokenExpirySeconds:
+                          type: integer
+                        passwordSecret:
+                          properties:
+                            password:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - password
+                          type: object
+                        readTimeoutSeconds:
+                          type: integer
+                        refreshToken:
+                          properties:
+                            key:
+                              type: string
+                            secretName:
+                              type: string
+                          required:
+                          - secretName
+                          - key
+                          type: object
+                        sasl:
+                          type: boolean
+                        saslExtensions:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        scope:
+                          type: string
+                        tlsTrustedCertificates:
+                          items:
+                            properties:
+                              certificate:
+                                type: string
+                              pattern:
+                                type: string
+                              secretName:
+                                type: string
+                            required:
+                            - secretName
+                            type: object
+                          type: array
+                        tokenEndpointUri:
+                          type: string
+                        type:
+                          enum:
+                          - tls
+                          - scram-sha-256
+                          - scram-sha-512
+                          - plain
+                          - oauth
+                          - custom
+                          type: string
+                        username:
+                          type: string
+                      required:
+                      - type
+                      type: object
+                    bootstrapServers:
+                      type: string
+                    config:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    tls:
+                      properties:
+                        trustedCertificates:
+                          items:
+                            properties:
+                              certificate:
+                                type: string
+                              pattern:
+                                type: string
+                              secretName:
+                                type: string
+                            required:
+                            - secretName
+                            type: object
+                          type: array
+                      type: object
+                  required:
+                  - alias
+                  - bootstrapServers
+                  type: object
+                type: array
+              connectCluster:
+                type: string
+              externalConfiguration:
+                properties:
+                  env:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        valueFrom:
+                          properties:
+                            configMapKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                            secretKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              type: object
+                          type: object
+                      required:
+                      - name
+                      - valueFrom
+                      type: object
+                    type: array
+                  volumes:
+                    items:
+                      properties:
+                        configMap:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            name:
+                              type: string
+                            optional:
+                              type: boolean
+                          type: object
+                        name:
+                          type: string
+                        secret:
+                          properties:
+                            defaultMode:
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    type: integer
+                                  path:
+                                    type: string
+                                type: object
+                              type: array
+                            optional:
+                              type: boolean
+                            secretName:
+                              type: string
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    type: array
+                type: object
+              image:
+                type: string
+              jmxOptions:
+                properties:
+                  authentication:
+                    properties:
                       type:
                         enum:
-                        - tls
-                        - scram-sha-256
-                        - scram-sha-512
-                        - plain
-                        - oauth
-                        - custom
-                        type: string
-                      username:
+                        - password
                         type: string
                     required:
                     - type
                     type: object
-                  bootstrapServers:
-                    type: string
-                  config:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  groupId:
-                    type: string
-                  numStreams:
-                    minimum: 1
-                    type: integer
-                  offsetCommitInterval:
-                    type: integer
-                  tls:
-                    properties:
-                      trustedCertificates:
-                        items:
-                          properties:
-                            certificate:
-                              type: string
-                            pattern:
-                              type: string
-                            secretName:
-                              type: string
-                          required:
-                          - secretName
-                          type: object
-                        type: array
-                    type: object
-                required:
-                - bootstrapServers
-                - groupId
                 type: object
-              image:
-                type: string
-              include:
-                type: string
               jvmOptions:
                 properties:
                   -XX:
@@ -4344,10 +5901,382 @@ spec:
                 required:
                 - type
                 type: object
-              producer:
+              mirrors:
+                items:
+                  properties:
+                    checkpointConnector:
+                      properties:
+                        alterOffsets:
+                          properties:
+                            fromConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          properties:
+                            enabled:
+                              type: boolean
+                            maxRestarts:
+                              type: integer
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          properties:
+                            toConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          type: boolean
+                        state:
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          minimum: 1
+                          type: integer
+                        version:
+                          type: string
+                      type: object
+                    groupsBlacklistPattern:
+                      type: string
+                    groupsExcludePattern:
+                      type: string
+                    groupsPattern:
+                      type: string
+                    heartbeatConnector:
+                      properties:
+                        alterOffsets:
+                          properties:
+                            fromConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          properties:
+                            enabled:
+                              type: boolean
+                            maxRestarts:
+                              type: integer
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          properties:
+                            toConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          type: boolean
+                        state:
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          minimum: 1
+                          type: integer
+                        version:
+                          type: string
+                      type: object
+                    source:
+                      properties:
+                        alias:
+                          pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                          type: string
+                        authentication:
+                          properties:
+                            accessToken:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            accessTokenIsJwt:
+                              type: boolean
+                            accessTokenLocation:
+                              type: string
+                            audience:
+                              type: string
+                            certificateAndKey:
+                              properties:
+                                certificate:
+                                  type: string
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - certificate
+                              - key
+                              type: object
+                            clientAssertion:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            clientAssertionLocation:
+                              type: string
+                            clientAssertionType:
+                              type: string
+                            clientId:
+                              type: string
+                            clientSecret:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            config:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              type: integer
+                            disableTlsHostnameVerification:
+                              type: boolean
+                            enableMetrics:
+                              type: boolean
+                            grantType:
+                              type: string
+                            httpRetries:
+                              type: integer
+                            httpRetryPauseMs:
+                              type: integer
+                            includeAcceptHeader:
+                              type: boolean
+                            maxTokenExpirySeconds:
+                              type: integer
+                            passwordSecret:
+                              properties:
+                                password:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - password
+                              type: object
+                            readTimeoutSeconds:
+                              type: integer
+                            refreshToken:
+                              properties:
+                                key:
+                                  type: string
+                                secretName:
+                                  type: string
+                              required:
+                              - secretName
+                              - key
+                              type: object
+                            sasl:
+                              type: boolean
+                            saslExtensions:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            scope:
+                              type: string
+                            tlsTrustedCertificates:
+                              items:
+                                properties:
+                                  certificate:
+                                    type: string
+                                  pattern:
+                                    type: string
+                                  secretName:
+                                    type: string
+                                required:
+                                - secretName
+                                type: object
+                              type: array
+                            tokenEndpointUri:
+                              type: string
+                            type:
+                              enum:
+                              - tls
+                              - scram-sha-256
+                              - scram-sha-512
+                              - plain
+                              - oauth
+                              - custom
+                              type: string
+                            username:
+                              type: string
+                          required:
+                          - type
+                          type: object
+                        bootstrapServers:
+                          type: string
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        tls:
+                          properties:
+                            trustedCertificates:
+                              items:
+                                properties:
+                                  certificate:
+                                    type: string
+                                  pattern:
+                                    type: string
+                                  secretName:
+                                    type: string
+                                required:
+                                - secretName
+                                type: object
+                              type: array
+                          type: object
+                      required:
+                      - alias
+                      - bootstrapServers
+                      type: object
+                    sourceCluster:
+                      type: string
+                    sourceConnector:
+                      properties:
+                        alterOffsets:
+                          properties:
+                            fromConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - fromConfigMap
+                          type: object
+                        autoRestart:
+                          properties:
+                            enabled:
+                              type: boolean
+                            maxRestarts:
+                              type: integer
+                          type: object
+                        config:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        listOffsets:
+                          properties:
+                            toConfigMap:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                          required:
+                          - toConfigMap
+                          type: object
+                        pause:
+                          type: boolean
+                        state:
+                          enum:
+                          - running
+                          - paused
+                          - stopped
+                          type: string
+                        tasksMax:
+                          minimum: 1
+                          type: integer
+                        version:
+                          type: string
+                      type: object
+                    targetCluster:
+                      type: string
+                    topicsBlacklistPattern:
+                      type: string
+                    topicsExcludePattern:
+                      type: string
+                    topicsPattern:
+                      type: string
+                  type: object
+                type: array
+              rack:
                 properties:
-                  abortOnSendFailure:
-                    type: boolean
+                  envVarName:
+                    type: string
+                  topologyKey:
+                    type: string
+                  type:
+                    enum:
+                    - topology-label
+                    - environment-variable
+                    type: string
+                type: object
+              readinessProbe:
+                properties:
+                  failureThreshold:
+                    type: integer
+                  initialDelaySeconds:
+                    minimum: 0
+                    type: integer
+                  periodSeconds:
+                    type: integer
+                  successThreshold:
+                    type: integer
+                  timeoutSeconds:
+                    minimum: 0
+                    type: integer
+                type: object
+              replicas:
+                minimum: 0
+                type: integer
+              resources:
+                properties:
+                  claims:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        request:
+                          type: string
+                      type: object
+                    type: array
+                  limits:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  requests:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                type: object
+              target:
+                properties:
+                  alias:
+                    pattern: ^[a-zA-Z0-9\._\-]{1,100}$
+                    type: string
                   authentication:
                     properties:
                       accessToken:
@@ -4487,6 +6416,14 @@ spec:
                   config:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  configStorageTopic:
+                    type: string
+                  groupId:
+                    type: string
+                  offsetStorageTopic:
+                    type: string
+                  statusStorageTopic:
+                    type: string
                   tls:
                     properties:
                       trustedCertificates:
@@ -4504,52 +6441,29 @@ spec:
                         type: array
                     type: object
                 required:
+                - alias
                 - bootstrapServers
-                type: object
-              readinessProbe:
-                properties:
-                  failureThreshold:
-                    type: integer
-                  initialDelaySeconds:
-                    minimum: 0
-                    type: integer
-                  periodSeconds:
-                    type: integer
-                  successThreshold:
-                    type: integer
-                  timeoutSeconds:
-                    minimum: 0
-                    type: integer
-                type: object
-              replicas:
-                minimum: 0
-                type: integer
-              resources:
-                properties:
-                  claims:
-                    items:
-                      properties:
-                        name:
-                          type: string
-                        request:
-                          type: string
-                      type: object
-                    type: array
-                  limits:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  requests:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
+                - groupId
+                - configStorageTopic
+                - offsetStorageTopic
+                - statusStorageTopic
                 type: object
               template:
                 properties:
-                  deployment:
+                  apiService:
                     properties:
-                      deploymentStrategy:
+                      ipFamilies:
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
                         enum:
-                        - RollingUpdate
-                        - Recreate
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
                         type: string
                       metadata:
                         properties:
@@ -4561,7 +6475,51 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
-                  mirrorMakerContainer:
+                  buildConfig:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      pullSecret:
+                        type: string
+                    type: object
+                  buildContainer:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  buildPod:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  buildServiceAccount:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  clusterRoleBinding:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  connectContainer:
                     properties:
                       env:
                         items:
@@ -4676,6 +6634,176 @@ spec:
                               type: string
                           type: object
                         type: array
+                    type: object
+                  deployment:
+                    properties:
+                      deploymentStrategy:
+                        enum:
+                        - RollingUpdate
+                        - Recreate
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  headlessService:
+                    properties:
+                      ipFamilies:
+                        items:
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        type: array
+                      ipFamilyPolicy:
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
+                  initContainer:
+                    properties:
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  type: object
+                              type: object
+                          type: object
+                        type: array
+                      securityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              type: string
+                            mountPropagation:
+                              type: string
+                            name:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            recursiveReadOnly:
+                              type: string
+                            subPath:
+                              type: string
+                            subPathExpr:
+                              type: string
+                          type: object
+                        type: array
+                    type: object
+                  jmxSecret:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
                     type: object
                   pod:
                     properties:
@@ -5343,6 +7471,18 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
+                  podSet:
+                    properties:
+                      metadata:
+                        properties:
+                          annotations:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                    type: object
                   serviceAccount:
                     properties:
                       metadata:
@@ -5383,11 +7523,6 @@ spec:
                 type: object
               version:
                 type: string
-              whitelist:
-                type: string
-            required:
-            - consumer
-            - producer
             type: object
           status:
             default:
