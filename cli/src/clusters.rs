@@ -1,5 +1,6 @@
 //! Selects the cluster that a command connects to, and reads the state of the local clusters from their folder.
 
+use std::borrow::Cow;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 
@@ -7,14 +8,14 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_client::{Settings, Tls};
 use ottla_config::Properties;
-use ottla_crds::{CustomResource, Kafka, WorkerResource, resource::Marker};
+use ottla_crds::raw::{Kafka, RawResource, WorkerResource};
+use ottla_crds::{CommonStatus, Condition, Marker, Part, Status};
 use ottla_local::manifests::title;
 use ottla_local::view::Node;
 use ottla_local::{View, folder};
 use ottla_model::tenancy::cluster_of;
 use ottla_plan::binding::ClientListener;
 use ottla_plan::topics::topic_name;
-use serde_json::Value;
 
 use crate::address::{self, Address};
 use crate::login;
@@ -219,15 +220,21 @@ pub(crate) fn process(state: &Path) -> Result<Option<i32>> {
 
 /// A resource of any kind.
 pub(crate) trait Resource {
-    fn name_and_status(&self) -> (&str, &Value);
+    fn name(&self) -> &str;
+
+    fn conditions(&self) -> Cow<'_, [Condition]>;
 
     /// Returns its kind, namespace and name.
     fn title(&self) -> String;
 }
 
-impl<K: Marker> Resource for CustomResource<K> {
-    fn name_and_status(&self) -> (&str, &Value) {
-        (self.name(), &self.status)
+impl<K: Marker> Resource for RawResource<K> {
+    fn name(&self) -> &str {
+        RawResource::name(self)
+    }
+
+    fn conditions(&self) -> Cow<'_, [Condition]> {
+        Cow::Borrowed(self.status.conditions())
     }
 
     fn title(&self) -> String {
@@ -240,8 +247,12 @@ impl Resource for WorkerResource {
         title(self.kind.name(), self.namespace(), self.name())
     }
 
-    fn name_and_status(&self) -> (&str, &Value) {
-        (self.name(), &self.status)
+    fn name(&self) -> &str {
+        WorkerResource::name(self)
+    }
+
+    fn conditions(&self) -> Cow<'_, [Condition]> {
+        Cow::Owned(CommonStatus::decode(&self.status).conditions.unwrap_or_default())
     }
 }
 
@@ -252,17 +263,17 @@ pub(crate) fn place_of(view: &View, resource: &dyn Resource) -> String {
 
 /// Returns the state of a resource in one word, and the escaped reason if it is not ready.
 pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
-    let conditions = conditions(resource);
-    let find = |kind: &str| conditions.iter().find(|one| one["type"] == kind && one["status"] == "True");
+    let conditions = resource.conditions();
+    let find = |kind: &str| conditions.iter().find(|one| one.kind() == kind && one.is_true());
     if find("Ready").is_some() {
         return ("Ready".to_owned(), None);
     }
-    let text = |value: &Value| value.as_str().map(|text| one_line(text).into_owned());
+    let text = |text: &str| one_line(text).into_owned();
     // Topics use Kubernetes' `Ready=False`; others use Strimzi's `NotReady`, which is `Unknown` while they only need time.
-    let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
-    let unready = conditions.iter().find(|one| one["type"] == "NotReady" && one["status"] != "False");
+    let refused = conditions.iter().find(|one| one.kind() == "Ready" && one.status() == "False");
+    let unready = conditions.iter().find(|one| one.kind() == "NotReady" && one.status() != "False");
     match unready.or(refused) {
-        Some(condition) => (text(&condition["reason"]).unwrap_or_default(), text(&condition["message"])),
+        Some(condition) => (text(condition.reason()), condition.message().map(text)),
         None if find("ReconciliationPaused").is_some() => ("Paused".to_owned(), None),
         None if find("Unmanaged").is_some() => ("Unmanaged".to_owned(), None),
         None => ("Pending".to_owned(), None),
@@ -286,15 +297,15 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
 }
 
 fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
-    let warnings = conditions(resource).iter().filter(|condition| condition["type"] == "Warning");
-    let texts = warnings.filter_map(|condition| condition["message"].as_str());
-    texts.map(|text| format!("warning about {}: {}", resource.name_and_status().0, one_line(text))).collect()
+    let conditions = resource.conditions();
+    let warnings = conditions.iter().filter(|condition| condition.kind() == "Warning");
+    let texts = warnings.filter_map(Condition::message);
+    texts.map(|text| format!("warning about {}: {}", resource.name(), one_line(text))).collect()
 }
 
 /// Returns the bootstrap address of each listener of a cluster.
 pub(crate) fn addresses(kafka: &Kafka) -> Vec<String> {
-    let listeners = kafka.status["listeners"].as_array().into_iter().flatten();
-    listeners.filter_map(|listener| listener["bootstrapServers"].as_str().map(str::to_owned)).collect()
+    kafka.status.listeners.iter().flatten().filter_map(|listener| listener.bootstrap_servers.clone()).collect()
 }
 
 /// Returns the name, the addresses and the security of each open listener of a cluster.
@@ -335,10 +346,6 @@ pub(crate) fn node<'v>(view: &'v View, name: &str) -> Result<&'v Node> {
         [] => bail!("there is no node {}: there are {}", one_line(name), names(&Vec::from_iter(&view.nodes))),
         several => bail!("{name} may mean several nodes, so name one of them: {}", names(several)),
     }
-}
-
-fn conditions(resource: &impl Resource) -> &[Value] {
-    resource.name_and_status().1["conditions"].as_array().map_or(&[], Vec::as_slice)
 }
 
 #[cfg(test)]

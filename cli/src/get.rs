@@ -5,9 +5,8 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
-use ottla_crds::Kind;
+use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_local::{View, folder};
-use ottla_model::view::Status;
 use serde_json::{Value, json};
 
 use crate::clusters;
@@ -95,11 +94,9 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         (Format::Name, ..) => documents.iter().for_each(|document| print_line(&one_line(&name(document)))),
         (Format::Wide, ..) => {
             let ready = |document: &Value| {
-                let conditions = &document["status"];
-                let ready = Status::of(conditions).condition("Ready").map(|ready| ready.status().to_owned());
-                ready.unwrap_or_else(|| {
-                    if conditions["conditions"].is_array() { "False".to_owned() } else { String::new() }
-                })
+                let status = CommonStatus::decode(&document["status"]);
+                let ready = status.condition("Ready").map(|ready| ready.status().to_owned());
+                ready.unwrap_or_else(|| if status.conditions.is_some() { "False".to_owned() } else { String::new() })
             };
             let rows = documents.iter().map(|one| [text(&one["metadata"]["namespace"]), name(one), ready(one)]);
             print_line(&table(["NAMESPACE", "NAME", "READY"], rows));

@@ -5,13 +5,13 @@
 use std::path::Path;
 
 use ottla_client::Admin;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka};
-use ottla_local::View;
+use ottla_crds::Marker;
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::{Kafka, RawResource};
+use ottla_local::{View, served_namespace};
 use ottla_model::{names, tenancy, users};
 use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::topic_name;
-use serde_json::Value;
 
 use crate::clusters::{self, readiness};
 use crate::print::{one_line, print_error};
@@ -39,14 +39,12 @@ fn note(text: &str) {
 async fn local(state: &Path, admin: &mut Admin) -> Option<(View, Kafka)> {
     clusters::process(state).ok()??;
     let (view, id) = (clusters::view(state).ok()?, admin.cluster().await.ok()?.id);
-    let kafka = view.kafkas.iter().find(|kafka| kafka.status["clusterId"] == id.as_str())?.clone();
+    let kafka = view.kafkas.iter().find(|kafka| kafka.status.cluster_id.as_deref() == Some(id.as_str()))?.clone();
     Some((view, kafka))
 }
 
-fn belongs_to<K: Marker>(resource: &CustomResource<K>, kafka: &Kafka, operator: &str) -> bool {
-    let section = &kafka.spec["entityOperator"][operator];
-    section.is_object()
-        && tenancy::home_of(resource) == section["watchedNamespace"].as_str().unwrap_or(kafka.namespace())
+fn belongs_to<K: Marker>(resource: &RawResource<K>, kafka: &Kafka, entities: Entities) -> bool {
+    served_namespace(kafka, entities) == Some(tenancy::home_of(resource))
         && resource.label(names::CLUSTER) == Some(kafka.name())
 }
 
@@ -54,7 +52,7 @@ fn topic_owner<'v>(view: &'v View, kafka: &Kafka, topic: &str) -> Option<&'v str
     let tenants = Tenants::of(kafka).unwrap_or_default();
     let mut owners = view.topics.iter().filter(|one| {
         topic_name(one) == topic
-            && belongs_to(one, kafka, "topicOperator")
+            && belongs_to(one, kafka, Entities::Topics)
             && tenancy::tenant_of(one) == tenants.owner_of(topic)
     });
     let is_left_alone = |annotation: Option<&str>| annotation.is_some_and(|value| value.eq_ignore_ascii_case("false"));
@@ -63,26 +61,29 @@ fn topic_owner<'v>(view: &'v View, kafka: &Kafka, topic: &str) -> Option<&'v str
 }
 
 fn user_note(view: &View, kafka: &Kafka, principal: &str) -> Option<String> {
-    let (name, operators) = (users::name_of(principal)?, &kafka.spec["entityOperator"]);
+    let name = users::name_of(principal)?;
     if let Some(user) =
-        view.users.iter().find(|user| tenancy::login_of(user) == name && belongs_to(user, kafka, "userOperator"))
+        view.users.iter().find(|user| tenancy::login_of(user) == name && belongs_to(user, kafka, Entities::Users))
     {
         return (readiness(user).0 != "Paused").then(|| {
             format!("the KafkaUser {name} defines this user, so the operator reverts this change; edit the manifests instead")
         });
     }
-    let super_users = kafka.spec["kafka"]["authorization"]["superUsers"].as_array().into_iter().flatten();
-    let is_spared = super_users.filter_map(Value::as_str).any(|one| users::name_of(one) == Some(name))
+    let authorization = kafka.spec.cluster().authorization.as_ref();
+    let super_users = authorization.and_then(|authorization| authorization.super_users.as_ref());
+    let template = kafka.spec.entity_operator.as_ref().and_then(|operators| operators.template.as_ref());
+    let variables = template.and_then(|template| template.user_operator_container.as_ref()?.env.as_ref());
+    let is_spared = super_users.into_iter().flatten().any(|one| users::name_of(one) == Some(name))
         || name == "ANONYMOUS"
-        || operators["template"].to_string().contains("STRIMZI_IGNORED_USERS_PATTERN");
-    (operators["userOperator"].is_object() && !is_spared).then(|| {
+        || variables.into_iter().flatten().any(|one| one.name.as_deref() == Some(users::IGNORED_USERS));
+    (served_namespace(kafka, Entities::Users).is_some() && !is_spared).then(|| {
         format!("{name} has no KafkaUser, so the operator removes its rules and quotas; define one in the manifests")
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{from_value, json};
+    use serde_json::{Value, from_value, json};
 
     use super::*;
 
@@ -112,5 +113,18 @@ mod tests {
         assert!(user_note(&view, &kafka, "User:bob").unwrap().starts_with("bob has no KafkaUser"));
         assert_eq!(["User:CN=root", "User:*"].map(|principal| user_note(&view, &kafka, principal)), [None, None]);
         assert_eq!((topic_owner(&view, &bare, "A"), user_note(&view, &bare, "User:ann")), (None, None));
+    }
+
+    #[test]
+    fn a_topic_is_owned_in_the_namespace_of_its_cluster_with_either_layout() {
+        let topic = |namespace: &str| {
+            let metadata = json!({"name": namespace, "namespace": namespace, "labels": {names::CLUSTER: "c"}});
+            from_value(json!({"metadata": metadata, "spec": {"topicName": "t"}})).unwrap()
+        };
+        let view = View { topics: vec![topic("other"), topic("own")], ..View::default() };
+        let section = json!({"topicOperator": {"watchedNamespace": "other"}});
+        for spec in [json!({"entityOperator": section}), section] {
+            assert_eq!(topic_owner(&view, &Kafka::new("own", "c", spec), "t"), Some("own"));
+        }
     }
 }

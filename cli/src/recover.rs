@@ -8,8 +8,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::{Condition, Part, Status};
 use ottla_model::names;
-use ottla_model::view::{Meta, Pod, Status};
+use ottla_model::view::{Meta, Pod};
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
 use serde_json::{Value, json};
 
@@ -247,14 +249,13 @@ fn start(kubectl: &Kubectl<'_>, cluster: &str, recovery: &Recovery) -> Result<()
     }
     print_error("starting the cluster");
     let started = wait(|| {
-        let status = &kubectl.get(&[KAFKAS, cluster])?["status"];
-        if status["phase"] == "Rejected" {
-            bail!("{}", text(&status["conditions"][0]["message"]));
+        let status = KafkaStatus::decode(&kubectl.get(&[KAFKAS, cluster])?["status"]);
+        if status.phase() == "Rejected" {
+            bail!("{}", status.conditions().first().and_then(Condition::message).unwrap_or_default());
         }
-        let why = Status::of(status)
-            .condition("NotReady")
-            .map_or("no operator has seen it", |found| found.message().unwrap_or_default());
-        Ok(Status::of(status).condition("Ready").is_none().then(|| why.to_owned()))
+        let why =
+            status.condition("NotReady").map_or("no operator has seen it", |found| found.message().unwrap_or_default());
+        Ok(status.condition("Ready").is_none().then(|| why.to_owned()))
     });
     started.with_context(|| format!("Kafka {cluster} is restored, but not ready; the operator keeps trying"))?;
     print_line(&format!("{cluster} is ready"));

@@ -12,7 +12,11 @@ use clap::Args;
 use ottla_advice::zones::{Estimate, Price, estimate};
 use ottla_advice::{ClusterFacts, Report, inspect_cluster};
 use ottla_client::Settings;
-use ottla_crds::Kafka;
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_crds::raw::Kafka;
+use ottla_crds::shared::ServerStatus;
+use ottla_crds::{Part, Status};
 use ottla_local::View;
 use ottla_observer::{Observation, Observer, conditions, gap, now};
 use serde_json::{Value, json};
@@ -83,11 +87,11 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     for kafka in kafkas.filter(|_| is_running) {
         // The advice quotes the conditions, which quote the manifest.
         let mut kafka = kafka.clone();
-        for condition in kafka.status["conditions"].as_array_mut().into_iter().flatten() {
-            if let Some(Value::String(message)) = condition.get_mut("message") {
-                *message = one_line(message).into_owned();
+        KafkaStatus::edit(kafka.status.json_mut(), |status| {
+            for condition in status.conditions.iter_mut().flatten() {
+                condition.message = condition.message().map(|message| one_line(message).into_owned());
             }
-        }
+        });
         let advice = Advice::new(&observe_local(state, &kafka, true), *zone_price);
         print_line(&format!("\n{}: {advice}", clusters::full_name(&view, &kafka)));
     }
@@ -130,7 +134,7 @@ fn observe_local(state: &Path, kafka: &Kafka, is_running: bool) -> Observation {
     }
     let observed = clusters::operator_connection(state, kafka).and_then(observe);
     let mut observation = observed.unwrap_or_else(|error| unknown(format!("{error:#}")));
-    observation.facts.operator = conditions(&kafka.status);
+    observation.facts.operator = conditions(kafka.status.json());
     observation
 }
 
@@ -138,7 +142,7 @@ fn text(view: &View, is_running: bool) -> String {
     let mut parts = Vec::new();
     let of_run = |word: String| if is_running { word } else { "Stopped".to_owned() };
     let kafkas = view.kafkas.iter().map(|kafka| {
-        let brokers = kafka.status["readyBrokers"].as_str().unwrap_or_default();
+        let brokers = kafka.status.ready_brokers.as_deref().unwrap_or_default();
         let brokers = if is_running { brokers } else { "" };
         [clusters::full_name(view, kafka), of_run(readiness(kafka).0), brokers.to_owned(), addresses(kafka).join(" ")]
     });
@@ -167,18 +171,21 @@ fn text(view: &View, is_running: bool) -> String {
         parts.push(table(["NODE", "ROLES", "STATUS", "SINCE"], nodes));
     }
     if !view.topics.is_empty() {
-        let number = |value: &Value| value.as_i64().map(|number| number.to_string()).unwrap_or_default();
         let topics = view.topics.iter().map(|topic| {
-            let (partitions, replicas) = (number(&topic.spec["partitions"]), number(&topic.spec["replicas"]));
-            [topic.name().to_owned(), partitions, replicas, of_run(readiness(topic).0)]
+            [
+                topic.name().to_owned(),
+                cell(topic.spec.partitions),
+                cell(topic.spec.replicas),
+                of_run(readiness(topic).0),
+            ]
         });
         parts.push(table(["TOPIC", "PARTITIONS", "REPLICAS", "STATUS"], topics));
     }
     if !view.users.is_empty() {
-        let users = view.users.iter().map(|user| {
-            let authentication = user.spec["authentication"]["type"].as_str().unwrap_or_default().to_owned();
-            [user.name().to_owned(), authentication, of_run(readiness(user).0)]
-        });
+        let users = view
+            .users
+            .iter()
+            .map(|user| [user.name().to_owned(), cell(user.spec.authentication_type()), of_run(readiness(user).0)]);
         parts.push(table(["USER", "AUTHENTICATION", "STATUS"], users));
     }
     if !view.accesses.is_empty() {
@@ -187,8 +194,8 @@ fn text(view: &View, is_running: bool) -> String {
     }
     if !view.rebalances.is_empty() {
         let rebalances = view.rebalances.iter().map(|rebalance| {
-            let text = |field: &str| rebalance.status["conditions"][0][field].as_str().unwrap_or_default().to_owned();
-            [rebalance.name().to_owned(), text("type"), text("message")]
+            let state = rebalance.status.conditions().first().cloned().unwrap_or_default();
+            [rebalance.name().to_owned(), cell(state.type_), cell(state.message)]
         });
         parts.push(table(["REBALANCE", "STATE", "MESSAGE"], rebalances));
     }
@@ -200,17 +207,22 @@ fn text(view: &View, is_running: bool) -> String {
 /// Returns the tables of the resources with workers and of their connectors.
 fn connect_tables(view: &View, is_running: bool) -> Vec<String> {
     let of_run = |word: String| if is_running { word } else { "Stopped".to_owned() };
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let workers = view.workers.iter().map(|one| {
-        let runtime = if one.kind.is_mirror() { text(&one.status["runtime"]) } else { "java".to_owned() };
-        [one.name().to_owned(), one.kind.name().to_owned(), runtime, of_run(readiness(one).0), text(&one.status["url"])]
+        let status = MirrorStatus::decode(&one.status);
+        let runtime = if one.kind.is_mirror() { cell(status.runtime) } else { "java".to_owned() };
+        [one.name().to_owned(), one.kind.name().to_owned(), runtime, of_run(readiness(one).0), cell(status.url)]
     });
     let connectors = view.connectors.iter().map(|one| {
-        let live = if is_running { &one.status["connectorStatus"] } else { &Value::Null };
+        let live = json!(one.status.connector_status.as_ref().filter(|_| is_running));
         let tasks = live["tasks"]
             .as_array()
             .map(|tasks| format!("{}/{}", tasks.iter().filter(|task| task["state"] == "RUNNING").count(), tasks.len()));
-        [one.name().to_owned(), text(&live["connector"]["state"]), tasks.unwrap_or_default(), of_run(readiness(one).0)]
+        [
+            one.name().to_owned(),
+            cell(live["connector"]["state"].as_str()),
+            tasks.unwrap_or_default(),
+            of_run(readiness(one).0),
+        ]
     });
     let workers = (!view.workers.is_empty()).then(|| table(["WORKERS", "KIND", "RUNTIME", "STATUS", "URL"], workers));
     let connectors =
@@ -221,13 +233,13 @@ fn connect_tables(view: &View, is_running: bool) -> Vec<String> {
 /// Returns the tables of the bridges and registries, and of the Schemas.
 fn server_tables(view: &View, is_running: bool) -> Vec<String> {
     let of_run = |word: String| if is_running { word } else { "Stopped".to_owned() };
-    let text = |value: &Value| ottla_model::document::plain_text(value).unwrap_or_default();
     let servers = view.servers.iter().map(|one| {
-        [one.name().to_owned(), one.kind.name().to_owned(), of_run(readiness(one).0), text(&one.status["url"])]
+        let url = ServerStatus::decode(&one.status).url;
+        [one.name().to_owned(), one.kind.name().to_owned(), of_run(readiness(one).0), cell(url)]
     });
     let schemas = view.schemas.iter().map(|one| {
-        let [subject, version, id] = ["subject", "version", "id"].map(|field| text(&one.status[field]));
-        [one.name().to_owned(), subject, version, id, of_run(readiness(one).0)]
+        let subject = cell(one.status.subject.as_ref());
+        [one.name().to_owned(), subject, cell(one.status.version), cell(one.status.id), of_run(readiness(one).0)]
     });
     let servers = (!view.servers.is_empty()).then(|| table(["SERVERS", "KIND", "STATUS", "URL"], servers));
     let schemas = (!view.schemas.is_empty()).then(|| table(["SCHEMA", "SUBJECT", "VERSION", "ID", "STATUS"], schemas));
@@ -239,7 +251,7 @@ fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
     let mut problem_reports = Vec::new();
     if is_running {
         let problem = |resource: &dyn Resource, why: Option<String>| {
-            Some(format!("{}: {}{}", resource.name_and_status().0, why?, place_of(view, resource)))
+            Some(format!("{}: {}{}", resource.name(), why?, place_of(view, resource)))
         };
         problem_reports.extend(view.pools.iter().filter_map(|one| problem(one, readiness(one).1)));
         problem_reports.extend(view.topics.iter().filter_map(|one| problem(one, readiness(one).1)));
@@ -263,6 +275,11 @@ pub(crate) fn table<const N: usize>(heads: [&str; N], rows: impl Iterator<Item =
         heads.map(str::to_owned).into(),
         rows.map(|row| row.iter().map(|text| one_line(text).into_owned()).collect()),
     )
+}
+
+/// Formats a field, which is blank if it is absent.
+fn cell(field: Option<impl ToString>) -> String {
+    field.map(|value| value.to_string()).unwrap_or_default()
 }
 
 /// Formats the time since `since` in a single unit.
@@ -291,7 +308,8 @@ mod tests {
                 {"type": "Warning", "status": "True", "message": "no TLS yet"},
             ],
             "listeners": [{"bootstrapServers": "127.0.0.1:9092"}],
-        });
+        })
+        .into();
         let view = View { kafkas: vec![kafka], ..View::default() };
         let expected = "KAFKA       STATUS    BROKERS  ADDRESSES\nmy-cluster  Creating  1/3      127.0.0.1:9092\n\n\
                         warning about my-cluster: no TLS yet";

@@ -1,31 +1,60 @@
-//! The custom resources (Kafka, KafkaTopic, KafkaConnect and the other [`Kind`]s) in all of their API versions:
-//! schemas, CustomResourceDefinitions, and the types that the operator reads them into.
-//!
-//! The meaning of fields is defined in `ottla-plan`. This crate has no Kubernetes client.
-//!
-//! Reading order: `schema/README.md` (the notation) and `schema/*.schema` (all fields), [`schema`], [`notation`],
-//! [`kind`] (the definitions), [`resource`] (the types), [`manifest`] (the files that hold them). `yaml/` is generated from these by `cargo xtask crds`.
+//! Strimzi's and Ottla's custom resources as Rust types, for `kube::Api`. Each has the fields of all its API versions.
 //!
 //! ```
-//! use ottla_crds::{Kafka, Kind};
-//! let kafka = Kafka::new("streams", "my-cluster", serde_json::json!({"kafka": {"listeners": 9092}}));
-//! let document = serde_json::to_value(&kafka).unwrap();
-//! let problems = Kind::Kafka.schema().field("spec").unwrap().check(&document["spec"]);
-//! assert_eq!(problems[0].to_string(), "kafka.listeners must be a list or an object, and is 9092");
+//! use ottla_crds::topic::KafkaTopicSpec;
+//! use ottla_crds::{KafkaTopic, Kind};
+//!
+//! let topic = KafkaTopic::new("orders", KafkaTopicSpec { partitions: Some(0), ..KafkaTopicSpec::default() });
+//! let problems = Kind::KafkaTopic.schema().check(&serde_json::json!({"spec": topic.spec}));
+//! assert_eq!(problems[0].to_string(), "spec.partitions must be a whole number of at least 1, and is 0");
 //! ```
+//!
+//! The types are the only source of the definitions ([`Kind::definition`]), of the [`schema`] that checks manifests, and of
+//! the field reference. [`raw`] reads resources that may be invalid. The meaning of fields is defined in `ottla-plan`, and
+//! this crate has no Kubernetes client. `README.md` has the rules for declaring a field.
 
-pub mod kind;
-pub mod manifest;
-pub mod notation;
-pub mod resource;
+// The doc comment of a field is its description in the definition. tests/explain.rs says which fields need one.
+#![allow(missing_docs)]
+
+pub mod access;
+pub mod bridge;
+pub mod connect;
+pub mod connect_s2i;
+pub mod connector;
+pub mod kafka;
+pub mod mirror_maker;
+pub mod mirror_maker2;
+pub mod node_pool;
+pub mod rebalance;
+pub mod registry;
+pub mod registry_schema;
+pub mod shared;
+pub mod topic;
+pub mod user;
+
+mod definition;
+mod kind;
+mod part;
+pub mod raw;
 pub mod schema;
-pub mod shallow;
-mod workers;
+mod status;
 
-pub use kind::{GROUP, Kind, RELEASE, STORED_VERSION};
-pub use resource::{
-    CustomResource, Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser,
-    SchemaResource,
-};
+pub use access::KafkaAccess;
+pub use bridge::KafkaBridge;
+pub use connect::KafkaConnect;
+pub use connect_s2i::KafkaConnectS2I;
+pub use connector::KafkaConnector;
+pub use definition::RELEASE;
+pub use kafka::Kafka;
+pub use kind::{GROUP, Kind, Marker, STORED_VERSION};
+pub use mirror_maker::KafkaMirrorMaker;
+pub use mirror_maker2::KafkaMirrorMaker2;
+pub use node_pool::KafkaNodePool;
+pub use part::Part;
+pub use rebalance::KafkaRebalance;
+pub use registry::SchemaRegistry;
+pub use registry_schema::SchemaResource;
 pub use schema::{Fault, Leaf, Path, Problem, Schema, Step};
-pub use workers::{ServerResource, WorkerResource};
+pub use status::{CommonStatus, Condition, Status};
+pub use topic::KafkaTopic;
+pub use user::KafkaUser;

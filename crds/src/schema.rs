@@ -1,11 +1,14 @@
 //! The [`Schema`] of a resource, and its three uses: it becomes an OpenAPI schema for the API server, it validates
 //! documents without a server, and tests walk its leaves to prove that the operator silently ignores none of them.
 //!
-//! Schemas are parsed in `notation`. The meaning of values is defined in `ottla-plan`.
+//! Schemas are derived from the Rust types. The meaning of values is defined in `ottla-plan`.
 
 mod check;
+mod decodable;
+pub(crate) mod derive;
 
 use core::fmt;
+use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
@@ -36,8 +39,19 @@ pub enum Schema {
     Loose(Vec<Schema>),
     /// A list.
     List(Box<Schema>),
-    /// An object with these fields, in declaration order.
-    Object(Vec<Field>),
+    /// An object with known fields.
+    Object(Arc<Object>),
+}
+
+/// The schema of a struct.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Object {
+    /// The struct's name. It is unknown for a spec, a status and the value of a required field.
+    pub name: Option<String>,
+    /// The struct's doc comment.
+    pub description: Option<String>,
+    /// The fields, in the order of their declaration.
+    pub fields: Vec<Field>,
 }
 
 /// The minimum and maximum of a number; `None` means unbounded.
@@ -115,6 +129,29 @@ impl Path {
     pub fn contains(&self, other: &Path) -> bool {
         other.0.starts_with(&self.0)
     }
+
+    /// Sets the value at this path, and creates the objects and list elements on the way. They replace values of
+    /// another type.
+    pub fn set(&self, document: &mut Value, value: Value) {
+        let mut place = document;
+        for step in &self.0 {
+            place = match step {
+                Step::Field(name) => {
+                    if !place.is_object() {
+                        *place = json!({});
+                    }
+                    &mut place[name]
+                }
+                Step::Element(index) => {
+                    let mut elements = place.as_array_mut().map(core::mem::take).unwrap_or_default();
+                    elements.resize(elements.len().max(index + 1), Value::Null);
+                    *place = Value::Array(elements);
+                    &mut place[*index]
+                }
+            };
+        }
+        *place = value;
+    }
 }
 
 impl fmt::Display for Path {
@@ -153,7 +190,7 @@ impl Schema {
     /// Returns the schema of a field, if this is an object that has it.
     pub fn field(&self, name: &str) -> Option<&Schema> {
         match self {
-            Schema::Object(fields) => fields.iter().find(|field| field.name == name).map(|field| &field.schema),
+            Schema::Object(object) => object.field(name).map(|field| &field.schema),
             _ => None,
         }
     }
@@ -167,7 +204,7 @@ impl Schema {
             Schema::Whole(bounds) => bounds.to_open_api("integer"),
             Schema::Number(bounds) => bounds.to_open_api("number"),
             Schema::Flag => json!({"type": "boolean"}),
-            Schema::Object(fields) if 0 < levels => render_object(fields, is_described, levels),
+            Schema::Object(object) if 0 < levels => render_object(&object.fields, is_described, levels),
             Schema::Object(_) | Schema::PlainMap | Schema::Free => {
                 json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
             }
@@ -180,8 +217,8 @@ impl Schema {
     fn outline(&self, depth: usize, text: &mut String) {
         match self {
             Schema::List(item) => item.outline(depth, text),
-            Schema::Object(fields) if depth <= OUTLINE_DEPTH_MAX => {
-                for field in fields {
+            Schema::Object(object) if depth <= OUTLINE_DEPTH_MAX => {
+                for field in &object.fields {
                     let required = if field.required { " -required-" } else { "" };
                     let about = field.description.as_ref().map_or_else(String::new, |about| format!(": {about}"));
                     let indent = "  ".repeat(depth);
@@ -230,10 +267,17 @@ impl Schema {
             Schema::Any => leaf(vec![json!("7"), json!("8")]),
             Schema::Loose(shapes) => shapes.iter().for_each(|shape| shape.leaves_at(path, leaves)),
             Schema::List(item) => item.leaves_at(&path.element(0), leaves),
-            Schema::Object(fields) => {
-                fields.iter().for_each(|field| field.schema.leaves_at(&path.field(&field.name), leaves));
+            Schema::Object(object) => {
+                object.fields.iter().for_each(|field| field.schema.leaves_at(&path.field(&field.name), leaves));
             }
         }
+    }
+}
+
+impl Object {
+    /// Returns a field.
+    pub fn field(&self, name: &str) -> Option<&Field> {
+        self.fields.iter().find(|field| field.name == name)
     }
 }
 
@@ -318,94 +362,4 @@ fn matches(expression: &str, text: &str) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn sample() -> Schema {
-        crate::notation::parse(&[
-            "kind Sample\n  spec object\n    replicas! int 1..5\n    name /^[a-z]+$/\n    type a | b\n    labels map\n    list [object]\n      on bool\n    either loose [string] Either\n\nshape Either\n  left int",
-        ])
-        .expect("the notation is right")
-        .remove("Sample")
-        .expect("it is defined")
-    }
-
-    fn check(document: &Value) -> String {
-        sample().check(document).iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
-    }
-
-    #[test]
-    fn a_valid_document_has_no_problem() {
-        let spec = json!({"replicas": 3, "name": "abc", "type": "a", "labels": {"a": 1}, "list": [{"on": true}], "either": {"left": 3}});
-        assert_eq!(check(&json!({"spec": spec})), "");
-        assert_eq!(check(&json!({"spec": {"replicas": 3, "either": ["a"], "name": null}})), "");
-    }
-
-    #[test]
-    fn a_problem_names_its_path_and_the_allowed_values() {
-        assert_eq!(
-            check(&json!({"spec": {"replicas": 9}})),
-            "spec.replicas must be a whole number from 1 to 5, and is 9"
-        );
-        assert_eq!(check(&json!({"spec": {}})), "spec.replicas is missing");
-        assert_eq!(
-            check(&json!({"spec": {"replicas": 1, "list": [{"on": "yes", "of": 1}]}})),
-            "spec.list[0].of is not a field of this resource; spec.list[0].on must be true or false, and is \"yes\""
-        );
-        assert_eq!(
-            check(&json!({"spec": {"replicas": 1, "lables": {}, "Nam": 1, "size": 1}})),
-            "spec.Nam is not a field of this resource: did you mean name?; \
-             spec.lables is not a field of this resource: did you mean labels?; \
-             spec.size is not a field of this resource"
-        );
-        assert_eq!(
-            check(&json!({"spec": {"replicas": 1, "either": {"left": "x"}, "labels": {"a.b": {}}}})),
-            "spec.either.left must be a whole number, and is \"x\"; spec.labels[\"a.b\"] must be a plain value, and is an object"
-        );
-        assert_eq!(
-            check(&json!({"spec": {"replicas": 1, "either": 7}})),
-            "spec.either must be a list or an object, and is 7"
-        );
-    }
-
-    #[test]
-    fn what_the_api_server_does_not_check_is_described_in_words() {
-        let schema = sample().to_open_api();
-        let described = &schema["properties"]["spec"]["properties"]["either"]["description"];
-        assert_eq!(described, "\n\nFields of each element of a list:\n\n\nFields of an object:\n  left <integer>\n");
-    }
-
-    #[test]
-    fn only_the_operator_checks_below_the_first_level_of_a_shallow_field() {
-        let text = "kind K\n  a shallow object\n    b! int\n    c [object]\n      d int";
-        let schema = crate::notation::parse(&[text]).unwrap().remove("K").unwrap();
-        let kept = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
-        let fields = json!({"b": {"type": "integer"}, "c": {"type": "array", "items": kept}});
-        assert_eq!(
-            schema.to_open_api()["properties"]["a"],
-            json!({"type": "object", "properties": fields, "required": ["b"]})
-        );
-        let problems = schema.check(&json!({"a": {"b": 1, "c": [{"d": "x"}]}}));
-        assert_eq!(problems[0].to_string(), "a.c[0].d must be a whole number, and is \"x\"");
-    }
-
-    #[test]
-    fn every_leaf_has_a_sample_that_its_schema_allows() {
-        for leaf in sample().leaves() {
-            assert!(!leaf.samples.is_empty(), "{}", leaf.path);
-        }
-        let paths: Vec<String> = sample().leaves().iter().map(|leaf| leaf.path.to_string()).collect();
-        assert_eq!(
-            paths,
-            [
-                "spec.replicas",
-                "spec.name",
-                "spec.type",
-                "spec.labels",
-                "spec.list[0].on",
-                "spec.either[0]",
-                "spec.either.left"
-            ]
-        );
-    }
-}
+mod tests;

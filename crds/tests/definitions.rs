@@ -1,4 +1,4 @@
-//! The committed YAML matches the schema files, and an API server can accept it.
+//! The committed YAML matches the types, and an API server can accept it.
 
 use ottla_crds::{Kind, Schema};
 use serde_json::Value;

@@ -34,8 +34,8 @@ fn undescribed(schema: &Schema, path: &str, found: &mut Vec<String>) {
     match schema {
         Schema::List(item) => undescribed(item, path, found),
         Schema::Loose(shapes) => shapes.iter().for_each(|shape| undescribed(shape, path, found)),
-        Schema::Object(fields) => {
-            for field in fields {
+        Schema::Object(object) => {
+            for field in &object.fields {
                 let path = format!("{path}.{}", field.name);
                 match field.description.as_deref() {
                     None => found.push(path),
@@ -54,5 +54,5 @@ fn every_field_is_described() {
     for kind in Kind::ALL {
         undescribed(kind.schema(), kind.name(), &mut found);
     }
-    assert!(found.is_empty(), "describe these fields in crds/schema: {found:#?}");
+    assert!(found.is_empty(), "give these fields a doc comment: {found:#?}");
 }

@@ -1,4 +1,4 @@
-# Generated from crds/schema by `cargo xtask crds`; do not edit.
+# Generated from crds/src by `cargo xtask crds`; do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -4,7 +4,8 @@ use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, bail, ensure};
 use ottla_connect_plan::adoption::{Candidate, KINDS, kafka_of};
-use ottla_crds::{Kafka, KafkaConnector, KafkaNodePool, Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, KafkaConnector, KafkaNodePool, WorkerResource};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::adoption::{self, ADOPT, Change, Preview};

@@ -1,8 +1,8 @@
 //! `ottla status --kubernetes`: lists the Kafka resources with their releases and pending upgrades.
 
 use anyhow::{Context, Result};
-use ottla_crds::Kafka;
-use ottla_model::view::{Condition, Status};
+use ottla_crds::raw::Kafka;
+use ottla_crds::{Condition, Status};
 use ottla_plan::rules::upgrade;
 use serde_json::{Value, json};
 
@@ -25,8 +25,9 @@ pub(super) fn run(namespace: Option<&str>, output: Output) -> Result<()> {
 
 fn row(kafka: &Kafka) -> Value {
     let (status, (state, trouble)) = (&kafka.status, readiness(kafka));
-    let pending = Status::of(status).condition(upgrade::PENDING);
+    let pending = status.condition(upgrade::PENDING);
     let messages = Vec::from_iter(trouble.as_deref().into_iter().chain(pending.and_then(Condition::message)));
-    let (brokers, upgrade) = (&status["readyBrokers"], pending.map(Condition::reason));
-    json!([kafka.namespace(), kafka.name(), state, brokers, status["release"], upgrade, messages.join("; ")])
+    let brokers = &status.ready_brokers;
+    let upgrade = pending.map(Condition::reason);
+    json!([kafka.namespace(), kafka.name(), state, brokers, status.release, upgrade, messages.join("; ")])
 }

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-use ottla_crds::WorkerResource;
+use ottla_crds::Part;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::shared::ServerStatus;
 use ottla_local::{View, folder};
 use ottla_model::hibernation::{HIBERNATED, HIBERNATING, WAKING};
 use ottla_plan::topics::topic_name;
@@ -192,7 +194,7 @@ impl Reporter {
         }
         for workers in hosts(view).filter(|workers| readiness(*workers).0 == "Ready") {
             print_line(&format!("{} is ready after {seconds:.1} s", workers.name()));
-            workers.status["url"].as_str().into_iter().for_each(|url| print_line(&format!("  {url}")));
+            ServerStatus::decode(&workers.status).url.into_iter().for_each(|url| print_line(&format!("  {url}")));
         }
         let warnings = clusters::warnings(view);
         let number = warnings.len() + view.complaints.len();
@@ -260,7 +262,7 @@ fn failures(view: &View) -> Vec<String> {
     let all = states(view).chain(hosts(view).map(state)).chain(hosted(view));
     let unready = all.filter(|(_, (word, _))| is_settled(word)).filter_map(|(resource, (word, why))| {
         let why = why?;
-        Some(format!("{} is not ready ({word}): {why}{}", resource.name_and_status().0, place_of(view, resource)))
+        Some(format!("{} is not ready ({word}): {why}{}", resource.name(), place_of(view, resource)))
     });
     unready.chain(view.complaints.iter().map(|complaint| one_line(complaint).into_owned())).collect()
 }

@@ -30,7 +30,7 @@ fn with_topic(spec: &str) -> Shell {
 fn the_examples_run_and_the_objects_can_be_read_again() {
     let shell = with_topic("partitions: 3");
     run_examples(&shell, "check");
-    let objects = ottla_crds::manifest::documents(&shell.run("ottla check --objects -f kafka.yaml")).unwrap();
+    let objects = ottla_yaml::values(&shell.run("ottla check --objects -f kafka.yaml")).unwrap();
     let set = objects.iter().find(|object| object["kind"] == "StatefulSet").unwrap();
     assert_eq!(set["spec"]["template"]["metadata"]["annotations"]["audited"], "yes");
     assert!(!shell.folder.path().join(".ottla").exists());

@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use ottla_advice::zones::Price;
 use ottla_client::{Admin, Settings};
+use ottla_crds::Part;
+use ottla_crds::kafka::KafkaStatus;
 use ottla_http::StatusCode;
 use ottla_model::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
 use ottla_search::MaskRule;
@@ -158,9 +160,9 @@ impl Cluster {
     /// Returns why no broker answers, if the cluster hibernates or is waking. It names nothing, because the brokers cannot
     /// be asked for a visitor's rights meanwhile.
     pub fn hibernation(&self) -> Option<Problem> {
-        let status = self.platform()?.facts().kafka.as_ref()?.status();
+        let status = KafkaStatus::decode(&self.platform()?.facts().kafka.as_ref()?.status());
         let wake = || format!("To wake it, remove the annotation `{HIBERNATE}` from its Kafka resource.");
-        let (answer, remedy) = match status["phase"].as_str()? {
+        let (answer, remedy) = match status.phase() {
             HIBERNATING | HIBERNATED => ("The cluster is hibernating.", wake()),
             WAKING => ("The cluster is waking from hibernation.", "Wait until its brokers have started.".to_owned()),
             _ => return None,

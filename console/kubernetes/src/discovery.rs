@@ -6,10 +6,15 @@ use ottla_config::Properties;
 use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::validate::Address;
 use ottla_console_cluster::kubernetes::{Kind, Resource, Scope};
+use ottla_crds::Part;
+use ottla_crds::connect::KafkaConnectSpec;
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::mirror_maker2::KafkaMirrorMaker2Spec;
+use ottla_crds::registry::SchemaRegistrySpec;
+use ottla_crds::shared::WorkerStatus;
 use ottla_model::console::Publication;
 use ottla_model::names;
 use ottla_vocabulary::NodeId;
-use serde_json::Value;
 
 /// The kinds whose changes can change the result of [`discover`].
 pub(crate) const KINDS: [Kind; 4] = [Kind::Kafka, Kind::KafkaConnect, Kind::KafkaMirrorMaker2, Kind::SchemaRegistry];
@@ -62,8 +67,10 @@ pub(crate) fn discover(
         // A registry decides how messages are decoded, so one of another namespace cannot volunteer.
         let registries =
             registries.into_iter().filter(|one| one.namespace == kafka.namespace && published(one).is_some());
-        let registry = registries
-            .min_by_key(|one| (one.spec()["topic"].as_str().is_some_and(|topic| topic != "_schemas"), &one.name));
+        let registry = registries.min_by_key(|one| {
+            let topic = SchemaRegistrySpec::decode(&one.spec()).topic;
+            (topic.is_some_and(|topic| topic != "_schemas"), &one.name)
+        });
         let scope = Scope {
             namespace: kafka.namespace.clone(),
             name: kafka.name.clone(),
@@ -93,9 +100,8 @@ pub(crate) fn discover(
 
 /// Returns the addresses by which clients may name a cluster.
 fn address_of(kafka: &Resource) -> Address {
-    let status = kafka.status();
-    let listeners =
-        status["listeners"].as_array().into_iter().flatten().filter_map(|one| one["bootstrapServers"].as_str());
+    let status = KafkaStatus::decode(&kafka.status());
+    let listeners = status.listeners.iter().flatten().filter_map(|one| one.bootstrap_servers.as_deref());
     Address::new(&listeners.chain([bootstrap_of(&kafka.name).as_str()]).collect::<Vec<_>>().join(","), &kafka.namespace)
 }
 
@@ -106,17 +112,21 @@ fn bootstrap_of(kafka: &str) -> String {
 /// Returns the address of the cluster in which a registry, a Connect cluster or a mirror keeps its data.
 fn storage_of(resource: &Resource) -> Address {
     let spec = resource.spec();
-    let mut clusters = spec["clusters"].as_array().into_iter().flatten();
-    let aliased = clusters.find(|one| one["alias"] == spec["connectCluster"]).unwrap_or(&Value::Null);
-    let given = [&spec, &spec["target"], aliased].into_iter().find_map(|part| part["bootstrapServers"].as_str());
-    let labelled = resource.cluster.as_deref().filter(|_| resource.kind == Kind::SchemaRegistry).map(bootstrap_of);
-    Address::new(given.or(labelled.as_deref()).unwrap_or_default(), &resource.namespace)
+    let labelled = || resource.cluster.as_deref().map(bootstrap_of);
+    let servers = match resource.kind {
+        Kind::SchemaRegistry => SchemaRegistrySpec::decode(&spec).bootstrap_servers.or_else(labelled),
+        Kind::KafkaMirrorMaker2 => {
+            KafkaMirrorMaker2Spec::decode(&spec).target_cluster().and_then(|target| target.bootstrap_servers.clone())
+        }
+        _ => KafkaConnectSpec::decode(&spec).bootstrap_servers,
+    };
+    Address::new(&servers.unwrap_or_default(), &resource.namespace)
 }
 
 fn add_workers(properties: &mut Properties, workers: &[&Resource], scope: &Scope) {
     let mut listed = Vec::new();
     for one in workers {
-        let Some(reported) = one.status()["url"].as_str().map(str::to_owned) else { continue };
+        let Some(reported) = WorkerStatus::decode(&one.status()).url else { continue };
         // Somebody who may write a status must not choose the addresses that the console calls.
         let service = Names { kind: one.kind, resource: &one.name }.api_service();
         let url = if scope.is_on_kubernetes {
@@ -135,7 +145,7 @@ fn add_workers(properties: &mut Properties, workers: &[&Resource], scope: &Scope
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

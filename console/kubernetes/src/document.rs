@@ -3,7 +3,7 @@
 
 use kube::api::{ApiResource, GroupVersionKind, ObjectMeta};
 use ottla_crds::Kind;
-use ottla_crds::shallow::Content;
+use ottla_crds::raw::shallow::Content;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 

@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use ottla_console_cluster::kubernetes::{Item, Owner};
-use ottla_crds::{Kafka, Kind};
+use ottla_crds::Kind;
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::Kafka;
 use ottla_http_plan::RegistryApi;
-use ottla_local::{View, folder};
+use ottla_local::{View, folder, served_namespace};
 use ottla_model::console::Publication;
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
@@ -146,17 +148,37 @@ fn publication(kafka: &Kafka, world: &World) -> Option<Publication> {
     let nodes = configs.filter_map(|(_, config)| {
         serde_json::from_str::<BTreeMap<String, i32>>(Meta::of(config).annotation(names::NODE_IDS)?).ok()
     });
-    let served = |controller: &str| {
-        let sections = [&kafka.spec["entityOperator"][controller], &kafka.spec[controller]];
-        sections.iter().any(|section| section.is_object()).then(|| kafka.namespace().to_owned())
-    };
     Some(Publication {
         uid: kafka.metadata.uid.clone()?,
         properties,
         nodes: nodes.flatten().collect(),
-        topics_namespace: served("topicOperator"),
-        users_namespace: served("userOperator"),
-        tenants: Tenants::of(kafka).unwrap_or_default().prefixes(),
-        is_guarded: kafka.spec["kafka"]["authorization"].is_object(),
+        ..specified(kafka)
     })
+}
+
+/// Returns the part of a publication that follows from the spec.
+fn specified(kafka: &Kafka) -> Publication {
+    Publication {
+        topics_namespace: served_namespace(kafka, Entities::Topics).map(str::to_owned),
+        users_namespace: served_namespace(kafka, Entities::Users).map(str::to_owned),
+        tenants: Tenants::of(kafka).unwrap_or_default().prefixes(),
+        is_guarded: kafka.spec.cluster().authorization.is_some(),
+        ..Publication::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_own_namespace_is_served_and_only_topics_have_an_old_layout() {
+        let watched = json!({"watchedNamespace": "other"});
+        let sections = json!({"topicOperator": watched, "userOperator": watched});
+        for (spec, users) in [(json!({"entityOperator": sections}), Some("own")), (sections, None)] {
+            let published = specified(&Kafka::new("own", "shop", spec));
+            assert_eq!(published.topics_namespace.as_deref(), Some("own"));
+            assert_eq!(published.users_namespace.as_deref(), users);
+        }
+    }
 }

@@ -2,16 +2,16 @@
 
 use ottla_advice::Seen;
 use ottla_advice::cluster::{Condition, Progress};
-use ottla_model::condition::STALLED;
-use ottla_model::view::Status;
+use ottla_crds::{CommonStatus, Part, Status};
+use ottla_model::condition::{STALLED, since};
 use serde_json::Value;
 
 use crate::seen;
 
 /// Returns the conditions that say that the operator has not finished.
 pub fn conditions(status: &Value) -> Vec<Seen<Condition>> {
-    let status = Status::of(status);
-    let unfinished = status.conditions().filter(|one| one.is_true()).filter_map(|one| {
+    let status = CommonStatus::decode(status);
+    let unfinished = status.conditions().iter().filter(|one| one.is_true()).filter_map(|one| {
         let progress = match one.kind() {
             "NotReady" if status.holds(STALLED) => Progress::Blocked,
             "RestartPending" if one.reason() == "Settling" => Progress::Working,
@@ -22,7 +22,7 @@ pub fn conditions(status: &Value) -> Vec<Seen<Condition>> {
             _ => return None,
         };
         let [kind, reason, message] = [one.kind(), one.reason(), one.message().unwrap_or_default()].map(str::to_owned);
-        Some(seen(Condition { kind, reason, message, progress, since: one.since() }))
+        Some(seen(Condition { kind, reason, message, progress, since: since(one) }))
     });
     unfinished.collect()
 }

@@ -19,6 +19,8 @@ use ottla_client::admin::configs::ResourceType as Configured;
 use ottla_client::authorization::{PatternType, Permission, Resource, ResourceType};
 use ottla_client::{Admin, ErrorCode};
 use ottla_console_cluster::{Call, Operation, Preview, Problem, Refusal, Reply, Severity, Tried, Verb, View};
+use ottla_crds::Part;
+use ottla_crds::kafka::KafkaSpec;
 use ottla_vocabulary::Principal;
 use serde::Serialize;
 use ts_rs::TS;
@@ -205,11 +207,12 @@ async fn read_rules(call: &Call, admin: &mut Admin) -> Result<Option<Authorizer>
         authorizer.foreign_class = class.filter(|class| !class.ends_with(".StandardAuthorizer"));
     }
     if let Some(kafka) = call.cluster.platform().and_then(|platform| platform.facts().kafka.clone()) {
-        let spec = &kafka.spec()["kafka"];
-        let names = spec["authorization"]["superUsers"].as_array().into_iter().flatten();
-        authorizer.super_users = names.filter_map(|name| Some(Principal::new("User", name.as_str()?))).collect();
-        let value = &spec["config"][ALLOW_EVERYONE];
-        let is_set = *value == true || value.as_str().is_some_and(|text| text.trim().eq_ignore_ascii_case("true"));
+        let spec = KafkaSpec::decode(&kafka.spec());
+        let names = spec.cluster().authorization.iter().flat_map(|one| one.super_users.iter().flatten());
+        authorizer.super_users = names.map(|name| Principal::new("User", name.as_str())).collect();
+        let is_set = spec.cluster().setting(ALLOW_EVERYONE).is_some_and(|value| {
+            *value == true || value.as_str().is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
+        });
         authorizer.allows_unmentioned = authorizer.allows_unmentioned.or(Some(is_set));
     }
     Ok(Some(authorizer))

@@ -86,7 +86,7 @@ impl Schema {
                 }
             }
             (Schema::List(_), _) => wrong("a list".into()),
-            (Schema::Object(fields), value) => check_object(fields, path, value, problems),
+            (Schema::Object(object), value) => check_object(&object.fields, path, value, problems),
         }
     }
 }

@@ -10,7 +10,7 @@ use ottla_balance::{Request, Step};
 use ottla_balancing::automatic::{self, Outcome, Purpose};
 use ottla_balancing::{Cluster, Entries, Event, Gauges, Inputs, Memory, Observed, Pass, Update};
 use ottla_client::Admin;
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_model::Object;
 use ottla_model::names::Keys;
 use ottla_model::view::Meta;
@@ -370,7 +370,7 @@ async fn write_update<S: Store>(store: &mut S, resource: &KafkaRebalance, update
             break;
         }
     }
-    if status != resource.status {
+    if status != *resource.status.json() {
         store.write(Write::Status(resource, &status)).await?;
     }
     if !update.answered.is_empty() {
@@ -395,7 +395,7 @@ fn millis(count: i64) -> Duration {
 mod tests {
     use std::convert::Infallible;
 
-    use ottla_crds::Kafka;
+    use ottla_crds::raw::Kafka;
     use serde_json::json;
 
     use super::*;

@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures::future::{join, select_ok};
 use ottla_connect_plan::connector::{self, Context, Outcome, Pass, Report};
 use ottla_connect_plan::model::Connector;
-use ottla_crds::KafkaConnector;
+use ottla_crds::raw::KafkaConnector;
 use ottla_vocabulary::Timestamp;
 use tokio::net::TcpStream;
 use tokio::time::timeout;

@@ -12,7 +12,7 @@
 //! use std::sync::Arc;
 //! use ottla_administration::topics::{self, Task};
 //!
-//! let orders = ottla_crds::KafkaTopic::new("streams", "orders", serde_json::json!({"partitions": 3}));
+//! let orders = ottla_crds::raw::KafkaTopic::new("streams", "orders", serde_json::json!({"partitions": 3}));
 //! let mut open = vec![Task { resource: Arc::new(orders), siblings: Vec::new() }];
 //! let mut settled = Vec::new();
 //! let mut admin = ottla_administration::connect(&access).await?;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hyper::Method;
-use ottla_crds::SchemaResource;
+use ottla_crds::raw::SchemaResource;
+use ottla_crds::{CommonStatus, Part, Status};
 use ottla_http::Peers;
 use ottla_http_plan::RegistryApi;
 use ottla_http_plan::schema::{Call, OUT_OF_TURN, Pass, REFUSED, REGISTRY_NOT_READY, subject_of};
-use ottla_model::view::Status;
 use ottla_plan::World;
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::{Value, json};
@@ -47,7 +47,8 @@ pub async fn reconcile(
             };
         }
         // A reference of a refused Schema may have been registered after it.
-        let has_progressed = open.iter().any(|&index| Status::of(&statuses[index]).condition("Ready").is_some());
+        let has_progressed =
+            open.iter().any(|&index| CommonStatus::decode(&statuses[index]).condition("Ready").is_some());
         open.retain(|&index| [REFUSED, OUT_OF_TURN].iter().any(|reason| has_reason(&statuses[index], reason)));
         if open.is_empty() || !has_progressed {
             break;
@@ -67,7 +68,7 @@ pub fn lacks_config_map(status: &Value) -> bool {
 }
 
 fn has_reason(status: &Value, reason: &str) -> bool {
-    Status::of(status).condition("NotReady").is_some_and(|unready| unready.reason() == reason)
+    CommonStatus::decode(status).condition("NotReady").is_some_and(|unready| unready.reason() == reason)
 }
 
 /// Makes the calls of one pass. A registry that does not respond is not asked again, so that it costs only one timeout.

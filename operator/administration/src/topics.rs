@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_client::{Admin, ClientError};
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
 use ottla_model::tenancy::tenant_of;
 use ottla_plan::model::TopicController;
 use ottla_plan::topics::tenant::plan_served_topic;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use futures::{StreamExt, stream};
 use ottla_client::{Admin, ClientError};
-use ottla_crds::KafkaUser;
+use ottla_crds::raw::KafkaUser;
 use ottla_model::Object;
 use ottla_model::tenancy::{login_of, qualify, split};
 use ottla_plan::Settings;

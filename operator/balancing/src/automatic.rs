@@ -16,7 +16,7 @@ mod resources;
 mod tests;
 
 use ottla_balance::{BrokerState, DirectoryState, Progress, Request, World};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_plan::upkeep::Upkeep;
 use ottla_vocabulary::{NodeId, Timestamp};
 

@@ -2,7 +2,8 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use ottla_balance::{Request, World};
-use ottla_crds::{Kafka, KafkaRebalance, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, KafkaRebalance};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::cruise_control::{self, Balancing};
 use ottla_plan::upkeep::{self, Upkeep};

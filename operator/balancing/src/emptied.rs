@@ -4,7 +4,7 @@
 //! also keep healing and later rebalances away, and nothing would say when to lift it.
 
 use ottla_balance::{BrokerState, Mode, World};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_plan::cruise_control::Emptied;
 use ottla_vocabulary::NodeId;
 

@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 
 use ottla_balance::{BrokerLoad, BrokerState, Bytes, Mode, Plan, Provision, Report, Request, Wait, World};
-use ottla_crds::{KafkaRebalance, Kind};
+use ottla_crds::raw::KafkaRebalance;
+use ottla_crds::rebalance::KafkaRebalanceStatus;
+use ottla_crds::shared::FreeObject;
+use ottla_crds::{Kind, Status};
 use ottla_model::{Object, ObjectKind, fingerprint, names};
 use ottla_plan::validate;
 use ottla_vocabulary::Timestamp;
@@ -19,8 +22,7 @@ const MINUTES_LEFT: &str = "estimatedTimeToCompletionInMinutes";
 const PERCENT_DONE: &str = "completedByteMovementPercentage";
 const EXECUTOR: &str = "executorState.json";
 
-/// The fields of the status that name the ConfigMap.
-pub(crate) const PROGRESS_FIELD: &str = "rebalanceProgressConfigMap";
+/// The entry of `optimizationResult` that names the ConfigMap.
 const LOAD_FIELD: &str = "afterBeforeLoadConfigMap";
 
 /// Cruise Control's MB and KB.
@@ -78,17 +80,21 @@ pub fn config_map_names(resource: &KafkaRebalance) -> Vec<String> {
     // A name has at most 253 characters, and no dot before a dash.
     let stem = name.get(..220).unwrap_or(name).trim_end_matches('.');
     let spare = format!("{stem}-rebalance-{}", &fingerprint::of_text(name)[24..]);
-    let has_spare = resource.status["progress"][PROGRESS_FIELD] == spare.as_str();
+    let progress = resource.status.progress.as_ref();
+    let has_spare = progress.and_then(|progress| progress.rebalance_progress_config_map.as_ref()) == Some(&spare);
     if has_spare { vec![spare] } else { vec![name.to_owned(), spare] }
 }
 
 /// Makes a status refer to the ConfigMap of this name, wherever it refers to one.
 pub fn refer_to_config_map(status: &mut Value, name: &str) {
-    for (section, field) in [("progress", PROGRESS_FIELD), ("optimizationResult", LOAD_FIELD)] {
-        if let Some(value) = status.get_mut(section).and_then(|section| section.get_mut(field)) {
-            *value = json!(name);
+    KafkaRebalanceStatus::edit(status, |status| {
+        if let Some(named) = status.progress.as_mut().and_then(|one| one.rebalance_progress_config_map.as_mut()) {
+            name.clone_into(named);
         }
-    }
+        if let Some(named) = status.optimization_result.as_mut().and_then(|result| result.get_mut(LOAD_FIELD)) {
+            *named = json!(name);
+        }
+    });
 }
 
 /// Renders the ConfigMap of a KafkaRebalance, given the present one of that name and the entries to set and to remove.
@@ -169,9 +175,9 @@ pub(crate) fn optimization_result(name: &str, report: &Report, request: &Request
 }
 
 /// Returns the bytes that the approval of an `optimizationResult` covers.
-pub(crate) fn budget(result: &Value) -> u64 {
+pub(crate) fn budget(result: Option<&FreeObject>) -> u64 {
     // The bound keeps the arithmetic from overflowing, whatever is in the status.
-    let bytes = |field: &str| result[field].as_u64().unwrap_or(0).min(1 << 40) * MEBIBYTE;
+    let bytes = |field: &str| result.and_then(|all| all.get(field)?.as_u64()).unwrap_or(0).min(1 << 40) * MEBIBYTE;
     Report { bytes: bytes("dataToMoveMB"), directory_bytes: bytes("intraBrokerDataToMoveMB"), ..Report::default() }
         .budget()
 }

@@ -170,5 +170,5 @@ fn begin(rebalance: &Rebalance<'_>, jobs: &mut Jobs, inputs: &Inputs<'_>) -> Job
 /// Returns how many bytes the approval of a rebalance covers. An automatic approval covers every later proposal too.
 pub(crate) fn budget(rebalance: &Rebalance<'_>) -> Option<u64> {
     let resource = rebalance.resource;
-    (!is_auto_approved(resource)).then(|| figures::budget(&resource.status["optimizationResult"]))
+    (!is_auto_approved(resource)).then(|| figures::budget(resource.status.optimization_result.as_ref()))
 }

@@ -1,7 +1,9 @@
 //! One pass over a cluster: advance the job, decide the status of each KafkaRebalance, and assess the balance.
 
 use ottla_balance::{Signals, Status, Step, World};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::Part;
+use ottla_crds::raw::KafkaRebalance;
+use ottla_crds::rebalance::KafkaRebalanceStatus;
 use ottla_model::names::Keys;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -95,14 +97,14 @@ pub fn plan_pass(inputs: &Inputs<'_>, memory: &mut Memory) -> Pass {
         if advance.as_ref().is_some_and(|advance| advance.job.session == rebalance.session()) {
             update.events.append(&mut move_events);
         }
-        match State::in_status(&update.status) {
+        match State::in_status(&KafkaRebalanceStatus::decode(&update.status)) {
             Some((State::ProposalReady, _)) => proposals += 1,
             Some((State::Rebalancing, condition)) if condition.reason() == "ClusterUnavailable" => {
                 waiting = Some("cluster_unavailable");
             }
             _ => {}
         }
-        let is_changed = update.status != rebalance.resource.status || !update.answered.is_empty();
+        let is_changed = update.status != *rebalance.resource.status.json() || !update.answered.is_empty();
         pass.has_more |= is_changed;
         if is_changed || !update.events.is_empty() || (update.config_map.is_some() && is_progress_due) {
             pass.updates.push(update);

@@ -1,12 +1,13 @@
 //! The next status of one KafkaRebalance, given what it asks for and what has become of its job.
 
 use ottla_balance::{Bytes, Mode, Obstacle, Plan, Status, Wait, World, plan, plan_after};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
+use ottla_crds::rebalance::{KafkaRebalanceStatus, RebalanceProgress};
+use ottla_crds::{Condition, Part, Status as _};
 use ottla_model::finding::{Finding, Reason, Subject};
-use ottla_model::view::Condition;
 use ottla_model::{condition, fingerprint, names};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::job::{self, Advance, Job};
 use crate::memory::Jobs;
@@ -38,7 +39,7 @@ struct Next {
     reason: String,
     message: String,
     /// The fields of a new proposal. Otherwise those in the status stay, or go if the state has no proposal.
-    proposal: Option<Value>,
+    proposal: Option<KafkaRebalanceStatus>,
     /// The entries that change in the ConfigMap.
     entries: Entries,
     /// The warnings about the job, as reasons and messages.
@@ -70,7 +71,7 @@ impl<'a> Rebalance<'a> {
             None => (None, None),
         };
         // The label may have changed, the cluster may have been created anew, or the proposal may be Cruise Control's.
-        let is_foreign = !resource.status["sessionId"].as_str().is_some_and(|id| id.starts_with(&stamp(cluster)));
+        let is_foreign = !resource.status.session_id.as_deref().is_some_and(|id| id.starts_with(&stamp(cluster)));
         let is_approved = matches!(intent, Intent::Approve | Intent::Run);
         let has_proposal = is_approved || intent == Intent::Keep(State::ProposalReady);
         if (has_proposal && is_foreign) || (is_approved && matches!(spec, Some(Err(_)))) {
@@ -90,7 +91,7 @@ impl<'a> Rebalance<'a> {
     /// Returns a text that identifies the resource and its current proposal.
     pub(crate) fn session(&self) -> String {
         let uid = self.resource.metadata.uid.as_deref().unwrap_or_default();
-        format!("{uid}/{}", self.resource.status["sessionId"].as_str().unwrap_or_default())
+        format!("{uid}/{}", self.resource.status.session_id.as_deref().unwrap_or_default())
     }
 
     /// Returns what to write for the resource. `jobs` is the cluster's state after this pass's step.
@@ -166,11 +167,13 @@ impl<'a> Rebalance<'a> {
         }
         let name = self.resource.name();
         let unique = fingerprint::of_text(&format!("{} {}", self.session(), inputs.now.0));
-        let proposal = json!({
-            "sessionId": stamp(inputs.cluster) + &unique[8..],
-            "optimizationResult": figures::optimization_result(name, &planned.report, &request, observed.world),
-            "progress": {figures::PROGRESS_FIELD: name},
-        });
+        let result = figures::optimization_result(name, &planned.report, &request, observed.world);
+        let proposal = KafkaRebalanceStatus {
+            session_id: Some(stamp(inputs.cluster) + &unique[8..]),
+            optimization_result: result.as_object().cloned(),
+            progress: Some(RebalanceProgress { rebalance_progress_config_map: Some(name.to_owned()) }),
+            ..KafkaRebalanceStatus::default()
+        };
         let entries = figures::proposal(&planned);
         Next { proposal: Some(proposal), entries, ..Next::new(State::ProposalReady, "", message) }
     }
@@ -237,37 +240,37 @@ impl<'a> Rebalance<'a> {
         if matches!(next.state, State::PendingProposal | State::Rebalancing | State::NotReady) {
             conditions.push(condition::for_kstatus(next.state == State::NotReady, &next.reason, &next.message));
         }
-        let mut status = condition::with_conditions(self.resource, conditions, now);
+        let mut status = condition::observed(self.resource, conditions, now);
         if !next.is_fulfilled {
             // A changed spec is still to be proposed.
-            status["observedGeneration"] = self.resource.status["observedGeneration"].clone();
+            status.observed_generation = self.resource.status.observed_generation;
         }
-        let dropped: &[&str] = match next.state {
-            State::ProposalReady | State::Rebalancing => &[],
-            State::Ready => &["sessionId"],
-            _ => &["sessionId", "optimizationResult"],
-        };
-        if let Some(fields) = status.as_object_mut() {
-            fields.retain(|field, value| !value.is_null() && !dropped.contains(&field.as_str()));
-            fields.extend(
-                next.proposal.iter().filter_map(Value::as_object).flatten().map(|(k, v)| (k.clone(), v.clone())),
-            );
+        if let Some(proposal) = next.proposal.clone() {
+            status = KafkaRebalanceStatus {
+                conditions: status.conditions,
+                observed_generation: status.observed_generation,
+                ..proposal
+            };
         }
-        status
+        if !matches!(next.state, State::ProposalReady | State::Rebalancing) {
+            status.session_id = None;
+            status.optimization_result = status.optimization_result.filter(|_| next.state == State::Ready);
+        }
+        status.encode_over(self.resource.status.json())
     }
 
     fn update(&self, status: Value, mut entries: Entries, is_fulfilled: bool) -> Update {
-        let (before, after) = (State::of(self.resource), State::in_status(&status));
-        let is_new_proposal =
-            status["sessionId"].is_string() && status["sessionId"] != self.resource.status["sessionId"];
-        let change = after.filter(|(state, _)| before != Some(*state) || is_new_proposal);
+        let planned = KafkaRebalanceStatus::decode(&status);
+        let before = State::of(self.resource);
+        let is_new_proposal = planned.session_id.is_some() && planned.session_id != self.resource.status.session_id;
+        let change = State::in_status(&planned).filter(|(state, _)| before != Some(*state) || is_new_proposal);
         let event = change.map(|(state, condition)| Event {
             is_warning: state == State::NotReady,
             reason: state.name(),
             note: condition.message().unwrap_or(state.name()).to_owned(),
         });
         let stale = change.map_or(&[][..], |(state, _)| figures::on_entering(state, &mut entries));
-        let has_config_map = status["progress"].is_object() && (!entries.is_empty() || !stale.is_empty());
+        let has_config_map = planned.progress.is_some() && (!entries.is_empty() || !stale.is_empty());
         let annotation = self.resource.annotation(ANNOTATION).filter(|_| is_fulfilled && self.reply == Reply::Obeyed);
         Update {
             name: self.resource.name().to_owned(),
@@ -291,13 +294,15 @@ pub fn unserved(resource: &KafkaRebalance, now: Timestamp) -> Option<Value> {
     };
     let (intent, _) = decide_intent(resource);
     let next = match intent {
-        Intent::Template => return Some(status_of_template(resource)).filter(|status| *status != resource.status),
+        Intent::Template => {
+            return Some(status_of_template(resource)).filter(|status| status != resource.status.json());
+        }
         Intent::Keep(State::Ready | State::Stopped | State::NotReady) => return None,
         Intent::Pause => Next::new(State::ReconciliationPaused, "", ""),
         _ => Next::new(State::NotReady, reason, message),
     };
     let rebalance = Rebalance { resource, intent, reply: Reply::None, spec: None, warnings: Vec::new() };
-    Some(rebalance.render(&next, now)).filter(|status| *status != resource.status)
+    Some(rebalance.render(&next, now)).filter(|status| status != resource.status.json())
 }
 
 /// Returns the first eight digits of the `sessionId` of every proposal for a cluster.
@@ -346,18 +351,16 @@ fn job_warnings(job: &Job, foreign_moves: usize, world: &World) -> Vec<(&'static
 
 /// Returns the status of a template: no state, and an observed generation if the resource has a status.
 fn status_of_template(resource: &KafkaRebalance) -> Value {
-    match resource.status {
-        Value::Null => Value::Null,
-        _ => json!({"observedGeneration": resource.metadata.generation.unwrap_or(0)}),
+    if resource.status.is_null() {
+        return Value::Null;
     }
+    let observed_generation = Some(resource.metadata.generation.unwrap_or(0));
+    KafkaRebalanceStatus { observed_generation, ..KafkaRebalanceStatus::default() }.encode()
 }
 
-fn condition(state: State, reason: &str, message: &str) -> Value {
-    let mut condition = json!({"type": state.name(), "status": "True"});
-    for (field, text) in [("reason", reason), ("message", message)].into_iter().filter(|(_, text)| !text.is_empty()) {
-        condition[field] = json!(text);
-    }
-    condition
+fn condition(state: State, reason: &str, message: &str) -> Condition {
+    let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    Condition { reason: unless_empty(reason), message: unless_empty(message), ..Condition::new(state.name(), "True") }
 }
 
 fn listed(obstacles: &[Obstacle]) -> String {

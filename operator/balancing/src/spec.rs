@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use ottla_balance::{Goal, Goals, Mode, Request, RequestError, Strategy, World};
-use ottla_crds::{KafkaRebalance, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_model::condition::Trouble;
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
@@ -40,7 +41,7 @@ impl Spec {
     /// Reads a spec. Returns it or its errors, and the warnings.
     pub(crate) fn read(resource: &KafkaRebalance, cluster: &Cluster) -> (Result<Spec, String>, Vec<Finding>) {
         let mut findings = Findings::default();
-        check_spec(&resource.spec, Kind::KafkaRebalance, SUBJECT, &mut findings);
+        check_spec(resource.spec.json(), Kind::KafkaRebalance, SUBJECT, &mut findings);
         let is_generated = automatic::purpose(resource).is_some();
         if !is_generated && !cluster.balancing.is_enabled {
             let message = format!(
@@ -50,7 +51,7 @@ impl Spec {
             );
             refuse(&mut findings, message);
         }
-        let document = Document::new("spec", &resource.spec);
+        let document = Document::new("spec", resource.spec.json());
         let mut spec = read_fields(&document.place(), &cluster.balancing, is_generated, &mut findings);
         if let Some(refused) = Trouble::of_refusals(&findings.refusals) {
             return (Err(refused.message), findings.warnings);

@@ -1,9 +1,9 @@
 //! The states of a KafkaRebalance, its annotations, and what the two ask for together. The names are Strimzi's.
 
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
+use ottla_crds::rebalance::KafkaRebalanceStatus;
+use ottla_crds::{Condition, Status};
 use ottla_model::names;
-use ottla_model::view::{Condition, Status};
-use serde_json::Value;
 
 /// Annotation that users set on a KafkaRebalance: `approve`, `stop` or `refresh`. It is removed once it is obeyed.
 pub const ANNOTATION: &str = "strimzi.io/rebalance";
@@ -91,8 +91,8 @@ impl State {
     }
 
     /// Returns the state in a status, with its condition.
-    pub(crate) fn in_status(status: &Value) -> Option<(State, Condition<'_>)> {
-        Status::of(status).conditions().find_map(|condition| {
+    pub(crate) fn in_status(status: &KafkaRebalanceStatus) -> Option<(State, &Condition)> {
+        status.conditions().iter().find_map(|condition| {
             Some((State::ALL.into_iter().find(|state| condition.kind() == state.name())?, condition))
         })
     }
@@ -122,7 +122,7 @@ pub fn is_active(resource: &KafkaRebalance) -> bool {
     match decide_intent(resource).0 {
         _ if resource.metadata.deletion_timestamp.is_some() => false,
         Intent::Template | Intent::Pause | Intent::Keep(_) => false,
-        Intent::Propose if is_retried => resource.status["observedGeneration"].as_i64() != resource.metadata.generation,
+        Intent::Propose if is_retried => resource.status.observed_generation != resource.metadata.generation,
         Intent::Propose | Intent::Approve | Intent::Run | Intent::Stop => true,
     }
 }
@@ -151,7 +151,7 @@ pub(crate) fn decide_intent(resource: &KafkaRebalance) -> (Intent, Reply) {
     let Some((state, condition)) = State::in_status(&resource.status) else {
         return (Intent::Propose, obeyed_if(annotation == Some("refresh")));
     };
-    let is_changed = resource.status["observedGeneration"].as_i64() != resource.metadata.generation;
+    let is_changed = resource.status.observed_generation != resource.metadata.generation;
     let usual = match state {
         PendingProposal | ReconciliationPaused => Intent::Propose,
         // These checks are cheap, and what they find may be corrected outside of this resource.

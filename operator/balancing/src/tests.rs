@@ -56,7 +56,7 @@ fn each_state_obeys_the_annotations_that_it_obeys_in_strimzi() {
             let mut rig = Rig::skewed();
             rig.create("r", json!({}));
             rig.settle("r");
-            rig.resource("r").status["conditions"] = json!([{"type": before, "status": "True"}]);
+            rig.resource("r").status.json_mut()["conditions"] = json!([{"type": before, "status": "True"}]);
             rig.annotate("r", ANNOTATION, annotation);
             rig.pass();
             let state = rig.state("r");
@@ -306,7 +306,7 @@ fn a_status_that_cannot_be_written_does_not_renew_the_approved_budget() {
     for _ in 0..40 {
         rig.pass();
         rig.finish_moves();
-        rig.resource("r").status = approved.clone();
+        rig.resource("r").status = approved.clone().into();
     }
     assert_eq!(rig.replicas()[0], 6);
 }

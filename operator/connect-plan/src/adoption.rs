@@ -9,10 +9,11 @@ mod handover;
 mod obstacles;
 mod request;
 
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{CommonStatus, Condition, Kind, Part, Status};
 use ottla_model::condition::PAUSED;
 use ottla_model::names::{self as shared, PAUSE};
-use ottla_model::view::{Condition, Meta, Status};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKey, ObjectKind};
 use ottla_plan::adoption::{
     ADOPT, BLOCKED_MS, CONFIRMED, MIXED, POLL_MS, PROGRESS, Report, STAGE, unmaintained_policy,
@@ -141,7 +142,7 @@ pub fn report_failed(plan: &mut Plan, connectors: Option<&[String]>) {
 
 /// Shows in the progress that the connectors of a mirror are not ready, although its workers are. `status` covers both.
 pub fn report_connectors(plan: &mut Plan, status: &Value) {
-    let is_held_up = !plan.objects.is_empty() && is_ready(plan) && !Status::of(status).holds("Ready");
+    let is_held_up = !plan.objects.is_empty() && is_ready(plan) && !CommonStatus::decode(status).holds("Ready");
     if let Some(report) = plan.adoption.as_mut().filter(|report| is_held_up && report.leaves_status) {
         report.annotations.insert(PROGRESS, Some(format!("Adopting: {}", explain(status))));
     }
@@ -154,7 +155,7 @@ impl Adoption<'_> {
             return self.blocked(&format!("annotation {PAUSE} is set; remove it, so that the adoption can begin"));
         }
         if trial.objects.is_empty() {
-            return self.blocked(explain(&trial.status));
+            return self.blocked(&explain(&trial.status));
         }
         let connectors = if self.resource.kind == Kind::KafkaConnect { self.inquiry.connectors() } else { &[] };
         let candidate =
@@ -264,7 +265,7 @@ impl Adoption<'_> {
     }
 
     fn is_pause_reported(&self) -> bool {
-        Status::of(&self.resource.status).condition(PAUSED).is_some()
+        CommonStatus::decode(&self.resource.status).condition(PAUSED).is_some()
     }
 
     fn annotate<const N: usize>(&self, annotations: [(&'static str, Option<&str>); N]) -> Plan {
@@ -299,12 +300,12 @@ fn runs_java(plan: &Plan) -> bool {
 }
 
 fn is_ready(plan: &Plan) -> bool {
-    plan.is_settled() && Status::of(&plan.status).holds("Ready")
+    plan.is_settled() && CommonStatus::decode(&plan.status).holds("Ready")
 }
 
 /// Returns what a status says about unfinished work.
-fn explain(status: &Value) -> &str {
-    let condition =
-        ["NotReady", crate::status::UPDATING].into_iter().find_map(|kind| Status::of(status).condition(kind));
-    condition.and_then(Condition::message).unwrap_or("taking over Strimzi's objects")
+fn explain(status: &Value) -> String {
+    let status = CommonStatus::decode(status);
+    let condition = ["NotReady", crate::status::UPDATING].into_iter().find_map(|kind| status.condition(kind));
+    condition.and_then(Condition::message).unwrap_or("taking over Strimzi's objects").to_owned()
 }

@@ -3,6 +3,8 @@
 //!
 //! The plans of other resources read the record to find conflicts, because they do not see this resource's pods.
 
+use ottla_crds::shared::WorkerStatus;
+use ottla_crds::{Part, Status};
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
 use ottla_plan::World;
@@ -14,8 +16,6 @@ use crate::names::{self, Names};
 use crate::roll;
 use crate::validate::Address;
 
-/// The field of the status.
-const FIELD: &str = "applied";
 /// The text between the addresses in [`names::WORKER_BROKERS`] and the fingerprint of their placeholders' values.
 pub(crate) const BEFORE_FINGERPRINT: &str = " #";
 /// The settings that are recorded for every connector.
@@ -65,7 +65,8 @@ struct Recorded {
 impl Applied {
     /// Reads the record from a status.
     pub(crate) fn of(status: &Value) -> Applied {
-        Applied::deserialize(&status[FIELD]).unwrap_or_default()
+        let record = WorkerStatus::decode(status).applied.unwrap_or_default();
+        serde_json::from_value(Value::Object(record)).unwrap_or_default()
     }
 
     /// Returns the connectors, with only their recorded settings.
@@ -92,11 +93,8 @@ pub(crate) fn record(status: &mut Value, names: Names<'_>, given: Option<&[Conne
         let recorded = |one: &Connector| Recorded { name: one.name.clone(), config: recorded_settings(one) };
         applied.connectors = given.iter().filter(is_known).map(recorded).collect();
     }
-    if !applied.storage.is_empty() || !applied.connectors.is_empty() {
-        status[FIELD] = json!(applied);
-    } else if let Some(fields) = status.as_object_mut() {
-        fields.remove(FIELD);
-    }
+    let record = json!(applied).as_object().filter(|fields| !fields.is_empty()).cloned();
+    WorkerStatus::edit(status, |status| status.applied = record);
 }
 
 /// Returns those settings of a connector that are recorded.

@@ -21,7 +21,9 @@ mod status;
 #[cfg(test)]
 mod tests;
 
-use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
+use ottla_crds::{CommonStatus, Part};
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::Value;
@@ -123,9 +125,10 @@ pub fn conclude(resource: &KafkaConnector, report: &Report, context: &Context, n
 
 /// Begins a pass over each connector of a mirror.
 pub fn begin_mirror(resource: &WorkerResource, connectors: &[Connector], context: &Context) -> Vec<Pass> {
+    let status = MirrorStatus::decode(&resource.status);
     let begin = |wanted: &Connector| {
         let requests = Requests::of_mirror(resource, &wanted.name);
-        let memory = Memory::of_mirror(&resource.status, &wanted.name);
+        let memory = Memory::of_mirror(&status, &wanted.name);
         Pass::new(wanted.clone(), requests, memory, context)
     };
     connectors.iter().map(begin).collect()
@@ -159,7 +162,7 @@ pub fn conclude_mirror(
 impl Outcome {
     fn new(status: Value, reports: &[Report], now: Timestamp) -> Outcome {
         let until = |due: Timestamp| Duration::from_millis(u64::try_from(due.0 - now.0).unwrap_or(0));
-        let poll = status::poll_interval(&status, now);
+        let poll = status::poll_interval(&CommonStatus::decode(&status), now);
         let due = reports.iter().filter_map(|report| report.due).filter(|due| now < *due).map(until);
         Outcome {
             answered: reports.iter().flat_map(|report| report.answered.clone()).collect(),

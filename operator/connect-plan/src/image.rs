@@ -4,7 +4,7 @@
 //! ConfigMap, together with a fingerprint of the inputs, and then the Job is deleted. Until there is an image for the
 //! current inputs, `interim` decides about the workers.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::condition::Trouble;
 use ottla_model::names::{self as shared, Keys};
 use ottla_model::view::{Condition, Meta, Pod};

@@ -1,6 +1,6 @@
 //! Checks the rendered objects against each other and against the world, before anything is written.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::condition::Trouble;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::{APPLIED, NAME};

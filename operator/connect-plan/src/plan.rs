@@ -3,10 +3,11 @@
 //!
 //! The plan never calls the REST API, so a worker that hangs cannot delay the changes that would repair it.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{CommonStatus, Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::{Meta, Status};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names as shared};
 use ottla_pki::CryptoError;
 use ottla_plan::platform::LOOPBACK;
@@ -104,8 +105,8 @@ impl WorkersPlan {
     /// Returns whether the resource is refused because of another one. Unless they are `held`, its connectors must then be
     /// left alone: workers that share a group see each other's connectors, and would delete them.
     pub fn is_conflicting(&self) -> bool {
-        let unready = Status::of(&self.plan.status).condition("NotReady");
-        unready.is_some_and(|unready| unready.reason() == Reason::ResourceConflict.name())
+        let status = CommonStatus::decode(&self.plan.status);
+        status.condition("NotReady").is_some_and(|unready| unready.reason() == Reason::ResourceConflict.name())
     }
 
     /// Updates the status with the outcome of the actions.

@@ -3,13 +3,15 @@
 //! Scripts wait for `Ready` with `observedGeneration` equal to the generation, so both hold together only when nothing
 //! is left to do.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{CommonStatus, Condition, Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::{Condition, Meta, Pod, Status};
+use ottla_model::view::{Meta, Pod};
 use ottla_plan::{Action, Plan, Progress, Wait, World};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::model::{Runtime, Workers};
 use crate::plan::Api;
@@ -48,58 +50,52 @@ pub(crate) struct Report<'a> {
 /// Builds the status of a resource that is not paused.
 pub(crate) fn of_workers(report: &Report<'_>) -> Value {
     let Report { resource, plan, now, .. } = *report;
-    let (old, mut status) = (&resource.status, fields(resource));
+    // The status of a mirror has all fields of the other kinds' workers.
+    let old = &MirrorStatus::decode(&resource.status);
+    let mut status = old.clone();
     let (down, recalled) = troubles(report);
     let is_settled = plan.actions.is_empty() && plan.waits.is_empty();
     let trouble = Trouble::of_refusals(&report.findings.refusals).or_else(|| report.obstacle.clone()).or(down);
     let unfinished = || unfinished("workers", old, report.api.is_some(), &plan.waits);
-    let trouble = trouble.or_else(|| (!is_settled && !keeps_serving(report)).then(unfinished));
+    let trouble = trouble.or_else(|| (!is_settled && !keeps_serving(report, old)).then(unfinished));
     let mut conditions = condition::readiness(trouble.as_ref());
     conditions.extend(updating(plan).filter(|_| trouble.is_none()));
     conditions.extend(match report.workers {
         Some(workers) => runtime(workers),
-        None => Status::of(old).condition(RUNTIME).map(Condition::to_value),
+        None => old.condition(RUNTIME).cloned(),
     });
     conditions.extend(condition::warnings(&report.findings.warnings, &Subject::Workers));
     conditions.extend(recalled.into_iter().map(|one| condition::warning(one.reason, &one.message)));
-    status["conditions"] = condition::dated(conditions, old, now);
+    status.set_conditions(condition::dated(conditions, old.conditions(), now));
     if is_settled || trouble.is_some() {
-        status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
+        status.set_observed_generation(resource.metadata.generation.unwrap_or(0));
     }
     if let Some(workers) = report.workers {
         // Pods that are no longer wanted count until they are gone, because they still hold their group.
         let present = i32::try_from(roll::pods(workers.names(), report.world).len()).unwrap_or(i32::MAX);
-        status["replicas"] = json!(workers.replicas.max(present));
-        status["labelSelector"] = json!(ottla_model::names::selector_text(&workers.names().selector()));
+        status.replicas = Some(workers.replicas.max(present).into());
+        status.label_selector = Some(ottla_model::names::selector_text(&workers.names().selector()));
         if workers.kind.is_mirror() {
-            status["runtime"] = json!(workers.runtime.name());
+            status.runtime = Some(workers.runtime.name().to_owned());
         }
     }
-    match (report.api.filter(|api| 0 < api.replicas), status.as_object_mut()) {
-        (Some(api), Some(fields)) => drop(fields.insert("url".to_owned(), json!(api.url))),
-        (None, Some(fields)) => fields.retain(|field, _| field != "url" && field != "connectorPlugins"),
-        (_, None) => unreachable!("a status is an object"),
+    status.url = report.api.filter(|api| 0 < api.replicas).map(|api| api.url.clone());
+    if status.url.is_none() {
+        status.connector_plugins = None;
     }
-    status
+    status.encode_over(&resource.status)
 }
 
 /// Builds the status of a paused resource.
 pub fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
-    let mut status = fields(resource);
+    let mut status = CommonStatus::decode(&resource.status);
     let mut conditions = vec![condition::paused()];
     // This condition is the only record of which resource has lost a conflict.
-    let lost = Status::of(&resource.status)
-        .condition("NotReady")
-        .filter(|one| one.reason() == Reason::ResourceConflict.name());
-    conditions.extend(lost.map(Condition::to_value));
-    status["conditions"] = condition::dated(conditions, &resource.status, now);
-    status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
-    status
-}
-
-/// Returns the fields of the last status.
-pub fn fields(resource: &WorkerResource) -> Value {
-    Value::Object(resource.status.as_object().cloned().unwrap_or_default())
+    let lost = status.condition("NotReady").filter(|one| one.reason() == Reason::ResourceConflict.name());
+    conditions.extend(lost.cloned());
+    status.conditions = Some(condition::dated(conditions, status.conditions(), now));
+    status.set_observed_generation(resource.metadata.generation.unwrap_or(0));
+    status.encode_over(&resource.status)
 }
 
 /// Returns the trouble of the first worker that is down, and warnings about workers that are up again.
@@ -118,17 +114,15 @@ fn troubles(report: &Report<'_>) -> (Option<Trouble>, Vec<Trouble>) {
 }
 
 /// Returns whether a cluster that was ready still is, during a change: a worker is up, and no step takes too long.
-fn keeps_serving(report: &Report<'_>) -> bool {
-    let old = &report.resource.status;
+fn keeps_serving(report: &Report<'_>, old: &MirrorStatus) -> bool {
     // The connectors of a mirror may have replaced `Ready` with a condition of their own, which is not about the workers.
-    let is_own = |condition: Condition<'_>| [CREATING, UPDATING].contains(&condition.reason());
+    let is_own = |condition: &Condition| [CREATING, UPDATING].contains(&condition.reason());
     let was_serving = match report.resource.kind.is_mirror() {
-        true => old["url"].is_string() && !Status::of(old).condition("NotReady").is_some_and(is_own),
-        false => Status::of(old).condition("Ready").is_some(),
+        true => old.url.is_some() && !old.condition("NotReady").is_some_and(is_own),
+        false => old.condition("Ready").is_some(),
     };
-    let is_same =
-        |last: &Condition<'_>| updating(report.plan).is_some_and(|step| step["message"].as_str() == last.message());
-    let since = Status::of(old).condition(UPDATING).filter(is_same).and_then(Condition::since);
+    let is_same = |last: &&Condition| updating(report.plan).is_some_and(|step| step.message() == last.message());
+    let since = old.condition(UPDATING).filter(is_same).and_then(condition::since);
     let is_late = since.is_some_and(|since| since.0 + STEP_MS_MAX <= report.now.0);
     let is_stopping = report.plan.waits.iter().any(|wait| matches!(wait, Wait::WorkersStopped(_)));
     let is_down = report.plan.waits.iter().any(Wait::is_outage);
@@ -139,9 +133,9 @@ fn keeps_serving(report: &Report<'_>) -> bool {
 }
 
 /// Returns the state of workers or servers, as `noun` calls them, that a plan has yet to deploy or to update.
-pub fn unfinished(noun: &str, old: &Value, is_deployed: bool, waits: &[Wait]) -> Trouble {
-    let was_new = old["conditions"].is_null()
-        || Status::of(old).condition("NotReady").is_some_and(|last| last.reason() == CREATING);
+pub fn unfinished(noun: &str, old: &impl Status, is_deployed: bool, waits: &[Wait]) -> Trouble {
+    let was_new =
+        old.conditions().is_empty() || old.condition("NotReady").is_some_and(|last| last.reason() == CREATING);
     let (reason, what) = if was_new || !is_deployed { (CREATING, "deployed") } else { (UPDATING, "updated") };
     let waits = if waits.is_empty() { String::new() } else { format!(": {}", listed(waits)) };
     Trouble::underway(reason, format!("the {noun} are being {what}{waits}"))
@@ -152,18 +146,18 @@ pub fn unfinished(noun: &str, old: &Value, is_deployed: bool, waits: &[Wait]) ->
 pub fn observe_rejection(plan: &mut Plan, generation: Option<i64>, progress: &Progress) {
     let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
     let is_rest_done = plan.actions.len() <= progress.missing() && plan.waits.is_empty();
-    if is_refused && (is_rest_done || Status::of(&plan.status).condition("NotReady").is_some()) {
-        plan.status["observedGeneration"] = json!(generation.unwrap_or(0));
+    if is_refused && (is_rest_done || CommonStatus::decode(&plan.status).condition("NotReady").is_some()) {
+        CommonStatus::edit(&mut plan.status, |status| status.set_observed_generation(generation.unwrap_or(0)));
     }
 }
 
 /// Returns the condition that tells what a ready cluster is waiting for.
-fn updating(plan: &Plan) -> Option<Value> {
+fn updating(plan: &Plan) -> Option<Condition> {
     let reason = if matches!(plan.waits.first()?, Wait::Build(..)) { "Building" } else { "WaitingForWorkers" };
     Some(condition::holding(UPDATING, reason, &listed(&plan.waits)))
 }
 
-fn runtime(workers: &Workers) -> Option<Value> {
+fn runtime(workers: &Workers) -> Option<Condition> {
     let reason = match workers.runtime {
         Runtime::Java => "Java",
         Runtime::Native => "Native",

@@ -23,7 +23,8 @@ mod storage_topics;
 pub mod templates;
 pub mod unread;
 
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_plan::Settings;

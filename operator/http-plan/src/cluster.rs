@@ -5,10 +5,13 @@ mod doubt;
 
 use ottla_connect_plan::model::{Authentication, Properties, SecretEntry};
 use ottla_connect_plan::validate::WORKERS;
-use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::{Kafka, ServerResource};
+use ottla_crds::registry::{SchemaRegistrySpec, SchemaRegistryStatus};
+use ottla_crds::user::{KafkaUserSpec, KafkaUserStatus, UserAuthenticationType};
+use ottla_crds::{Condition, Kind, Part, Status};
 use ottla_model::finding::{Findings, Reason};
 use ottla_model::users::manages_acls;
-use ottla_model::view::{Condition, Status};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::binding::ClientListener;
 use ottla_plan::model::Metadata;
@@ -34,7 +37,8 @@ pub(crate) struct Attached {
 
 /// Returns the name of the Kafka resource that the plan for a resource needs.
 pub fn kafka_of(resource: &ServerResource) -> Option<&str> {
-    let is_attached = resource.kind == Kind::SchemaRegistry && resource.spec["bootstrapServers"].is_null();
+    let is_attached =
+        resource.kind == Kind::SchemaRegistry && SchemaRegistrySpec::decode(&resource.spec).bootstrap_servers.is_none();
     resource.label(names::CLUSTER).filter(|name| is_attached && names::is_valid(name))
 }
 
@@ -57,8 +61,8 @@ pub(crate) fn attach(
     };
     let has_policies = inputs.settings.network_policies && inputs.world.platform.machine().is_none();
     let doubt = |listener: &ClientListener| doubt::about(listener, servers, has_policies);
-    let in_use = inputs.resource.status["bootstrapServers"].as_str();
-    let (own, of_callers) = match choose(&wanted, kafka, in_use, |one| doubt(one).is_some()) {
+    let in_use = SchemaRegistryStatus::decode(&inputs.resource.status).bootstrap_servers;
+    let (own, of_callers) = match choose(&wanted, kafka, in_use.as_deref(), |one| doubt(one).is_some()) {
         Ok(chosen) => chosen,
         Err(message) => {
             findings.refuse_as(WORKERS, Reason::MissingResource, message);
@@ -128,10 +132,8 @@ fn choose(
         })
     });
     let of_callers = of_callers.transpose()?;
-    let users = &kafka.spec["entityOperator"]["userOperator"];
-    let has_users =
-        users.is_object() && users["watchedNamespace"].as_str().is_none_or(|other| other == kafka.namespace());
-    let has_authorization = kafka.spec["kafka"]["authorization"].is_object();
+    let has_users = kafka.spec.watched_namespace(Entities::Users, kafka.namespace()) == Some(kafka.namespace());
+    let has_authorization = kafka.spec.cluster().authorization.is_some();
     let fits = |listener: &ClientListener| match &wanted.authentication {
         Some(kind) => wanted.listener.is_some() || listener.accepts(Some(kind)),
         // Anonymous clients usually have no rights.
@@ -173,7 +175,7 @@ fn trust(all: &mut Properties, prefix: &str, listener: &ClientListener) {
 fn render_user(servers: &Servers, wanted: &Attachment, kafka: &Kafka, authentication: &str) -> Object {
     let Attachment { topic, group, .. } = wanted;
     let mut spec = json!({"authentication": {"type": authentication}});
-    if manages_acls(&kafka.spec["kafka"]["authorization"]) {
+    if manages_acls(kafka.spec.cluster()) {
         let acl = |kind: &str, name: &str, operations: &[&str]| json!({"resource": {"type": kind, "name": name}, "operations": operations});
         let acls = [
             acl("topic", topic, &["Create", "Describe", "DescribeConfigs", "Read", "Write"]),
@@ -192,15 +194,16 @@ fn render_user(servers: &Servers, wanted: &Attachment, kafka: &Kafka, authentica
 /// Returns the credentials of the user, or why they have to be awaited.
 fn credentials(wanted: &Object, inquiry: &Inquiry<'_>) -> Result<Authentication, String> {
     let user = inquiry.object(&wanted.key).filter(|user| is_up_to_date(wanted, user)).unwrap_or(&Value::Null);
-    let status = &user["status"];
-    let is_observed = status["observedGeneration"] == user["metadata"]["generation"];
-    let Some(secret) = status["secret"].as_str().filter(|_| is_observed) else {
-        let why = Status::of(status).condition("NotReady").and_then(Condition::message);
+    let status = KafkaUserStatus::decode(&user["status"]);
+    let is_observed = status.observed_generation == user["metadata"]["generation"].as_i64();
+    let Some(secret) = status.secret.as_deref().filter(|_| is_observed) else {
+        let why = status.condition("NotReady").and_then(Condition::message);
         let why = why.map(|why| format!(": {why}")).unwrap_or_default();
         return Err(format!("waiting for the credentials of {}{why}", wanted.key));
     };
     let entry = |key: &str| SecretEntry { secret: secret.to_owned(), key: key.to_owned() };
-    Ok(match wanted.body["spec"]["authentication"]["type"] == SCRAM {
+    let spec = KafkaUserSpec::decode(&wanted.body["spec"]);
+    Ok(match spec.authentication_type() == Some(UserAuthenticationType::ScramSha512) {
         true => Authentication::Password {
             mechanism: "SCRAM-SHA-512",
             username: wanted.key.name.clone(),

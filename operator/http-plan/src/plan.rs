@@ -9,7 +9,9 @@ use ottla_connect_plan::references::{self, References};
 use ottla_connect_plan::status::{CREATING, observe_rejection};
 use ottla_connect_plan::validate::{Address, WORKERS};
 use ottla_connect_plan::{WantedWorker, adoption, inspect, roll};
-use ottla_crds::{Kafka, ServerResource};
+use ottla_crds::Part;
+use ottla_crds::raw::{Kafka, ServerResource};
+use ottla_crds::shared::ServerStatus;
 use ottla_model::condition::Trouble;
 use ottla_model::console::{Publication, Publishing};
 use ottla_model::finding::{Findings, Reason};
@@ -109,7 +111,7 @@ impl RegistryApi {
         let names = Names { kind: resource.kind, resource: resource.name() };
         let mut stored = references::stored(names.credentials(), &Inquiry::new(world));
         let token = stored.remove(TOKEN_FILE).and_then(|bytes| String::from_utf8(bytes).ok());
-        let url = resource.status["url"].as_str()?.to_owned();
+        let url = ServerStatus::decode(&resource.status).url?;
         Some(RegistryApi { url, token, certificate: stored.remove(CERTIFICATE_FILE) })
     }
 

@@ -6,11 +6,12 @@
 use ottla_connect_plan::connector::RestError;
 use ottla_connect_plan::references::References;
 use ottla_connect_plan::validate::{WORKERS, process};
-use ottla_crds::{Kind, SchemaResource};
+use ottla_crds::raw::SchemaResource;
+use ottla_crds::registry_schema::SchemaStatus;
+use ottla_crds::{Condition, Kind, Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::document::Document;
 use ottla_model::finding::{Finding, Findings, Reason};
-use ottla_model::view::Status;
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_plan::question::Inquiry;
 use ottla_plan::validate::unread::report_with;
@@ -56,7 +57,7 @@ pub struct Pass<'a> {
     /// The level that the resource asks for.
     wanted_level: Option<String>,
     /// The level that the subject has from this resource.
-    level: Value,
+    level: Option<String>,
     /// An older Schema of the subject that has never been registered.
     awaited: Option<String>,
     has_registered: bool,
@@ -65,12 +66,12 @@ pub struct Pass<'a> {
 
 /// Returns the name of the SchemaRegistry of a Schema.
 pub fn registry_of(resource: &SchemaResource) -> &str {
-    resource.spec["registry"].as_str().unwrap_or_default()
+    resource.spec.registry.as_deref().unwrap_or_default()
 }
 
 /// Returns the ConfigMap that [`Pass::start`] needs.
 pub fn config_map_of(resource: &SchemaResource) -> Option<ObjectKey> {
-    let name = resource.spec["valueFrom"]["configMapKeyRef"]["name"].as_str();
+    let name = resource.spec.value_from.as_ref()?.config_map_key_ref.as_ref()?.name.as_deref();
     name.filter(|name| names::is_valid(name)).map(|name| ObjectKind::ConfigMap.named(name))
 }
 
@@ -85,9 +86,9 @@ pub fn without_registry(resource: &SchemaResource, now: Timestamp) -> Value {
 
 /// Returns the status of a Schema whose registry cannot be asked. One that is registered stays ready.
 fn unserved(resource: &SchemaResource, why: &str, now: Timestamp) -> Value {
-    let is_observed = resource.status["observedGeneration"].as_i64() == resource.metadata.generation;
-    match is_observed && Status::of(&resource.status).condition("Ready").is_some() {
-        true => resource.status.clone(),
+    let is_observed = resource.status.observed_generation == resource.metadata.generation;
+    match is_observed && resource.status.condition("Ready").is_some() {
+        true => resource.status.json().clone(),
         false => condition::with_conditions(resource, condition::unready(false, REGISTRY_NOT_READY, why), now),
     }
 }
@@ -107,13 +108,13 @@ impl<'a> Pass<'a> {
             return Err(condition::with_conditions(resource, vec![condition::paused()], now));
         }
         let mut findings = Findings::default();
-        validate::check_spec(&resource.spec, Kind::Schema, WORKERS, &mut findings);
+        validate::check_spec(resource.spec.json(), Kind::Schema, WORKERS, &mut findings);
         let body = if findings.refusals.is_empty() { read_body(resource, world, &mut findings) } else { Value::Null };
         let (subject, wanted_level) = (subject_of(resource), level_of(resource));
         if subject.is_empty() {
             findings.refuse(WORKERS, &validate::field(&["spec", "subject"]), "must not be empty");
         }
-        let rival = earlier.iter().find(|other| subject_of(other) == subject && level_of(other).is_some());
+        let rival = earlier.iter().find(|other| subject_of(other) == subject && claims_level(other));
         if let Some(rival) = rival.filter(|rival| wanted_level.is_some() && level_of(rival) != wanted_level) {
             let message = format!(
                 "spec.compatibility: the older Schema {} sets another level on the subject {subject}; set it in only one of them",
@@ -125,11 +126,11 @@ impl<'a> Pass<'a> {
             return Err(condition::with_conditions(resource, condition::readiness(Some(&trouble)), now));
         }
         // The level of an earlier subject is left alone, like its schemas.
-        let is_same = resource.status["subject"].as_str().is_none_or(|last| last == subject);
-        let level = if is_same && rival.is_none() { resource.status["compatibility"].clone() } else { Value::Null };
+        let is_same = resource.status.subject.as_deref().is_none_or(|last| last == subject);
+        let level = if is_same && rival.is_none() { resource.status.compatibility.clone() } else { None };
         let call = match wanted_level {
             Some(_) => Call::ReadLevel,
-            None if level.is_string() => Call::RemoveLevel,
+            None if level.is_some() => Call::RemoveLevel,
             None => Call::LookUp,
         };
         let (subject, wanted_level) = (subject.to_owned(), wanted_level.map(str::to_owned));
@@ -151,7 +152,9 @@ impl<'a> Pass<'a> {
     pub fn follow(&mut self, earlier: &[&SchemaResource], statuses: &[Value]) {
         let subject = self.subject.as_str();
         let mut all = earlier.iter().zip(statuses);
-        let pending = all.find(|(other, status)| subject_of(other) == subject && status["subject"] != subject);
+        let pending = all.find(|(other, status)| {
+            subject_of(other) == subject && SchemaStatus::decode(status).subject.as_deref() != Some(subject)
+        });
         self.awaited = pending.map(|(other, _)| other.name().to_owned());
     }
 
@@ -170,7 +173,7 @@ impl<'a> Pass<'a> {
                 Call::SetLevel(self.wanted_level.clone().unwrap_or_default())
             }
             (Call::ReadLevel | Call::SetLevel(_) | Call::RemoveLevel, _) => {
-                self.level = json!(self.wanted_level);
+                self.level.clone_from(&self.wanted_level);
                 Call::LookUp
             }
             (Call::LookUp, Some(found)) => return Some(self.registered(&found, now)),
@@ -196,8 +199,11 @@ impl<'a> Pass<'a> {
 
     fn registered(&self, found: &Value, now: Timestamp) -> Value {
         let mut status = self.status(vec![condition::ready()], now);
-        (status["subject"], status["id"], status["version"]) =
-            (json!(self.subject), found["id"].clone(), found["version"].clone());
+        SchemaStatus::edit(&mut status, |status| {
+            status.subject = Some(self.subject.clone());
+            status.id = found["id"].as_i64();
+            status.version = found["version"].as_i64();
+        });
         status
     }
 
@@ -219,27 +225,31 @@ impl<'a> Pass<'a> {
         self.status(condition::unready(true, reason, &message), now)
     }
 
-    fn status(&self, mut conditions: Vec<Value>, now: Timestamp) -> Value {
+    fn status(&self, mut conditions: Vec<Condition>, now: Timestamp) -> Value {
         conditions.extend(condition::warnings(&self.warnings, WORKERS));
-        let mut status = condition::with_conditions(self.resource, conditions, now);
-        status["compatibility"] = self.level.clone();
-        status.as_object_mut().expect("a status is an object").retain(|_, value| !value.is_null());
-        status
+        let mut status = condition::observed(self.resource, conditions, now);
+        status.compatibility.clone_from(&self.level);
+        status.encode_over(self.resource.status.json())
     }
 }
 
 /// Returns the subject of a Schema.
 pub fn subject_of(resource: &SchemaResource) -> &str {
-    resource.spec["subject"].as_str().unwrap_or(resource.name())
+    resource.spec.subject.as_deref().unwrap_or(resource.name())
+}
+
+/// A misspelled level counts too, or a typo would hand the subject to a newer Schema.
+fn claims_level(resource: &SchemaResource) -> bool {
+    Document::new("spec", resource.spec.json()).place().field("compatibility").is_present()
 }
 
 fn level_of(resource: &SchemaResource) -> Option<&str> {
-    resource.spec["compatibility"].as_str()
+    Some(resource.spec.compatibility?.name())
 }
 
 /// Reads the text, its type and its references.
 fn read_body(resource: &SchemaResource, world: &World, findings: &mut Findings) -> Value {
-    let (document, inquiry) = (Document::new("spec", &resource.spec), Inquiry::new(world));
+    let (document, inquiry) = (Document::new("spec", resource.spec.json()), Inquiry::new(world));
     let (spec, mut references) = (document.place(), References::new(&inquiry));
     let text = match (spec.field("schema").text(), spec.field("valueFrom").is_present()) {
         (Some(text), false) => Some(text.to_owned()),

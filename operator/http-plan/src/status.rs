@@ -4,17 +4,19 @@
 //! is left to do.
 
 use ottla_connect_plan::roll;
-use ottla_connect_plan::status::{UPDATING, fields, listed, unfinished};
+use ottla_connect_plan::status::{UPDATING, listed, unfinished};
 use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX};
 use ottla_connect_plan::validate::WORKERS;
-use ottla_crds::ServerResource;
+use ottla_crds::raw::ServerResource;
+use ottla_crds::registry::SchemaRegistryStatus;
+use ottla_crds::{Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::Findings;
-use ottla_model::view::{Meta, Pod, Status};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_plan::{Plan, Wait, World};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::configuration;
 use crate::model::Servers;
@@ -36,10 +38,12 @@ pub(crate) struct Report<'a> {
 /// Builds the status of a resource that is not paused.
 pub(crate) fn of_servers(report: &Report<'_>) -> Value {
     let Report { resource, plan, world, .. } = *report;
-    let (old, mut status) = (&resource.status, fields(resource));
+    // The status of a registry has all fields of a bridge's.
+    let old = &SchemaRegistryStatus::decode(&resource.status);
+    let mut status = old.clone();
     let is_settled = plan.actions.is_empty() && plan.waits.is_empty();
     let is_up = |servers: &Servers| roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
-    let keeps_serving = Status::of(old).condition("Ready").is_some() && report.servers.is_some_and(is_up);
+    let keeps_serving = old.condition("Ready").is_some() && report.servers.is_some_and(is_up);
     let trouble = Trouble::of_refusals(&report.findings.refusals).or_else(|| report.obstacle.clone());
     let trouble =
         trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished("servers", old, true, &plan.waits)));
@@ -48,24 +52,24 @@ pub(crate) fn of_servers(report: &Report<'_>) -> Value {
         conditions.push(condition::holding(UPDATING, "WaitingForServers", &listed(&plan.waits)));
     }
     conditions.extend(condition::warnings(&report.findings.warnings, WORKERS));
-    status["conditions"] = condition::dated(conditions, old, report.now);
+    status.set_conditions(condition::dated(conditions, old.conditions(), report.now));
     if is_settled || trouble.is_some() {
-        status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
+        status.set_observed_generation(resource.metadata.generation.unwrap_or(0));
     }
-    let Some(servers) = report.servers else { return status };
-    status["replicas"] = json!(servers.replicas);
-    status["labelSelector"] = json!(names::selector_text(&servers.names().selector()));
+    let Some(servers) = report.servers else { return status.encode_over(&resource.status) };
+    status.servers.replicas = Some(servers.replicas.into());
+    status.servers.label_selector = Some(names::selector_text(&servers.names().selector()));
     let brokers = &servers.role.connection.bootstrap_servers;
     if !brokers.is_empty() {
-        status["url"] = json!((0 < servers.replicas).then(|| url(servers, world)));
-        status["bootstrapServers"] = json!((!servers.is_bridge()).then_some(brokers));
+        status.servers.url = (0 < servers.replicas).then(|| url(servers, world));
+        status.bootstrap_servers = (!servers.is_bridge()).then(|| brokers.clone());
         let are_old_running = plan.waits.iter().any(|wait| matches!(wait, Wait::WorkersStopped(_)));
         if let Some((topic, group)) = servers.role.storage.as_ref().filter(|_| !are_old_running) {
-            (status["topic"], status["groupId"]) = (json!(topic), json!(group));
+            status.topic = Some(topic.clone());
+            status.group_id = Some(group.clone());
         }
     }
-    status.as_object_mut().expect("a status is an object").retain(|_, value| !value.is_null());
-    status
+    status.encode_over(&resource.status)
 }
 
 /// Returns the address of the API. On a machine, it is that of the first server that is up.

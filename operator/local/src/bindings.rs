@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaAccess, KafkaUser, Kind};
+use ottla_crds::access::KafkaAccessStatus;
+use ottla_crds::raw::{Kafka, KafkaAccess, KafkaUser, RawResource};
+use ottla_crds::{Kind, Marker, Part};
 use ottla_plan::binding::{Binding, ObservedBinding, Reference};
 use serde_json::Value;
 
@@ -27,8 +28,8 @@ pub(crate) fn pass(manifests: &mut Manifests, state: &mut State, root: &Path) ->
     for access in accesses {
         let status = reconcile(access, &kafkas, &users, state)?;
         let place = folder(root, access.namespace(), access.name());
-        match status["binding"]["name"].as_str() {
-            Some(secret) => files::write_folder(&place, &client_files::entries(state, access.namespace(), secret))?,
+        match KafkaAccessStatus::decode(&status).binding.and_then(|binding| binding.name) {
+            Some(secret) => files::write_folder(&place, &client_files::entries(state, access.namespace(), &secret))?,
             None => files::remove_folder(&place)?,
         }
         state.report(access, status);
@@ -58,7 +59,7 @@ fn reconcile(
     Ok(plan.status)
 }
 
-fn index<K: Marker>(resources: &[CustomResource<K>]) -> Index<'_, CustomResource<K>> {
+fn index<K: Marker>(resources: &[RawResource<K>]) -> Index<'_, RawResource<K>> {
     resources.iter().map(|resource| ((resource.namespace(), resource.name()), resource)).collect()
 }
 

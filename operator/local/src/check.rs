@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 
 use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::{Inputs, plan_workers, validate};
-use ottla_crds::{Kafka, Kind, WorkerResource};
+use ottla_crds::raw::{Kafka, WorkerResource};
+use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_http_plan::{kafka_of, plan_servers};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::{Object, ObjectKey, ObjectKind};
@@ -110,7 +111,7 @@ impl Checker<'_> {
             self.world(home).insert(secret.clone());
         }
         let mut kafka = kafka.clone();
-        kafka.status = plan.status.clone();
+        kafka.status = plan.status.clone().into();
         self.kafkas.push(kafka);
         self.keep(planned);
         Ok(())
@@ -166,12 +167,11 @@ impl Checker<'_> {
 
     /// Adds the conditions of these types, with a remark for each field that they name.
     fn add_conditions(&mut self, resource: &str, status: &Value, types: &[(&str, Level)], absent: &[ObjectKey]) {
-        for condition in status["conditions"].as_array().into_iter().flatten() {
-            let text = |field: &str| condition[field].as_str().unwrap_or_default();
-            let Some((_, level)) = types.iter().find(|(name, _)| *name == text("type")) else { continue };
-            parts(text("message"))
+        for condition in CommonStatus::decode(status).conditions() {
+            let Some((_, level)) = types.iter().find(|(name, _)| *name == condition.kind()) else { continue };
+            parts(condition.message().unwrap_or_default())
                 .into_iter()
-                .for_each(|part| self.add(resource, *level, (text("reason"), part), absent));
+                .for_each(|part| self.add(resource, *level, (condition.reason(), part), absent));
         }
     }
 

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use k8s_openapi::ByteString;
 use ottla_config::Properties;
-use ottla_crds::{Kafka, KafkaUser};
+use ottla_crds::raw::{Kafka, KafkaUser};
+use ottla_crds::user::UserAuthenticationType;
 use ottla_model::{ObjectKind, names};
 use ottla_pki::Role;
 use ottla_plan::binding::ClientListener;
@@ -31,7 +32,7 @@ pub fn folder(state: &Path, namespace: &str, user: &str) -> PathBuf {
 pub(crate) fn write(kafka: &Kafka, user: &KafkaUser, state: &State, path: &Path) -> io::Result<()> {
     let place = folder(path, user.namespace(), user.name());
     let entries =
-        user.status["secret"].as_str().map(|secret| entries(state, user.namespace(), secret)).unwrap_or_default();
+        user.status.secret.as_deref().map(|secret| entries(state, user.namespace(), secret)).unwrap_or_default();
     if entries.is_empty() {
         return remove(path, user.namespace(), user.name());
     }
@@ -73,8 +74,9 @@ fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)],
         let entry = entries.iter().find(|(entry, _)| entry == name)?;
         Some(String::from_utf8_lossy(&entry.1).into_owned())
     };
-    let authentication = user.spec["authentication"]["type"].as_str()?;
-    let fitting = ClientListener::all(kafka).into_iter().filter(|listener| listener.accepts(Some(authentication)));
+    let authentication = user.spec.authentication_type()?;
+    let word = authentication.to_string();
+    let fitting = ClientListener::all(kafka).into_iter().filter(|listener| listener.accepts(Some(&word)));
     let listener = fitting.min_by_key(ClientListener::is_custom)?;
     let mut lines =
         vec![("bootstrap.servers", listener.bootstrap?), ("security.protocol", listener.protocol.to_owned())];
@@ -82,7 +84,7 @@ fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)],
         lines.push(("ssl.truststore.type", "PEM".to_owned()));
         lines.push(("ssl.truststore.location", place.join(CLUSTER_CA).display().to_string()));
     }
-    if authentication == "scram-sha-512" {
+    if authentication == UserAuthenticationType::ScramSha512 {
         lines.push(("sasl.mechanism", "SCRAM-SHA-512".to_owned()));
         lines.push(("sasl.jaas.config", text("sasl.jaas.config")?));
     } else {

@@ -7,8 +7,9 @@ use std::time::Duration;
 use ottla_administration::connectors::{MirrorPasses, RestApi, reconcile_connector};
 use ottla_connect_plan::connector::{Context, Outcome};
 use ottla_connect_plan::model::Connector;
-use ottla_crds::{KafkaConnector, Kind, WorkerResource};
-use serde_json::Value;
+use ottla_crds::Kind;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
+use ottla_crds::shared::ConnectorPlugin;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until};
 
@@ -46,7 +47,7 @@ pub(crate) enum Work {
 #[derive(Debug)]
 pub(crate) struct Done {
     pub(crate) key: Key,
-    pub(crate) plugins: Option<Vec<Value>>,
+    pub(crate) plugins: Option<Vec<ConnectorPlugin>>,
     pub(crate) outcome: Option<Outcome>,
     /// Whether the job has changed since it started.
     pub(crate) is_stale: bool,
@@ -167,7 +168,7 @@ async fn run(key: Key, api: RestApi, work: Work, passes: MirrorPasses) -> Done {
     let mut done = Done { key, plugins: None, outcome: None, is_stale: false, again_after: Some(INTERVAL) };
     let mut result = Ok(());
     if !matches!(work, Work::Connector(..)) {
-        result = api.plugins().await.map(|plugins| done.plugins = Some(plugins));
+        result = api.plugins().await.map(|plugins| done.plugins = serde_json::from_value(plugins.into()).ok());
     }
     match &work {
         Work::Connect(None) => {}

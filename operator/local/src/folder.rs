@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::Object;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
 use ottla_plan::{Access, World};

@@ -36,6 +36,7 @@ pub use folder::{Folder, FolderError};
 use ottla_vocabulary::Timestamp;
 pub use process::Program;
 pub use supervisor::{Input, LocalError, Options, run};
+pub use topics::served_namespace;
 pub use view::View;
 
 /// Returns the wall-clock time.

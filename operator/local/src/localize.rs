@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
 use ottla_connect_plan::connector::Sources;
-use ottla_crds::{Kafka, KafkaConnector, WorkerResource};
+use ottla_crds::raw::{Kafka, KafkaConnector, WorkerResource};
 use ottla_model::{ObjectKey, ObjectKind};
 use ottla_plan::platform::Socket;
 use serde_json::Value;
@@ -57,12 +57,12 @@ impl Localizer<'_> {
     /// Returns the name of a local cluster, if it has never been ready.
     pub(crate) fn unready(&self, home: &str, name: &str) -> Option<String> {
         let kafka = self.kafkas.iter().find(|kafka| kafka.namespace() == home && kafka.name() == name)?;
-        (!kafka.status["operatorLastSuccessfulVersion"].is_string()).then(|| name.to_owned())
+        (!kafka.status.has_been_ready()).then(|| name.to_owned())
     }
 
     pub(crate) fn connector(&self, original: &KafkaConnector, connect: &WorkerResource) -> Localized<KafkaConnector> {
         let mut resource = original.clone();
-        let (mounts, awaited) = self.translate(&mut resource.spec, original.namespace(), &Sources::of(connect));
+        let (mounts, awaited) = self.translate(resource.spec.json_mut(), original.namespace(), &Sources::of(connect));
         Localized { resource, mounts, awaited }
     }
 

@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_crds::manifest::DEFAULT_NAMESPACE;
-use ottla_crds::{
-    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, Kind, SchemaResource,
+use ottla_crds::Kind;
+use ottla_crds::raw::DEFAULT_NAMESPACE;
+use ottla_crds::raw::{
+    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
     ServerResource, WorkerResource,
 };
 use ottla_model::Object;

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::connector::still_answered;
-use ottla_crds::{CustomResource, KafkaRebalance, Kind, WorkerResource, resource::Marker};
+use ottla_crds::raw::{KafkaRebalance, RawResource, WorkerResource};
+use ottla_crds::{Kind, Marker};
 use ottla_model::names::{self, Keys};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind};
@@ -62,9 +63,9 @@ pub(crate) trait Resource {
     fn parts(&mut self) -> (String, &mut ObjectMeta, &Value, &mut Value);
 }
 
-impl<K: Marker> Resource for CustomResource<K> {
+impl<K: Marker> Resource for RawResource<K> {
     fn parts(&mut self) -> (String, &mut ObjectMeta, &Value, &mut Value) {
-        (key(K::NAME, self.namespace(), self.name()), &mut self.metadata, &self.spec, &mut self.status)
+        (key(K::NAME, self.namespace(), self.name()), &mut self.metadata, self.spec.json(), self.status.json_mut())
     }
 }
 
@@ -145,7 +146,7 @@ impl State {
     }
 
     /// Returns the namespaces and names of the recorded resources of a kind that are not among those `present`.
-    pub(crate) fn removed<K: Marker>(&self, present: &[CustomResource<K>]) -> Vec<(String, String)> {
+    pub(crate) fn removed<K: Marker>(&self, present: &[RawResource<K>]) -> Vec<(String, String)> {
         let present: BTreeSet<_> = present.iter().map(|resource| (resource.namespace(), resource.name())).collect();
         let mut removed = self.known(K::NAME);
         removed.retain(|(home, name)| !present.contains(&(home.as_str(), name.as_str())));

@@ -19,8 +19,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_balancing::Cluster;
-use ottla_crds::Kafka;
-use ottla_model::view::{Meta, Status};
+use ottla_crds::Status;
+use ottla_crds::raw::Kafka;
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
@@ -288,9 +289,9 @@ impl Supervisor {
             }
         }
         self.settle_nodes(&kafka, &plan)?;
-        if Status::of(&kafka.status).condition("Ready").is_none()
-            && Status::of(&plan.status).condition("Ready").is_some()
-        {
+        let status = &self.manifests.kafkas[place].status;
+        let can_serve = status.has_been_ready() && !plan.is_dormant;
+        if kafka.status.condition("Ready").is_none() && status.condition("Ready").is_some() {
             // Topics and users that found no broker need not wait for their retry.
             if self.topics.are_behind() {
                 self.topics.make_due();
@@ -302,14 +303,14 @@ impl Supervisor {
         let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
         let of_topics = match (&plan.access, &plan.topics) {
             // A new cluster may not have enough brokers yet for a topic's replicas.
-            (Some(access), Some(controller)) if can_serve(&plan) => {
+            (Some(access), Some(controller)) if can_serve => {
                 let topics = &mut self.manifests.topics;
                 self.topics.pass(&cluster, (access, controller), topics, &mut self.state, &self.folder).await
             }
             _ => IDLE,
         };
         let of_users = match (&plan.access, &plan.users) {
-            (Some(access), Some(controller)) if can_serve(&plan) => {
+            (Some(access), Some(controller)) if can_serve => {
                 // Use the status just written: the client files name the listeners that are open.
                 let (kafka, path) = (&self.manifests.kafkas[place], self.folder.path());
                 let users = &mut self.manifests.users;
@@ -467,12 +468,7 @@ fn is_free(host: IpAddr, port: u16) -> bool {
 
 /// Returns whether a resource sets the key algorithm or the cipher suites, some of which need RSA.
 fn constrains_key_algorithm(kafka: &Kafka) -> bool {
-    kafka.annotation(names::KEY_ALGORITHM).is_some() || !kafka.spec["kafka"]["config"]["ssl.cipher.suites"].is_null()
-}
-
-/// Returns whether a cluster has been ready, and does not hibernate.
-fn can_serve(plan: &Plan) -> bool {
-    plan.status["operatorLastSuccessfulVersion"].is_string() && !plan.is_dormant
+    kafka.annotation(names::KEY_ALGORITHM).is_some() || kafka.spec.cluster().setting("ssl.cipher.suites").is_some()
 }
 
 fn requeue_delay(plan: &Plan, progress: &Progress) -> Duration {

@@ -7,13 +7,16 @@ use std::time::Duration;
 use ottla_administration::topics::{Task, Verdict, reconcile};
 use ottla_balancing::Cluster;
 use ottla_client::ClientError;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaTopic};
+use ottla_crds::Marker;
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::{Kafka, KafkaTopic, RawResource};
+use ottla_model::document::Document;
 use ottla_model::names;
 use ottla_model::tenancy::{cluster_of, home_of};
 use ottla_plan::Access;
 use ottla_plan::model::TopicController;
 use ottla_plan::topics::{topic_name, topic_unserved};
+use ottla_plan::validate::entity_section;
 use tokio::time::Instant;
 
 use crate::folder::Folder;
@@ -98,7 +101,7 @@ impl Topics {
         for Verdict { resource, status, next, .. } in verdicts {
             let place = places[&key(&resource)];
             schedule.due.insert(place, ended + next.unwrap_or(Some(RETRY)).unwrap_or(interval).min(interval));
-            if let Some(status) = status.filter(|status| *status != topics[place].status) {
+            if let Some(status) = status.filter(|status| status != topics[place].status.json()) {
                 has_changed = true;
                 state.report(&mut topics[place], status);
             }
@@ -156,19 +159,24 @@ async fn work(
 /// Writes the reason into the status of each KafkaTopic that no cluster serves.
 pub(crate) fn report_unserved(topics: &mut [KafkaTopic], kafkas: &[Kafka], state: &mut State) {
     for topic in topics {
-        if let Some(why) = why_unserved(topic, kafkas, ("topics", "topicOperator")) {
+        if let Some(why) = why_unserved(topic, kafkas, Entities::Topics) {
             let status = topic_unserved(topic, &why, now());
             state.report(topic, status);
         }
     }
 }
 
-/// Returns why no cluster serves a topic or user, if none does. `served` is the plural noun for messages, and
-/// `controller` is the field of `entityOperator` that enables the controller.
+/// Returns the namespace whose topics or users a local cluster serves, besides those of its tenants. It is the cluster's
+/// own: local plans leave [`ottla_plan::Settings::watched_namespaces`] off, so `watchedNamespace` has no effect.
+pub fn served_namespace(kafka: &Kafka, entities: Entities) -> Option<&str> {
+    kafka.spec.watched_namespace(entities, kafka.namespace()).and(Some(kafka.namespace()))
+}
+
+/// Returns why no cluster serves a topic or user, if none does.
 pub(crate) fn why_unserved<K: Marker>(
-    resource: &CustomResource<K>,
+    resource: &RawResource<K>,
     kafkas: &[Kafka],
-    (served, controller): (&str, &str),
+    entities: Entities,
 ) -> Option<String> {
     let Some(cluster) = resource.label(names::CLUSTER) else {
         return Some(format!("the label {} is missing: it must name a Kafka resource", names::CLUSTER));
@@ -181,8 +189,11 @@ pub(crate) fn why_unserved<K: Marker>(
             names::CLUSTER
         ));
     };
-    let sections = [&kafka.spec["entityOperator"][controller], &kafka.spec[controller]];
-    sections.iter().all(|section| section.is_null()).then(|| {
+    // A malformed section is an error of the Kafka, and not of each of its topics.
+    let is_malformed = || entity_section(&Document::new("spec", kafka.spec.json()).place(), entities).is_present();
+    (served_namespace(kafka, entities).is_none() && !is_malformed()).then(|| {
+        let served = entities.noun();
+        let controller = entities.section();
         format!("Kafka {cluster} manages no {served}: add `entityOperator: {{{controller}: {{}}}}` to its spec")
     })
 }

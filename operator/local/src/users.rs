@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use ottla_administration::users::{self, Common, Task};
 use ottla_client::ClientError;
-use ottla_crds::{Kafka, KafkaUser, Kind};
+use ottla_crds::Kind;
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::{Kafka, KafkaUser};
 use ottla_model::ObjectKind;
 use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_plan::model::UserController;
@@ -158,7 +160,7 @@ fn settle(user: &mut KafkaUser, verdict: Result<UserPlan, ClientError>, state: &
 /// Writes the reason into the status of each KafkaUser that no cluster serves.
 pub(crate) fn report_unserved(users: &mut [KafkaUser], kafkas: &[Kafka], state: &mut State) {
     for user in users {
-        if let Some(why) = why_unserved(user, kafkas, ("users", "userOperator")) {
+        if let Some(why) = why_unserved(user, kafkas, Entities::Users) {
             let status = user_unserved(user, &why, now());
             state.report(user, status);
         }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use ottla_crds::{
+use ottla_crds::raw::{
     Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
     ServerResource, WorkerResource,
 };

@@ -3,14 +3,13 @@
 //! A condition is built without a time, and gets one from [`dated`] when it becomes part of a status.
 //! `docs/run/gitops.md` shows how Flux and Argo CD judge each form of "not ready".
 
-use ottla_crds::CustomResource;
-use ottla_crds::resource::Marker;
+use ottla_crds::raw::RawResource;
+use ottla_crds::{CommonStatus, Condition, Marker, Part, Status};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::finding::{Finding, Subject};
-use crate::time::text_of;
-use crate::view::{Condition, Status};
+use crate::time::{self, text_of};
 
 /// The condition of a resource that stays unready until a user changes something.
 pub const STALLED: &str = "Stalled";
@@ -71,7 +70,7 @@ impl Trouble {
 }
 
 /// Returns the conditions that say whether a resource is ready.
-pub fn readiness(trouble: Option<&Trouble>) -> Vec<Value> {
+pub fn readiness(trouble: Option<&Trouble>) -> Vec<Condition> {
     match trouble {
         None => vec![ready()],
         Some(Trouble { reason, message, outlook: Outlook::Underway }) => underway(reason, message),
@@ -80,32 +79,32 @@ pub fn readiness(trouble: Option<&Trouble>) -> Vec<Value> {
 }
 
 /// Returns the condition of a resource that is ready.
-pub fn ready() -> Value {
-    json!({"type": "Ready", "status": "True"})
+pub fn ready() -> Condition {
+    Condition::new("Ready", "True")
 }
 
 /// Returns the condition of a resource that is paused.
-pub fn paused() -> Value {
-    json!({"type": PAUSED, "status": "True"})
+pub fn paused() -> Condition {
+    Condition::new(PAUSED, "True")
 }
 
 /// Returns a condition with the status `True`, `False` or `Unknown`.
-pub fn with_status(kind: &str, status: &str, reason: &str, message: &str) -> Value {
-    json!({"type": kind, "status": status, "reason": reason, "message": message})
+pub fn with_status(kind: &str, status: &str, reason: &str, message: &str) -> Condition {
+    Condition { reason: Some(reason.to_owned()), message: Some(message.to_owned()), ..Condition::new(kind, status) }
 }
 
 /// Returns a condition that is true.
-pub fn holding(kind: &str, reason: &str, message: &str) -> Value {
+pub fn holding(kind: &str, reason: &str, message: &str) -> Condition {
     with_status(kind, "True", reason, message)
 }
 
 /// Returns a warning.
-pub fn warning(reason: &str, message: &str) -> Value {
+pub fn warning(reason: &str, message: &str) -> Condition {
     holding("Warning", reason, message)
 }
 
 /// Returns a condition for each distinct warning about `subject`.
-pub fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Value> {
+pub fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Condition> {
     let mut conditions = Vec::new();
     for finding in warnings.iter().filter(|finding| finding.subject == *subject) {
         let condition = warning(finding.reason.name(), &finding.message);
@@ -117,7 +116,7 @@ pub fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Value> {
 }
 
 /// Returns the conditions of a resource that is not ready. Strimzi uses `NotReady=True` rather than `Ready=False`.
-pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
+pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Condition> {
     vec![holding("NotReady", reason, message), for_kstatus(is_stalled, reason, message)]
 }
 
@@ -125,53 +124,65 @@ pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
 ///
 /// Strimzi sets `NotReady=True` on other kinds only after a failure. Argo CD therefore shows it as degraded whatever
 /// its reason, which fails a sync.
-pub fn underway(reason: &str, message: &str) -> Vec<Value> {
+pub fn underway(reason: &str, message: &str) -> Vec<Condition> {
     vec![with_status("NotReady", "Unknown", reason, message), for_kstatus(false, reason, message)]
 }
 
 /// Returns the condition from which kstatus, and so Flux, learns that a resource is not ready.
-pub fn for_kstatus(is_stalled: bool, reason: &str, message: &str) -> Value {
+pub fn for_kstatus(is_stalled: bool, reason: &str, message: &str) -> Condition {
     holding(if is_stalled { STALLED } else { RECONCILING }, reason, message)
 }
 
-/// Sets `lastTransitionTime` on conditions. One that the `old` status has with the same status, reason and message
+/// Returns the time of a condition's last change.
+pub fn since(condition: &Condition) -> Option<Timestamp> {
+    time::parse(condition.last_transition_time.as_deref()?)
+}
+
+/// Sets `lastTransitionTime` on conditions. One that is among the `old` ones with the same status, reason and message
 /// keeps its time, so that an unchanged status needs no write.
-pub fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
-    let now = text_of(now);
-    let same = |old: &Value, new: &Value| {
-        ["type", "status", "reason", "message"].iter().all(|field| old[*field] == new[*field])
-    };
-    let date = |mut condition: Value| {
-        let before = old["conditions"].as_array().into_iter().flatten().find(|old| same(old, &condition));
-        let before = before.and_then(|before| before["lastTransitionTime"].as_str());
-        condition["lastTransitionTime"] = json!(before.unwrap_or(&now));
-        condition
-    };
-    Value::Array(conditions.into_iter().map(date).collect())
+pub fn dated(mut conditions: Vec<Condition>, old: &[Condition], now: Timestamp) -> Vec<Condition> {
+    for new in &mut conditions {
+        let is_same = |old: &&Condition| {
+            old.type_ == new.type_ && old.status == new.status && old.reason == new.reason && old.message == new.message
+        };
+        let before = old.iter().find(is_same).and_then(|before| before.last_transition_time.clone());
+        new.last_transition_time = Some(before.unwrap_or_else(|| text_of(now)));
+    }
+    conditions
 }
 
 /// Appends conditions to those of a planned status.
-pub fn append(planned: &mut Value, conditions: impl IntoIterator<Item = Value>, old: &Value, now: Timestamp) {
-    let all = Status::of(planned).conditions().map(Condition::to_value).chain(conditions).collect();
-    planned["conditions"] = dated(all, old, now);
+pub fn append(
+    planned: &mut impl Status,
+    conditions: impl IntoIterator<Item = Condition>,
+    old: &[Condition],
+    now: Timestamp,
+) {
+    let all = planned.conditions().iter().cloned().chain(conditions).collect();
+    planned.set_conditions(dated(all, old, now));
 }
 
 /// Returns the status of a resource with new conditions, and with its current generation marked as observed.
-pub fn with_conditions<K: Marker>(resource: &CustomResource<K>, conditions: Vec<Value>, now: Timestamp) -> Value {
-    let mut status = resource.status.as_object().cloned().unwrap_or_default();
-    status.insert("conditions".to_owned(), dated(conditions, &resource.status, now));
-    status.insert("observedGeneration".to_owned(), json!(resource.metadata.generation.unwrap_or(0)));
-    Value::Object(status)
+pub fn observed<K: Marker>(resource: &RawResource<K>, conditions: Vec<Condition>, now: Timestamp) -> K::Status {
+    let mut status = K::Status::clone(&resource.status);
+    status.set_conditions(dated(conditions, resource.status.conditions(), now));
+    status.set_observed_generation(resource.metadata.generation.unwrap_or(0));
+    status
+}
+
+/// Like [`observed`], but encoded for writing.
+pub fn with_conditions<K: Marker>(resource: &RawResource<K>, conditions: Vec<Condition>, now: Timestamp) -> Value {
+    observed(resource, conditions, now).encode_over(resource.status.json())
 }
 
 /// Marks a status as not ready, in the form used by clusters, pools and users. Topics use `Ready=False` instead.
 pub fn not_ready(planned: &Value, old: &Value, reason: &str, message: &str, now: Timestamp) -> Value {
-    let others = Status::of(planned).conditions();
+    let mut status = CommonStatus::decode(planned);
+    let others = status.conditions().iter();
     let others = others.filter(|other| !["Ready", "NotReady", STALLED, RECONCILING].contains(&other.kind()));
-    let conditions = unready(true, reason, message).into_iter().chain(others.map(Condition::to_value)).collect();
-    let mut status = planned.clone();
-    status["conditions"] = dated(conditions, old, now);
-    status
+    let conditions = unready(true, reason, message).into_iter().chain(others.cloned()).collect();
+    status.set_conditions(dated(conditions, CommonStatus::decode(old).conditions(), now));
+    status.encode_over(planned)
 }
 
 #[cfg(test)]
@@ -180,12 +191,11 @@ mod tests {
 
     #[test]
     fn a_condition_keeps_its_time_until_anything_in_it_changes() {
-        let old =
-            json!({"conditions": dated(vec![warning("A", "one"), warning("A", "two")], &Value::Null, Timestamp(0))});
-        let mut status = json!({"conditions": [warning("A", "two")]});
+        let old = dated(vec![warning("A", "one"), warning("A", "two")], &[], Timestamp(0));
+        let mut status = CommonStatus { conditions: Some(vec![warning("A", "two")]), observed_generation: None };
         let changed = [warning("A", "three"), warning("B", "one"), with_status("Warning", "False", "A", "one")];
         append(&mut status, changed, &old, Timestamp(5_999));
-        let times = Vec::from_iter(Status::of(&status).conditions().map(|condition| condition.since().unwrap().0));
+        let times = Vec::from_iter(status.conditions().iter().map(|condition| since(condition).unwrap().0));
         assert_eq!(times, [0, 5_000, 5_000, 5_000]);
     }
 }

@@ -1,8 +1,8 @@
 //! How the topics and users of a tenant name their cluster, and how brokers name its users. The grants are in
 //! `ottla-plan`.
 
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, KafkaUser, Kind};
+use ottla_crds::raw::{KafkaUser, RawResource};
+use ottla_crds::{Kind, Marker};
 
 use crate::names;
 
@@ -19,18 +19,18 @@ pub fn foreign_home<'a>(kind: Kind, namespace: &str, label: Option<&'a str>) -> 
 }
 
 /// Returns the namespace in which a resource looks for its cluster.
-pub fn home_of<K: Marker>(resource: &CustomResource<K>) -> &str {
+pub fn home_of<K: Marker>(resource: &RawResource<K>) -> &str {
     foreign_home(K::KIND, resource.namespace(), resource.label(names::CLUSTER_NAMESPACE))
         .unwrap_or(resource.namespace())
 }
 
 /// Returns the namespace of a resource that names a cluster in another one. It may or may not have a grant there.
-pub fn tenant_of<K: Marker>(resource: &CustomResource<K>) -> Option<&str> {
+pub fn tenant_of<K: Marker>(resource: &RawResource<K>) -> Option<&str> {
     Some(resource.namespace()).filter(|namespace| *namespace != home_of(resource))
 }
 
 /// Returns the namespace and the name of the cluster that a resource names.
-pub fn cluster_of<K: Marker>(resource: &CustomResource<K>) -> Option<(&str, &str)> {
+pub fn cluster_of<K: Marker>(resource: &RawResource<K>) -> Option<(&str, &str)> {
     Some((home_of(resource), resource.label(names::CLUSTER)?))
 }
 

@@ -12,6 +12,11 @@ pub fn text_of(time: Timestamp) -> String {
 
 /// Parses a field that holds a time.
 pub fn time_of(field: &Value) -> Option<Timestamp> {
-    let time: jiff::Timestamp = field.as_str()?.parse().ok()?;
+    parse(field.as_str()?)
+}
+
+/// Parses a time.
+pub fn parse(text: &str) -> Option<Timestamp> {
+    let time: jiff::Timestamp = text.parse().ok()?;
     Some(Timestamp(time.as_millisecond()))
 }

@@ -1,6 +1,6 @@
 //! The rules that say which principals KafkaUsers stand for, and whether the operator manages their rights.
 
-use serde_json::Value;
+use ottla_crds::kafka::{AuthorizationType, ClusterSpec};
 
 /// The environment variable with the users that are left alone although they have no KafkaUser. A Kafka resource may
 /// override it for its own users.
@@ -14,12 +14,12 @@ pub fn name_of(principal: &str) -> Option<&str> {
     (!name.is_empty() && !name.contains(['=', ',', ':', '*'])).then_some(name)
 }
 
-/// Returns whether the ACLs of KafkaUsers are managed under this `spec.kafka.authorization`.
-pub fn manages_acls(authorization: &Value) -> bool {
-    match authorization["type"].as_str() {
-        Some("simple") => true,
-        Some("keycloak") => authorization["delegateToKafkaAcls"] == true,
-        Some("custom") => authorization["supportsAdminApi"] == true,
-        _ => false,
-    }
+/// Returns whether the ACLs of KafkaUsers are managed in a cluster.
+pub fn manages_acls(cluster: &ClusterSpec) -> bool {
+    cluster.authorization.as_ref().is_some_and(|authorization| match authorization.type_ {
+        Some(AuthorizationType::Simple) => true,
+        Some(AuthorizationType::Keycloak) => authorization.delegate_to_kafka_acls == Some(true),
+        Some(AuthorizationType::Custom) => authorization.supports_admin_api == Some(true),
+        Some(AuthorizationType::Opa) | None => false,
+    })
 }

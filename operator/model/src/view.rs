@@ -1,8 +1,8 @@
 //! Typed, read-only views of observed objects.
 //!
 //! A view borrows a document and checks nothing: a field that is missing or has another type reads as absent, so an odd
-//! object never stops a plan. The view of each kind dereferences to [`Meta`]. Specs of custom resources are read
-//! through [`crate::document`] instead.
+//! object never stops a plan. The view of each kind dereferences to [`Meta`]. Our custom resources are read through
+//! the types of `ottla-crds` instead.
 
 use core::ops::Deref;
 
@@ -16,11 +16,11 @@ use crate::time::time_of;
 #[derive(Clone, Copy)]
 pub struct Meta<'a>(&'a Value);
 
-/// The status of an object or of a custom resource.
+/// The status of an object.
 #[derive(Clone, Copy)]
 pub struct Status<'a>(&'a Value);
 
-/// One condition of a status. [`crate::condition`] writes them.
+/// One condition of a status.
 #[derive(Clone, Copy)]
 pub struct Condition<'a>(&'a Value);
 
@@ -306,11 +306,6 @@ impl<'a> Status<'a> {
     pub fn phase(self) -> Option<&'a str> {
         self.0["phase"].as_str()
     }
-
-    /// Returns whether a Kafka has been ready at least once.
-    pub fn has_been_ready(self) -> bool {
-        self.0["operatorLastSuccessfulVersion"].is_string()
-    }
 }
 
 impl<'a> Condition<'a> {
@@ -349,9 +344,9 @@ impl<'a> Condition<'a> {
         time_of(&self.0["lastTransitionTime"])
     }
 
-    /// Copies the condition, to carry it over into a new status.
-    pub fn to_value(self) -> Value {
-        self.0.clone()
+    /// Returns the condition as it was observed.
+    pub fn body(self) -> &'a Value {
+        self.0
     }
 }
 

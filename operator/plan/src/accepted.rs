@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::finding::Findings;
 use ottla_model::names::{self, Keys};
 use ottla_model::tenancy::TENANTS;
@@ -44,8 +44,8 @@ pub(crate) fn record(kafka: &Kafka, pools: &[&KafkaNodePool]) -> Option<String> 
     let record = Record {
         labels: kafka.metadata.labels.clone(),
         annotations: ANNOTATIONS.into_iter().filter_map(annotation).collect(),
-        spec: kafka.spec.clone(),
-        pools: pools.iter().map(|pool| (pool.name().to_owned(), pool.spec.clone())).collect(),
+        spec: kafka.spec.json().clone(),
+        pools: pools.iter().map(|pool| (pool.name().to_owned(), pool.spec.json().clone())).collect(),
     };
     serde_json::to_string(&record).ok().filter(|text| text.len() <= BYTES_MAX)
 }
@@ -58,7 +58,7 @@ pub(crate) fn recall(kafka: &Kafka, inquiry: &Inquiry<'_>) -> Option<(Kafka, Vec
     accepted.metadata.labels = record.labels;
     let present = PRESENT.into_iter().filter_map(|key| Some((key.to_owned(), kafka.annotation(key)?.to_owned())));
     accepted.metadata.annotations = Some(record.annotations.into_iter().chain(present).collect());
-    accepted.spec = record.spec;
+    accepted.spec = record.spec.into();
     let pools = record.pools.into_iter().map(|(name, spec)| KafkaNodePool::new(kafka.namespace(), &name, spec));
     Some((accepted, pools.collect()))
 }

@@ -18,11 +18,12 @@ mod preview;
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::Kafka;
+use ottla_crds::Status;
+use ottla_crds::raw::Kafka;
 use ottla_model::condition::PAUSED;
 use ottla_model::finding::Findings;
 use ottla_model::time::text_of;
-use ottla_model::view::{Meta, Status};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
@@ -169,7 +170,7 @@ impl Adoption<'_> {
 
     /// Plans the next step towards a cluster whose first `count` nodes are Ottla's.
     fn take(&self, count: usize) -> Plan {
-        if Status::of(&self.pass.kafka.status).condition(PAUSED).is_none() {
+        if self.pass.kafka.status.condition(PAUSED).is_none() {
             return self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new());
         }
         let (rendered, mut findings) = self.render();
@@ -269,7 +270,7 @@ impl Adoption<'_> {
 
     fn annotate(&self, annotations: impl IntoIterator<Item = (&'static str, Option<String>)>) -> Plan {
         let report = Report { annotations: annotations.into_iter().collect(), leaves_status: true };
-        Plan { adoption: Some(report), status: self.pass.kafka.status.clone(), ..Plan::default() }
+        Plan { adoption: Some(report), status: self.pass.kafka.status.json().clone(), ..Plan::default() }
     }
 
     fn moving(&self, text: &str, actions: Vec<Action>) -> Plan {

@@ -6,8 +6,11 @@
 mod listener;
 mod secret;
 
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, GROUP, Kafka, KafkaAccess, KafkaUser, Kind};
+use ottla_crds::access::{self, KafkaAccessStatus};
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::{Kafka, KafkaAccess, KafkaUser, RawResource};
+use ottla_crds::user::UserAuthenticationType;
+use ottla_crds::{GROUP, Kind, Marker, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
@@ -15,7 +18,7 @@ use ottla_model::tenancy::{home_of, tenant_of};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 pub use self::listener::ClientListener;
 use crate::difference::is_up_to_date;
@@ -87,7 +90,7 @@ impl Binding {
         }
         let mut findings = Findings::default();
         validate::check_schema(resource, Kind::KafkaAccess, &Subject::Access, &mut findings);
-        let spec = Document::new("spec", &resource.spec).place();
+        let spec = Document::new("spec", resource.spec.json()).place();
         let (kafka, user) = (spec.field("kafka"), spec.field("user"));
         for (place, expected) in [(user.field("kind"), Kind::KafkaUser.name()), (user.field("apiGroup"), GROUP)] {
             if let Some(other) = place.text().filter(|text| *text != expected) {
@@ -106,8 +109,8 @@ impl Binding {
         if let Some(refused) = Trouble::of_refusals(&findings.refusals) {
             return Err(binding_failed(resource, Reason::InvalidResource.name(), &refused.message, now));
         }
-        let former =
-            resource.status["binding"]["name"].as_str().filter(|name| *name != secret && names::is_valid(name));
+        let former = resource.status.binding.as_ref().and_then(|binding| binding.name.as_deref());
+        let former = former.filter(|name| *name != secret && names::is_valid(name));
         Ok(Binding {
             kafka: cluster,
             user,
@@ -122,7 +125,7 @@ impl Binding {
 
     /// Returns the Secret to read in the user's namespace. Without consent it is not even read.
     pub fn credentials(&self, user: &KafkaUser) -> Option<ObjectKey> {
-        let name = user.status["secret"].as_str().filter(|name| names::is_valid(name) && self.may_use(user))?;
+        let name = user.status.secret.as_deref().filter(|name| names::is_valid(name) && self.may_use(user))?;
         Some(ObjectKind::Secret.named(name))
     }
 
@@ -148,7 +151,7 @@ impl Binding {
                     own.filter(|secret| Meta::of(&secret.body).label(names::MANAGED_BY) == Some(names::OPERATOR));
                 let (actions, mut status): (Vec<Action>, _) = (copies.map(delete).collect(), failed(finding));
                 if actions.len() == observed.secrets.len() {
-                    status.as_object_mut().map(|fields| fields.remove("binding"));
+                    KafkaAccessStatus::edit(&mut status, |status| status.binding = None);
                 }
                 return BindingPlan { actions, status };
             }
@@ -181,12 +184,12 @@ impl Binding {
         actions.extend(own.filter(|secret| secret.key != self.secret).map(delete));
         let mut conditions = vec![condition::holding("Ready", "Ready", "Ready")];
         conditions.extend(condition::warnings(&self.warnings, &Subject::Access));
-        let mut status = condition::with_conditions(resource, conditions, now);
-        status["binding"] = json!({"name": self.secret.name});
-        BindingPlan { actions, status }
+        let mut status = condition::observed(resource, conditions, now);
+        status.binding = Some(access::Binding { name: Some(self.secret.name.clone()) });
+        BindingPlan { actions, status: status.encode_over(resource.status.json()) }
     }
 
-    fn may_use<K: Marker>(&self, source: &CustomResource<K>) -> bool {
+    fn may_use<K: Marker>(&self, source: &RawResource<K>) -> bool {
         source.namespace() == self.namespace
             || source.annotation(names::ALLOW_ACCESS_FROM).is_some_and(|list| self.is_in(list))
     }
@@ -200,8 +203,11 @@ impl Binding {
     fn check_password(&self, user: &KafkaUser, credentials: &Object) -> Result<(), Finding> {
         let is_allowed = match Meta::of(&credentials.body).annotation(names::PASSWORD_CONSENT) {
             Some(list) => self.is_in(list),
-            // Strimzi and earlier releases copied passwords without the annotation.
-            None => authentication(user) != Some("scram-sha-512") || user.spec["authentication"]["password"].is_null(),
+            // Strimzi and earlier releases copied passwords without the annotation. A malformed source counts too.
+            None => {
+                user.spec.authentication_type() != Some(UserAuthenticationType::ScramSha512)
+                    || user.spec.json()["authentication"]["password"].is_null()
+            }
         };
         if is_allowed || user.namespace() == self.namespace {
             return Ok(());
@@ -264,9 +270,9 @@ impl Binding {
         let mut entries = secret::of_listener(&listener).ok_or_else(closed)?;
         let Some(user) = user else { return Ok(entries) };
         let named = format!("spec.user: KafkaUser {}/{}", user.namespace(), user.name());
-        let watched = &kafka.spec["entityOperator"]["userOperator"]["watchedNamespace"];
+        let watched = kafka.spec.watched_namespace(Entities::Users, kafka.namespace());
         let is_watched =
-            home_of(user) == kafka.namespace() || (tenant_of(user).is_none() && watched == user.namespace());
+            home_of(user) == kafka.namespace() || (tenant_of(user).is_none() && watched == Some(user.namespace()));
         if !is_watched || user.label(names::CLUSTER) != Some(kafka.name()) {
             return Err(invalid(format!(
                 "{named} is not a user of {cluster}; check its namespace and its label {}",
@@ -280,7 +286,7 @@ impl Binding {
 
     fn choose_listener(&self, kafka: &Kafka, user: Option<&KafkaUser>) -> Result<ClientListener, String> {
         let mut fitting = ClientListener::all(kafka);
-        fitting.retain(|listener| user.is_none_or(|user| listener.accepts(authentication(user))));
+        fitting.retain(|listener| user.is_none_or(|user| listener.accepts(authentication(user).as_deref())));
         fitting.sort_by(|one, other| one.preference().cmp(&other.preference()));
         fitting.sort_by_key(|listener| user.is_some() && listener.is_custom());
         let names = fitting.iter().map(|listener| listener.name.as_str()).collect::<Vec<_>>().join(", ");
@@ -291,7 +297,7 @@ impl Binding {
                 let found = fitting.into_iter().find(|listener| listener.name == *name);
                 found.ok_or_else(|| format!("must name a listener{condition} (got {name:?}); choose one of {names}"))
             }
-            None if user.is_some_and(|user| authentication(user).is_none()) => {
+            None if user.is_some_and(|user| user.spec.authentication.is_none()) => {
                 Err(format!("is required for a KafkaUser without spec.authentication; choose one of {names}"))
             }
             None => Ok(fitting.swap_remove(0)),
@@ -321,14 +327,16 @@ fn read_name(place: &Place<'_>, default: &str, findings: &mut Findings) -> Strin
 /// Returns whether the Secret would switch to a protocol that the brokers at the same address do not use yet.
 fn is_ahead_of_brokers(kafka: &Kafka, present: &Object, wanted: &Object) -> bool {
     let is_same = |entry: &str| present.body["data"][entry] == wanted.body["data"][entry];
-    let is_pending = kafka.status["observedGeneration"].as_i64() < kafka.metadata.generation
-        || matches!(kafka.status["phase"].as_str(), Some("Rejected" | "Paused"))
-        || crate::hibernation::is_in_phase(&kafka.status);
+    let is_pending = kafka.status.observed_generation < kafka.metadata.generation
+        || matches!(kafka.status.phase(), "Rejected" | "Paused")
+        || crate::hibernation::is_phase(kafka.status.phase());
     is_pending && is_same("bootstrap.servers") && !is_same("security.protocol")
 }
 
-fn authentication(user: &KafkaUser) -> Option<&str> {
-    user.spec["authentication"]["type"].as_str()
+/// Returns the type of a user's authentication. A faulty one is empty and fits no listener, so that the Secret keeps its
+/// credentials.
+fn authentication(user: &KafkaUser) -> Option<String> {
+    Some(user.spec.authentication.as_ref()?.type_.map(|kind| kind.to_string()).unwrap_or_default())
 }
 
 /// Returns whether a Secret was created for a KafkaAccess of this name. The uid is ignored, because restoring a backup

@@ -3,12 +3,14 @@
 //! Only the sizes of the StatefulSets change, and each remembers its own. The other rules run again once all sizes are
 //! restored, so they never mistake a sleeping node for one that has left. See docs/internals/design/lifecycle.md#hibernation.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_crds::{CommonStatus, Condition, Status};
 use ottla_model::condition::{self, RECONCILING};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
 use ottla_model::names;
-use ottla_model::view::{Pod, StatefulSet, Status};
+use ottla_model::view::{Pod, StatefulSet};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -50,16 +52,16 @@ pub fn is_asleep(set: &Value) -> bool {
     replicas_awake(StatefulSet::of(set)).is_some()
 }
 
-/// Returns whether a status has one of the three phases of hibernation.
-pub(crate) fn is_in_phase(status: &Value) -> bool {
-    matches!(status["phase"].as_str(), Some(HIBERNATING | HIBERNATED | WAKING))
+/// Returns whether a phase is one of the three of hibernation.
+pub(crate) fn is_phase(phase: &str) -> bool {
+    matches!(phase, HIBERNATING | HIBERNATED | WAKING)
 }
 
 /// Returns whether hibernation leaves no broker to serve topics and users. `status` is the planned one.
-pub(crate) fn is_dormant(cluster: &str, status: &Value, world: &World) -> bool {
-    match status["phase"].as_str() {
-        Some(HIBERNATING | HIBERNATED) => true,
-        Some(WAKING) => status::count_brokers(cluster, None, world).0 == 0,
+pub(crate) fn is_dormant(cluster: &str, status: &KafkaStatus, world: &World) -> bool {
+    match status.phase() {
+        HIBERNATING | HIBERNATED => true,
+        WAKING => status::count_brokers(cluster, None, world).0 == 0,
         _ => world.stateful_sets_of(cluster).any(|(_, set)| replicas_awake(set).is_some()),
     }
 }
@@ -86,14 +88,17 @@ pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
         |pool: &&KafkaNodePool| (pool.name().to_owned(), condition::with_conditions(pool, conditions.clone(), now));
     let pool_statuses = pools.iter().map(of_pool).collect();
     conditions.extend(condition::warnings(&findings.warnings, &Subject::Kafka));
-    let mut status = condition::with_conditions(kafka, conditions, now);
-    status["phase"] = json!(phase);
-    status["readyBrokers"] = json!(format!("{}/0", status::count_brokers(name, None, world).0));
+    let status = KafkaStatus {
+        phase: Some(phase.to_owned()),
+        ready_brokers: Some(format!("{}/0", status::count_brokers(name, None, world).0)),
+        ..condition::observed(kafka, conditions, now)
+    };
+    let status = status.encode_over(kafka.status.json());
     let mut plan = suspended::serve(pass, Plan { status, pool_statuses, waits, ..Plan::default() });
     if phase == WAKING {
         // A cluster can be ready before an edit made during hibernation is applied, and scripts must wait for that.
         for status in plan.pool_statuses.values_mut().chain([&mut plan.status]) {
-            status["observedGeneration"] = json!(0);
+            CommonStatus::edit(status, |status| status.set_observed_generation(0));
         }
     }
     // Certificates come first, so that no pod starts with one that has expired meanwhile.
@@ -109,9 +114,9 @@ pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
 /// Returns the wait for nodes that are waking. Edits are held back meanwhile, or all nodes would start with them at once. They
 /// are released early if a pod cannot start, since they may be the remedy.
 fn await_nodes(kafka: &Kafka, world: &World, now: Timestamp) -> Option<Wait> {
-    let is_held = kafka.status["phase"] == WAKING && kafka.status["observedGeneration"] == 0;
-    let since =
-        Status::of(&kafka.status).since(RECONCILING).filter(|_| is_held && world.platform.machine().is_none())?;
+    let is_held = kafka.status.phase() == WAKING && kafka.status.observed_generation == Some(0);
+    let since = condition::since(kafka.status.condition(RECONCILING)?)
+        .filter(|_| is_held && world.platform.machine().is_none())?;
     if since.0 + WAKING_MS_MAX <= now.0 || world.pods_of(kafka.name()).any(|(_, pod)| roll::cannot_start(pod, now)) {
         return None;
     }
@@ -193,7 +198,7 @@ fn decide_start(cluster: &str, world: &World) -> Vec<Action> {
     world.stateful_sets_of(cluster).filter_map(start).collect()
 }
 
-fn conditions(phase: &str, waits: &[Wait]) -> Vec<Value> {
+fn conditions(phase: &str, waits: &[Wait]) -> Vec<Condition> {
     if phase == HIBERNATED {
         let message =
             format!("all pods are stopped and the claims are kept; to wake it, remove the annotation {HIBERNATE}");

@@ -1,7 +1,7 @@
 //! The way from a Kafka resource, its pools and the world to a [`Plan`]. It shows which part plans for which state of a
 //! cluster.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::names;
 use ottla_vocabulary::Timestamp;
 

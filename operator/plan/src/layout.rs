@@ -4,11 +4,15 @@
 //! The later stages see only the result. Nodes that exist take precedence over the annotations, so no annotation
 //! removes a node or changes its roles.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::Status;
+use ottla_crds::node_pool::Role;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_crds::shared::StorageType;
+use ottla_model::document::Document;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, condition, names};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::plan::Plan;
 use crate::rules::Pass;
@@ -53,10 +57,10 @@ impl Layout {
                 kafka.name()
             );
             let warning = condition::warning(Reason::UnsupportedFields.name(), &message);
-            let mut status = condition::with_conditions(pool, vec![condition::ready(), warning], now);
-            status["replicas"] = json!(0);
-            status["nodeIds"] = json!([]);
-            plan.pool_statuses.insert(pool.name().to_owned(), status);
+            let mut status = condition::observed(pool, vec![condition::ready(), warning], now);
+            status.replicas = Some(0);
+            status.node_ids = Some(Vec::new());
+            plan.pool_statuses.insert(pool.name().to_owned(), status.encode_over(pool.status.json()));
         }
         plan
     }
@@ -94,15 +98,16 @@ fn are_turned_off(kafka: &Kafka, pools: &[KafkaNodePool]) -> bool {
 }
 
 fn can_do_without_pools(kafka: &Kafka) -> bool {
-    let part = &kafka.spec["kafka"];
-    !part["replicas"].is_null() && !part["storage"].is_null() && !is_enabled(kafka, names::KRAFT)
+    // A faulty value counts too. A mistake must not change the layout, which would wake a hibernating cluster.
+    let part = Document::new("spec", kafka.spec.json()).place().field("kafka");
+    part.field("replicas").is_present() && part.field("storage").is_present() && !is_enabled(kafka, names::KRAFT)
 }
 
-/// Returns whether the manifests leave the metadata to ZooKeeper.
+/// Returns whether the manifests leave the metadata to ZooKeeper, even if its section is faulty.
 fn lacks_controllers(kafka: &Kafka, pools: &[KafkaNodePool]) -> bool {
-    !kafka.spec["zookeeper"].is_null()
+    Document::new("spec", kafka.spec.json()).place().field("zookeeper").is_present()
         && !is_enabled(kafka, names::KRAFT)
-        && !pools.iter().any(|pool| has_role(pool, "controller") && 0 < replicas_of(pool))
+        && !pools.iter().any(|pool| has_role(pool, Role::Controller) && 0 < replicas_of(pool))
 }
 
 /// Returns whether pools define the nodes already, or the claims of a cluster that is being recreated are theirs.
@@ -123,8 +128,8 @@ fn are_in_use(kafka: &Kafka, pools: &[KafkaNodePool], world: &World) -> bool {
 /// pool `kafka`, which tells them apart by its status or, if that was lost, by their number.
 fn owns_its_name(kafka: &Kafka, pool: &KafkaNodePool, world: &World) -> bool {
     let started = i64::try_from(validate::started_nodes(kafka.name(), pool.name(), world).len()).unwrap_or(i64::MAX);
-    let is_larger = kafka.spec["kafka"]["replicas"].as_i64() < Some(started) && started <= replicas_of(pool);
-    pool.name() != names::VIRTUAL_POOL || !pool.status["nodeIds"][0].is_null() || is_larger
+    let is_larger = kafka.spec.cluster().replicas < Some(started) && started <= replicas_of(pool);
+    pool.name() != names::VIRTUAL_POOL || pool.status.node_ids.as_ref().is_some_and(|ids| !ids.is_empty()) || is_larger
 }
 
 /// Makes the brokers controllers too, as in a cluster without pools. Separate controllers would need machines of their
@@ -133,19 +138,19 @@ fn add_controllers(kafka: &Kafka, pools: &mut [KafkaNodePool], world: &World) {
     // A later manifest with a leftover `spec.zookeeper` has no annotation, and its controllers may be applied last.
     let is_asked = kafka.annotation(names::NODE_POOLS).is_some();
     let has_claims = pools.iter().any(is_persistent);
-    for pool in pools.iter_mut().filter(|pool| has_role(pool, "broker") && !has_role(pool, "controller")) {
+    for pool in pools.iter_mut().filter(|pool| has_role(pool, Role::Broker) && !has_role(pool, Role::Controller)) {
         let is_controller = match validate::present_roles(kafka.name(), pool.name(), world) {
             Some([_, is_controller]) => is_controller,
             None => is_asked && (is_persistent(pool) || !has_claims),
         };
-        if is_controller && let Some(roles) = pool.spec["roles"].as_array_mut() {
+        if is_controller && let Some(roles) = pool.spec.json_mut()["roles"].as_array_mut() {
             roles.insert(0, json!("controller"));
         }
     }
 }
 
 fn is_persistent(pool: &KafkaNodePool) -> bool {
-    let storage = &pool.spec["storage"];
-    let volumes = storage["volumes"].as_array().into_iter().flatten();
-    volumes.chain([storage]).any(|volume: &Value| volume["type"] == "persistent-claim")
+    let Some(storage) = &pool.spec.storage else { return false };
+    let of_volumes = storage.volumes.iter().flatten().map(|volume| volume.type_);
+    of_volumes.chain([storage.type_]).any(|kind| kind == Some(StorageType::PersistentClaim))
 }

@@ -21,7 +21,7 @@
 //!
 //! ```
 //! use ottla_plan::{Settings, World, plan_kafka};
-//! let kafka = ottla_crds::Kafka::new("streams", "my-cluster", serde_json::json!({"kafka": {
+//! let kafka = ottla_crds::raw::Kafka::new("streams", "my-cluster", serde_json::json!({"kafka": {
 //!     "replicas": 1,
 //!     "listeners": [{"name": "plain", "port": 9092, "type": "internal", "tls": false}],
 //!     "storage": {"type": "ephemeral"},

@@ -8,7 +8,8 @@ mod display;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_crds::{CommonStatus, Status};
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde_json::Value;
@@ -377,13 +378,13 @@ impl Plan {
         let conclude = |status: &mut Value, old: &Value, generation: Option<i64>| {
             *status = status::with_failures(status, old, &progress.failures, now);
             if is_rest_done && progress.failures.iter().any(|failure| failure.reason.is_some()) {
-                status["observedGeneration"] = generation.unwrap_or(0).into();
+                CommonStatus::edit(status, |status| status.set_observed_generation(generation.unwrap_or(0)));
             }
         };
-        conclude(&mut self.status, &kafka.status, kafka.metadata.generation);
+        conclude(&mut self.status, kafka.status.json(), kafka.metadata.generation);
         for pool in pools {
             if let Some(status) = self.pool_statuses.get_mut(pool.name()) {
-                conclude(status, &pool.status, pool.metadata.generation);
+                conclude(status, pool.status.json(), pool.metadata.generation);
             }
         }
     }

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_authorization::Rule;
-use ottla_crds::KafkaConnector;
+use ottla_crds::raw::KafkaConnector;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};

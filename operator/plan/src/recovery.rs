@@ -140,11 +140,11 @@ impl Recovery {
     fn add_manifests(&mut self, newest: &Record, pools: &BTreeMap<&String, &PoolRecord>) {
         let of_pools: Option<Vec<_>> = pools.values().map(|pool| pool.manifest.clone()).collect();
         let (Some(mut kafka), Some(of_pools)) = (newest.manifest.clone(), of_pools) else { return };
-        let operators = kafka.spec.get_mut("entityOperator").and_then(Value::as_object_mut);
+        let operators = kafka.spec.json_mut().get_mut("entityOperator").and_then(Value::as_object_mut);
         self.omits_user_operator = operators.and_then(|operators| operators.remove("userOperator")).is_some();
-        match (of_pools.as_slice(), kafka.spec.get_mut("kafka").and_then(Value::as_object_mut)) {
+        match (of_pools.as_slice(), kafka.spec.json_mut().get_mut("kafka").and_then(Value::as_object_mut)) {
             ([only], Some(part)) if !newest.has_pools => {
-                part.extend(["replicas", "storage"].map(|field| (field.to_owned(), only.spec[field].clone())));
+                part.extend(["replicas", "storage"].map(|field| (field.to_owned(), only.spec.json()[field].clone())));
             }
             _ => self.manifests.extend(of_pools.iter().map(|pool| json!(pool))),
         }

@@ -64,7 +64,7 @@ pub mod upgrade;
 
 use std::collections::BTreeSet;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKey;
 use ottla_vocabulary::Timestamp;
 

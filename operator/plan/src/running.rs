@@ -1,5 +1,7 @@
 //! Plans for a cluster whose resources are accepted: runs the [rules](crate::rules), orders their steps, and reports.
 
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::{Part, Status};
 use ottla_model::finding::Findings;
 
 use crate::model::{Cluster, Listeners, Nodes, Restore, Spec};
@@ -109,12 +111,13 @@ pub(crate) fn assemble(
 pub(crate) fn conclude(pass: &Pass<'_>, decided: Decided, plan: Plan, findings: Findings) -> Plan {
     let mut plan = status::report(pass, Some(&decided), plan, findings);
     let Decided { cluster, upkeep, restore, .. } = decided;
-    let (status, mut steps) = backup::decide(pass, &cluster, restore, plan.status.take());
+    let (status, mut steps) = backup::decide(pass, &cluster, restore, KafkaStatus::decode(&plan.status));
     // After its deadline, a restart counts as an outage.
     steps.look_at(status::restart_deadline(&status));
     plan.append(steps);
     let (status, upkeep) = status::with_upkeep(pass, status, upkeep, &plan.waits);
     let (topics, users) = controllers::decide(pass, cluster.topics.clone(), cluster.users.clone());
     let access = access::to_cluster(&cluster.name, &cluster.namespace, pass.inquiry);
+    let status = status.encode_over(&plan.status);
     Plan { status, upkeep: Some(upkeep), topics, users, access: Some(access), ..plan }
 }

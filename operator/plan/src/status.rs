@@ -8,15 +8,18 @@ mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::node_pool::KafkaNodePoolStatus;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_crds::{CommonStatus, Condition, Part, Status};
 use ottla_model::ObjectKind;
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::hibernation::WAKING;
 use ottla_model::time::text_of;
-use ottla_model::view::{Pod, Status};
+use ottla_model::view::Pod;
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 pub(crate) use self::describe::update_certificates;
 use self::describe::{describe, describe_pool};
@@ -102,7 +105,7 @@ pub(crate) fn report(pass: &Pass<'_>, decided: Option<&Decided>, plan: Plan, mut
 /// Builds the status of the Kafka resource.
 fn of_kafka(report: &Report<'_>) -> Value {
     let old = &report.kafka.status;
-    let mut status = old.as_object().cloned().unwrap_or_default();
+    let mut status = KafkaStatus::clone(old);
     let trouble = trouble(report);
     let (trouble, is_ready) = (trouble.as_ref(), trouble.is_none());
     let is_settled = report.actions.is_empty() && report.waits.is_empty();
@@ -115,24 +118,24 @@ fn of_kafka(report: &Report<'_>) -> Value {
     conditions.extend(updating_certificates(report).filter(|_| is_ready));
     let of_warnings = condition::warnings(&report.findings.warnings, &Subject::Kafka);
     let phase = phase(report, trouble);
-    status.insert("phase".to_owned(), json!(phase));
+    status.phase = Some(phase.to_owned());
     let (ready, all) = report.brokers;
-    status.insert("readyBrokers".to_owned(), json!(format!("{ready}/{all}")));
+    status.ready_brokers = Some(format!("{ready}/{all}"));
     // A warning that is already the reason for `NotReady` is not repeated.
     conditions.extend(
-        of_warnings.into_iter().filter(|warning| trouble.is_none_or(|trouble| warning["reason"] != trouble.reason)),
+        of_warnings.into_iter().filter(|warning| trouble.is_none_or(|trouble| warning.reason() != trouble.reason)),
     );
     if is_observed(report, trouble) {
-        status.insert("observedGeneration".to_owned(), json!(report.kafka.metadata.generation.unwrap_or(0)));
+        status.observed_generation = Some(report.kafka.metadata.generation.unwrap_or(0));
     }
     if let Some(cluster) = report.cluster {
         describe(cluster, report, &mut status);
         if is_ready && is_settled {
-            status.insert("operatorLastSuccessfulVersion".to_owned(), json!(report.operator_version));
+            status.operator_last_successful_version = Some(report.operator_version.to_owned());
         }
     }
-    status.insert("conditions".to_owned(), condition::dated(conditions, old, report.now));
-    Value::Object(status)
+    status.conditions = Some(condition::dated(conditions, old.conditions(), report.now));
+    status.encode_over(old.json())
 }
 
 /// Returns whether a status may set `observedGeneration`. A recovering or waking cluster may be ready before all work is done.
@@ -144,7 +147,7 @@ fn is_observed(report: &Report<'_>, trouble: Option<&Trouble>) -> bool {
 /// Returns a short description of the cluster's state for the `Phase` column.
 fn phase(report: &Report<'_>, trouble: Option<&Trouble>) -> &'static str {
     let is_settled = report.actions.is_empty() && report.waits.is_empty();
-    let has_been_ready = Status::of(&report.kafka.status).has_been_ready();
+    let has_been_ready = report.kafka.status.has_been_ready();
     match trouble.map(|trouble| trouble.reason) {
         _ if !report.findings.refusals.is_empty() => "Rejected",
         None if restarting(report).is_some() => "Restarting",
@@ -168,8 +171,7 @@ pub(crate) fn count_brokers(name: &str, cluster: Option<&Cluster>, world: &World
 
 /// Returns the current nodes that have been ready at least once since the resource was created.
 fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) -> BTreeSet<NodeId> {
-    let known: Vec<i64> =
-        kafka.status["registeredNodeIds"].as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
+    let known = kafka.status.registered_node_ids.as_deref().unwrap_or_default();
     let nodes = cluster.into_iter().flat_map(|cluster| cluster.nodes.iter());
     let is_ready = |pod: &str| world.pod(pod).is_some_and(Pod::is_ready);
     nodes.filter(|node| known.contains(&node.id.0.into()) || is_ready(&node.pod)).map(|node| node.id).collect()
@@ -191,7 +193,7 @@ fn is_of_joining(report: &Report<'_>, wait: &Wait) -> bool {
 }
 
 /// Returns the `Scaling` condition while nodes or volumes are joining or leaving.
-fn scaling(report: &Report<'_>) -> Option<Value> {
+fn scaling(report: &Report<'_>) -> Option<Condition> {
     let leaving = report.waits.iter().filter(|wait| matches!(wait, Wait::Removal(..)));
     let joining = report.waits.iter().filter(|wait| wait.is_outage() && is_of_joining(report, wait));
     let messages = |waits: Vec<&Wait>| waits.into_iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
@@ -206,7 +208,7 @@ fn scaling(report: &Report<'_>) -> Option<Value> {
 }
 
 /// Returns the `UpdatingCertificates` condition while certificates are being issued or loaded.
-fn updating_certificates(report: &Report<'_>) -> Option<Value> {
+fn updating_certificates(report: &Report<'_>) -> Option<Condition> {
     let waits: Vec<&Wait> =
         report.waits.iter().filter(|wait| matches!(wait, Wait::Loaded(..) | Wait::Issued(..))).collect();
     let reason = if matches!(waits.first()?, Wait::Issued(..)) { "NotIssued" } else { "NotLoaded" };
@@ -216,7 +218,7 @@ fn updating_certificates(report: &Report<'_>) -> Option<Value> {
 
 /// Returns the condition for a planned restart that begins now, or whose pod is not back yet. After [`RESTART_MS_MAX`]
 /// the restart counts as an ordinary outage.
-fn restarting(report: &Report<'_>) -> Option<Value> {
+fn restarting(report: &Report<'_>) -> Option<Condition> {
     let begins = report.actions.iter().filter_map(|action| match action {
         Action::RestartPod { pod, reasons, .. } => Some((pod.as_str(), reasons)),
         _ => None,
@@ -227,14 +229,14 @@ fn restarting(report: &Report<'_>) -> Option<Value> {
         let why = reasons.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
         return Some(condition::holding(RESTARTING, reason.name(), &format!("{}: {why}", pods.join(", "))));
     }
-    let last = Status::of(&report.kafka.status).condition(RESTARTING)?;
+    let last = report.kafka.status.condition(RESTARTING)?;
     let is_awaited = report.waits.iter().any(|wait| wait.is_outage() && names_pod(last.message(), wait.pod()));
     let is_late = restart_deadline(&report.kafka.status).is_none_or(|deadline| deadline <= report.now);
-    (is_awaited && !is_late).then(|| last.to_value())
+    (is_awaited && !is_late).then(|| last.clone())
 }
 
 /// Returns the condition for a restart that waits for replicas, for another pod to settle, or for the cluster's turn after an operator upgrade.
-fn postponed(report: &Report<'_>) -> Option<Value> {
+fn postponed(report: &Report<'_>) -> Option<Condition> {
     let wait = report.waits.iter().find_map(|wait| match wait {
         Wait::InSync(..) | Wait::Quorum(..) | Wait::Disks(..) | Wait::Brokers(..) => Some(("ReplicasNeeded", wait)),
         Wait::Settling(..) => Some(("Settling", wait)),
@@ -252,8 +254,8 @@ fn postponed(report: &Report<'_>) -> Option<Value> {
 }
 
 /// Returns the time after which the restart in a status has taken too long.
-pub(crate) fn restart_deadline(status: &Value) -> Option<Timestamp> {
-    Some(Timestamp(Status::of(status).since(RESTARTING)?.0 + RESTART_MS_MAX))
+pub(crate) fn restart_deadline(status: &KafkaStatus) -> Option<Timestamp> {
+    Some(Timestamp(condition::since(status.condition(RESTARTING)?)?.0 + RESTART_MS_MAX))
 }
 
 /// Returns whether the message of a [`RESTARTING`] condition names a pod.
@@ -266,16 +268,16 @@ fn names_pod(message: Option<&str>, pod: Option<&str>) -> bool {
 fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMap<String, Value> {
     let of_pool = |pool: &&KafkaNodePool| {
         let subject = Subject::Pool(pool.name().to_owned());
-        let mut status = pool.status.as_object().cloned().unwrap_or_default();
+        let mut status = KafkaNodePoolStatus::clone(&pool.status);
         let refusals = report.findings.refusals.iter().filter(|finding| finding.subject == subject);
         let trouble = Trouble::of_refusals(refusals).or_else(|| trouble(report));
         let mut conditions = condition::readiness(trouble.as_ref());
         conditions.extend(condition::warnings(&report.findings.warnings, &subject));
-        status.insert("conditions".to_owned(), condition::dated(conditions, &pool.status, report.now));
+        status.conditions = Some(condition::dated(conditions, pool.status.conditions(), report.now));
         // A new pool gets 0, because `kubectl wait` ignores a missing field.
-        let observed = status.entry("observedGeneration").or_insert_with(|| json!(0));
+        let observed = status.observed_generation.get_or_insert(0);
         if is_observed(report, trouble.as_ref()) {
-            *observed = json!(pool.metadata.generation.unwrap_or(0));
+            *observed = pool.metadata.generation.unwrap_or(0);
         }
         let checked = report.cluster.and_then(|cluster| {
             cluster.nodes.pools.iter().find(|checked| checked.name == pool.name()).map(|checked| (cluster, checked))
@@ -283,16 +285,16 @@ fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMap<String, V
         if let Some((cluster, checked)) = checked {
             describe_pool(cluster, checked, &mut status);
         }
-        (pool.name().to_owned(), Value::Object(status))
+        (pool.name().to_owned(), status.encode_over(pool.status.json()))
     };
     pools.iter().map(of_pool).collect()
 }
 
 /// Builds the status of a paused resource.
 pub(crate) fn paused(kafka: &Kafka, now: Timestamp) -> Value {
-    let mut status = condition::with_conditions(kafka, vec![condition::paused()], now);
-    status["phase"] = json!("Paused");
-    status
+    let mut status = condition::observed(kafka, vec![condition::paused()], now);
+    status.phase = Some("Paused".to_owned());
+    status.encode_over(kafka.status.json())
 }
 
 /// Adds failed steps to a status. A failure that the cluster can tolerate for a while, such as a claim that cannot
@@ -316,8 +318,9 @@ pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Ti
         true => planned.clone(),
         false => {
             let mut status = condition::not_ready(planned, old, REFUSED, &errors.join("; "), now);
-            if status["phase"].is_string() {
-                status["phase"] = json!("Blocked");
+            // Only a Kafka has a phase.
+            if KafkaStatus::decode(&status).phase.is_some() {
+                KafkaStatus::edit(&mut status, |status| status.phase = Some("Blocked".to_owned()));
             }
             status
         }
@@ -325,12 +328,9 @@ pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Ti
     if warnings.is_empty() {
         return status;
     }
-    condition::append(
-        &mut status,
-        warnings.iter().map(|(reason, message)| condition::warning(reason, message)),
-        old,
-        now,
-    );
+    let warnings = warnings.iter().map(|(reason, message)| condition::warning(reason, message));
+    let old = CommonStatus::decode(old);
+    CommonStatus::edit(&mut status, |status| condition::append(status, warnings, old.conditions(), now));
     status
 }
 
@@ -348,10 +348,9 @@ fn trouble(report: &Report<'_>) -> Option<Trouble> {
         return Some(Trouble::stalled(Reason::ListenerNotOpened.name(), message));
     }
     let old = &report.kafka.status;
-    let is_serving = Status::of(old).holds("Ready") || (was_serving(old) && report.are_nodes_up);
+    let is_serving = old.holds("Ready") || (was_serving(old) && report.are_nodes_up);
     let restarting = restarting(report);
-    let is_planned =
-        |wait: &Wait| restarting.as_ref().is_some_and(|new| names_pod(new["message"].as_str(), wait.pod()));
+    let is_planned = |wait: &Wait| restarting.as_ref().is_some_and(|new| names_pod(new.message(), wait.pod()));
     // An upgrade may pause for days, and has a condition of its own.
     let waits = Vec::from_iter(report.waits.iter().filter(|wait| !matches!(wait, Wait::Upgrade(_))));
     // A serving cluster stays ready during changes. A new cluster becomes ready only when it is complete.
@@ -362,10 +361,10 @@ fn trouble(report: &Report<'_>) -> Option<Trouble> {
     if is_ready {
         return None;
     }
-    let has_been_ready = Status::of(&report.kafka.status).has_been_ready();
+    let has_been_ready = report.kafka.status.has_been_ready();
     let waits: Vec<String> = waits.iter().map(ToString::to_string).collect();
     let (reason, what) = match has_been_ready {
-        true if hibernation::is_in_phase(old) => (WAKING, "is waking"),
+        true if hibernation::is_phase(old.phase()) => (WAKING, "is waking"),
         true => ("Updating", "is being updated"),
         false => ("Creating", "is being deployed"),
     };
@@ -377,7 +376,7 @@ fn trouble(report: &Report<'_>) -> Option<Trouble> {
 }
 
 /// Returns whether a status says that the cluster is ready, or that it was until a node went down or it hibernated.
-fn was_serving(status: &Value) -> bool {
-    let has_slept = hibernation::is_in_phase(status) && Status::of(status).has_been_ready();
-    Status::of(status).holds("Ready") || status["phase"] == RECOVERING || has_slept
+fn was_serving(status: &KafkaStatus) -> bool {
+    let has_slept = hibernation::is_phase(status.phase()) && status.has_been_ready();
+    status.holds("Ready") || status.phase() == RECOVERING || has_slept
 }

@@ -4,7 +4,8 @@
 mod healing;
 pub(crate) mod renewal;
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
+use ottla_crds::{CommonStatus, Status};
 use ottla_model::document::Document;
 use ottla_model::finding::Findings;
 use ottla_model::view::Meta;
@@ -50,7 +51,7 @@ pub(crate) fn serve(pass: &Pass<'_>, mut plan: Plan) -> Plan {
     let Pass { kafka, inquiry, settings, .. } = *pass;
     let accepted = accepted::recall(kafka, inquiry).map(|(accepted, _)| accepted);
     let in_force = accepted.as_ref().unwrap_or(kafka);
-    let document = Document::new("spec", &in_force.spec);
+    let document = Document::new("spec", in_force.spec.json());
     let topics = validate::topics(in_force, &document.place(), settings, &mut Findings::default());
     let (topics, users) = controllers::decide(pass, topics, users(kafka, accepted.as_ref(), settings));
     plan.append(tell_pods(pass));
@@ -89,7 +90,7 @@ pub(crate) fn follow_budget(pass: &Pass<'_>, plan: &mut Plan) -> Option<Eviction
 fn report_budget(pass: &Pass<'_>, mut plan: Plan) -> Plan {
     let old = &pass.kafka.status;
     let blocked = follow_budget(pass, &mut plan).and_then(|evictions| evictions.condition(old, pass.now));
-    condition::append(&mut plan.status, blocked, old, pass.now);
+    CommonStatus::edit(&mut plan.status, |status| condition::append(status, blocked, old.conditions(), pass.now));
     plan
 }
 
@@ -108,7 +109,7 @@ pub(crate) fn is_deployed(pass: &Pass<'_>) -> bool {
 /// removed.
 fn users(kafka: &Kafka, accepted: Option<&Kafka>, settings: &Settings) -> Option<UserController> {
     let read = |kafka: &Kafka| {
-        validate::users(kafka, &Document::new("spec", &kafka.spec).place(), settings, &mut Findings::default())
+        validate::users(kafka, &Document::new("spec", kafka.spec.json()).place(), settings, &mut Findings::default())
     };
     match accepted {
         Some(accepted) => read(accepted),
@@ -161,7 +162,7 @@ mod tests {
         assert!(expected.0.as_ref().is_some_and(|access| access.credentials.is_some()) && expected.1.is_some());
         assert_eq!(served(&kafka(&json!("many")), &world), expected);
         let mut moved = kafka(&json!("many"));
-        moved.spec["entityOperator"]["topicOperator"]["watchedNamespace"] = json!("third");
+        moved.spec.json_mut()["entityOperator"]["topicOperator"]["watchedNamespace"] = json!("third");
         assert_eq!(served(&moved, &world), expected, "topics follow the last accepted spec");
         let mut paused = kafka(&json!(1));
         paused.metadata.annotations = Some(names::keys([(names::PAUSE, "true")]));

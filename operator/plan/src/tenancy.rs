@@ -10,8 +10,8 @@ use std::ops::Bound::{Included, Unbounded};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka};
+use ottla_crds::Marker;
+use ottla_crds::raw::{Kafka, RawResource};
 use ottla_model::finding::Findings;
 use ottla_model::{names, tenancy};
 
@@ -67,7 +67,7 @@ impl Tenants {
     }
 
     /// Returns the grant that applies to a resource of this cluster. The owner's resources have none.
-    pub fn grant_of<K: Marker>(&self, resource: &CustomResource<K>) -> Option<&Grant> {
+    pub fn grant_of<K: Marker>(&self, resource: &RawResource<K>) -> Option<&Grant> {
         self.get(tenancy::tenant_of(resource)?)
     }
 

@@ -22,12 +22,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use ottla_config::catalogue;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Fault, KafkaTopic, Kind, Path};
+use ottla_crds::raw::KafkaTopic;
+use ottla_crds::{Condition, Fault, Kind, Path, Status};
+use ottla_model::condition::{self, with_conditions};
 use ottla_model::document::setting_text;
 use ottla_model::finding::Reason;
+use ottla_model::names;
 use ottla_model::tenancy::cluster_of;
-use ottla_model::{condition, names};
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
 
@@ -108,13 +109,13 @@ pub struct TopicPlan {
 }
 
 /// Returns the name of a resource's topic: `spec.topicName`, or else the resource's name.
-pub fn topic_name<K: Marker>(resource: &CustomResource<K>) -> &str {
-    resource.spec["topicName"].as_str().unwrap_or(resource.name())
+pub fn topic_name(resource: &KafkaTopic) -> &str {
+    resource.spec.topic_name.as_deref().unwrap_or(resource.name())
 }
 
 /// Returns the id of a resource's topic, as last reported.
 pub fn topic_id(resource: &KafkaTopic) -> Option<Uuid> {
-    resource.status["topicId"].as_str()?.parse().ok()
+    resource.status.topic_id.as_deref()?.parse().ok()
 }
 
 /// Plans for one KafkaTopic. `siblings` are all KafkaTopics of the cluster, and may include `resource`.
@@ -147,16 +148,16 @@ pub fn plan_limited_topic(
         return TopicPlan { topic, control, ..TopicPlan::default() };
     }
     if is_paused(resource) {
-        let status = status(resource, vec![condition::paused()], None, now);
+        let status = with_conditions(resource, vec![condition::paused()], now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     if !is_managed(resource) {
-        let status = status(resource, vec![json!({"type": "Unmanaged", "status": "True"})], None, now);
+        let status = with_conditions(resource, vec![Condition::new("Unmanaged", "True")], now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     let (mut warnings, refusal) = check(resource, siblings);
     if let Some((reason, message)) = refusal {
-        let status = status(resource, not_ready(&warnings, reason, &message), None, now);
+        let status = with_conditions(resource, not_ready(&warnings, reason, &message), now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     let (mut commands, refused) = match observed {
@@ -170,7 +171,7 @@ pub fn plan_limited_topic(
         false => not_ready(&warnings, "NotSupported", &refused.join("; ")),
     };
     let target = observed.filter(|_| !is_internal(resource)).and_then(|observed| replicas::target(resource, observed));
-    let status = commands.is_empty().then(|| replicas::announce(status(resource, conditions, observed, now), target));
+    let status = commands.is_empty().then(|| status(resource, conditions, observed, target, now));
     TopicPlan { topic, control, depends_on_topic: true, commands, replication_factor: target, status }
 }
 
@@ -180,7 +181,7 @@ pub fn keep_restored(resource: &mut KafkaTopic, observed: Option<&ObservedTopic>
     for (key, value) in restored {
         let present = observed.and_then(|topic| topic.config.get(key));
         if present.is_some_and(|present| answered(key, present) == answered(key, value)) {
-            resource.spec["config"][key] = json!(value);
+            resource.spec.json_mut()["config"][key] = json!(value);
         }
     }
 }
@@ -188,19 +189,19 @@ pub fn keep_restored(resource: &mut KafkaTopic, observed: Option<&ObservedTopic>
 /// Returns the status of a KafkaTopic whose commands were refused or could not be sent.
 pub fn topic_failed(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     let (warnings, _) = check(resource, &[]);
-    status(resource, not_ready(&warnings, "KafkaError", message), None, now)
+    with_conditions(resource, not_ready(&warnings, "KafkaError", message), now)
 }
 
 /// Like [`topic_failed`], for settings that the brokers will never accept.
 pub fn topic_rejected(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     let (mut others, _) = check(resource, &[]);
     others.push(condition::for_kstatus(true, "KafkaError", message));
-    status(resource, not_ready(&others, "KafkaError", message), None, now)
+    with_conditions(resource, not_ready(&others, "KafkaError", message), now)
 }
 
 /// Returns the status of a KafkaTopic that no cluster serves.
 pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
-    status(resource, not_ready(&[], "NotServed", message), None, now)
+    with_conditions(resource, not_ready(&[], "NotServed", message), now)
 }
 
 /// Returns whether the topic of a deleted resource is deleted too. `last` is the resource as last seen, and `others`
@@ -223,13 +224,13 @@ fn is_internal(resource: &KafkaTopic) -> bool {
 fn controls_topic(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> bool {
     // If the name is not a string, or has changed since the topic was created, it is unclear which topic is meant.
     let is_certain =
-        matches!(resource.spec["topicName"], Value::Null | Value::String(_)) && changed_name(resource).is_none();
+        matches!(resource.spec.json()["topicName"], Value::Null | Value::String(_)) && changed_name(resource).is_none();
     is_managed(resource) && !is_paused(resource) && is_certain && winner(resource, siblings).is_none()
 }
 
 /// Validates a resource independently of its topic. Returns the warnings and any refusal.
-fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<(&'static str, String)>) {
-    let spec = if resource.spec.is_null() { json!({}) } else { resource.spec.clone() };
+fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Condition>, Option<(&'static str, String)>) {
+    let spec = if resource.spec.is_null() { json!({}) } else { resource.spec.json().clone() };
     let problems = Kind::KafkaTopic.schema().check(&json!({ "spec": spec }));
     let (unknown, wrong): (Vec<_>, Vec<_>) =
         problems.iter().partition(|problem| matches!(problem.fault, Fault::Unknown { .. }));
@@ -238,7 +239,8 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<
     if !unknown.is_empty() {
         warnings.push(warning("UnknownFields", joined(&unknown)));
     }
-    let throttled: Vec<&str> = THROTTLES.into_iter().filter(|key| resource.spec["config"].get(key).is_some()).collect();
+    let is_set = |key: &&str| resource.spec.config.as_ref().is_some_and(|config| config.contains_key(*key));
+    let throttled: Vec<&str> = THROTTLES.into_iter().filter(is_set).collect();
     if !throttled.is_empty() {
         let message =
             format!("spec.config sets {}, which is ignored: reassignment tools manage it", throttled.join(" and "));
@@ -270,7 +272,7 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<
 
 /// Returns the field that names the topic, for messages.
 fn name_field(resource: &KafkaTopic) -> &'static str {
-    if resource.spec["topicName"].is_string() { "spec.topicName" } else { "metadata.name" }
+    if resource.spec.topic_name.is_some() { "spec.topicName" } else { "metadata.name" }
 }
 
 fn joined<T: ToString>(problems: &[T]) -> String {
@@ -278,7 +280,7 @@ fn joined<T: ToString>(problems: &[T]) -> String {
 }
 
 fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
-    let settings = resource.spec["config"].as_object().into_iter().flatten();
+    let settings = resource.spec.config.iter().flatten();
     let mut odd: Vec<String> = settings
         .filter(|(_, value)| !value.is_null() && setting(value).is_none())
         .map(|(key, _)| format!("{} must be a plain value or a list of such", path_of(key)))
@@ -289,8 +291,8 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
             odd.push(format!("{} is refused by brokers: {problem}", path_of(&key)));
         }
     }
-    if resource.spec["partitions"].as_i64().is_some_and(|count| i64::from(i32::MAX) < count) {
-        odd.push(format!("spec.partitions must be at most {}, and is {}", i32::MAX, resource.spec["partitions"]));
+    if let Some(count) = resource.spec.partitions.filter(|count| i64::from(i32::MAX) < *count) {
+        odd.push(format!("spec.partitions must be at most {}, and is {count}", i32::MAX));
     }
     odd
 }
@@ -313,7 +315,7 @@ fn path_of(key: &str) -> Path {
 
 /// Returns the topic's previous name, if the name has changed.
 fn changed_name(resource: &KafkaTopic) -> Option<&str> {
-    resource.status["topicName"].as_str().filter(|before| *before != topic_name(resource))
+    resource.status.topic_name.as_deref().filter(|before| *before != topic_name(resource))
 }
 
 /// Returns the older resource that controls the same topic, if any.
@@ -342,8 +344,8 @@ fn claims_same(resource: &KafkaTopic, other: &KafkaTopic) -> bool {
 
 fn create(resource: &KafkaTopic) -> TopicCommand {
     TopicCommand::Create {
-        partitions: resource.spec["partitions"].as_i64().and_then(|count| i32::try_from(count).ok()),
-        replication_factor: resource.spec["replicas"].as_i64().and_then(|count| i16::try_from(count).ok()),
+        partitions: resource.spec.partitions.and_then(|count| i32::try_from(count).ok()),
+        replication_factor: resource.spec.replicas.and_then(|count| i16::try_from(count).ok()),
         config: settings(resource),
     }
 }
@@ -351,7 +353,7 @@ fn create(resource: &KafkaTopic) -> TopicCommand {
 /// Returns the commands that make the topic match, and messages for the changes that are impossible.
 fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicCommand>, Vec<String>) {
     let (mut commands, mut refused) = (Vec::new(), Vec::new());
-    if let Some(wanted) = resource.spec["partitions"].as_i64() {
+    if let Some(wanted) = resource.spec.partitions {
         let present = i64::from(observed.partitions);
         if wanted < present {
             refused.push(format!(
@@ -424,7 +426,7 @@ fn settings(resource: &KafkaTopic) -> BTreeMap<String, String> {
 }
 
 fn written_settings(resource: &KafkaTopic) -> BTreeMap<String, String> {
-    let settings = resource.spec["config"].as_object().into_iter().flatten();
+    let settings = resource.spec.config.iter().flatten();
     settings
         .filter(|(key, _)| !THROTTLES.contains(&key.as_str()))
         .filter_map(|(key, value)| Some((key.clone(), setting(value)?)))
@@ -454,7 +456,7 @@ fn is_managed(resource: &KafkaTopic) -> bool {
 }
 
 /// Returns the conditions of a topic that is not ready. Unlike clusters, topics use `Ready=False`.
-fn not_ready(warnings: &[Value], reason: &str, message: &str) -> Vec<Value> {
+fn not_ready(warnings: &[Condition], reason: &str, message: &str) -> Vec<Condition> {
     let mut conditions = vec![condition::with_status("Ready", "False", reason, message)];
     conditions.extend_from_slice(warnings);
     // An error from the brokers may pass, and a topic may be applied before its cluster.
@@ -463,17 +465,24 @@ fn not_ready(warnings: &[Value], reason: &str, message: &str) -> Vec<Value> {
     conditions
 }
 
-fn ready(warnings: &[Value]) -> Vec<Value> {
+fn ready(warnings: &[Condition]) -> Vec<Condition> {
     let mut conditions = vec![condition::ready()];
     conditions.extend_from_slice(warnings);
     conditions
 }
 
-fn status(resource: &KafkaTopic, conditions: Vec<Value>, observed: Option<&ObservedTopic>, now: Timestamp) -> Value {
-    let mut status = condition::with_conditions(resource, conditions, now);
+fn status(
+    resource: &KafkaTopic,
+    conditions: Vec<Condition>,
+    observed: Option<&ObservedTopic>,
+    target: Option<i16>,
+    now: Timestamp,
+) -> Value {
+    let mut status = condition::observed(resource, conditions, now);
     if let Some(observed) = observed {
-        status["topicName"] = json!(topic_name(resource));
-        status["topicId"] = json!(observed.id.to_string());
+        status.topic_name = Some(topic_name(resource).to_owned());
+        status.topic_id = Some(observed.id.to_string());
     }
-    status
+    status.replicas_change = target.map(|target| replicas::announce(resource, target));
+    status.encode_over(resource.status.json())
 }

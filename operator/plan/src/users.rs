@@ -16,14 +16,15 @@ pub mod tenant;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::Rule;
-use ottla_crds::{KafkaUser, Kind};
+use ottla_crds::raw::KafkaUser;
+use ottla_crds::{Kind, Status};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_model::tenancy::{cluster_of, login_of, tenant_of};
-use ottla_model::view::{Meta, Status};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
 use ottla_vocabulary::{Secret, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use self::asked::{Asked, Authentication, PasswordSource};
 pub use self::clients_ca::ClientsCa;
@@ -129,8 +130,10 @@ pub fn secrets(resource: &KafkaUser, controller: &UserController) -> (ObjectKey,
     // With a prefix, the cluster's owner could choose which of a tenant's Secrets lends its password.
     let prefix = if tenant_of(resource).is_some() { "" } else { &controller.secret_prefix };
     let own = ObjectKind::Secret.named(format!("{prefix}{}", resource.name()));
-    let source = &resource.spec["authentication"]["password"]["valueFrom"]["secretKeyRef"]["name"];
-    (own, source.as_str().filter(|name| names::is_valid(name)).map(|name| ObjectKind::Secret.named(name)))
+    (
+        own,
+        resource.spec.password_secret().filter(|name| names::is_valid(name)).map(|name| ObjectKind::Secret.named(name)),
+    )
 }
 
 impl UserController {
@@ -178,21 +181,18 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
             findings.refusals.push(finding);
             // An established user can still log in, so a revoked right must not wait for its credentials.
             let change =
-                if resource.status["username"] == asked.username.as_str() { change } else { UserChange::default() };
+                if resource.status.username.as_ref() == Some(&asked.username) { change } else { UserChange::default() };
             // The missing object may be created soon.
             return UserPlan { change, is_waiting: true, ..refused(resource, &findings, now) };
         }
     };
     let mut conditions = vec![condition::ready()];
     conditions.extend(condition::warnings(&findings.warnings, &Subject::User));
-    let mut status = condition::with_conditions(resource, conditions, now);
-    status["username"] = json!(asked.username);
-    match asked.authentication {
-        Authentication::Certificate(_) | Authentication::Password(_) => {
-            status["secret"] = json!(secrets(resource, around.controller).0.name);
-        }
-        _ => drop(status.as_object_mut().map(|fields| fields.remove("secret"))),
-    }
+    let mut status = condition::observed(resource, conditions, now);
+    let has_secret = matches!(asked.authentication, Authentication::Certificate(_) | Authentication::Password(_));
+    status.secret = has_secret.then(|| secrets(resource, around.controller).0.name);
+    status.username = Some(asked.username);
+    let status = status.encode_over(resource.status.json());
     UserPlan { status: Some(status), is_waiting: observed.quotas.is_none() && !asked.quotas.is_empty(), ..plan }
 }
 
@@ -336,7 +336,7 @@ fn credentials(
 
 /// Returns whether a user has a status that does not say `Ready`.
 fn may_have_failed(resource: &KafkaUser) -> bool {
-    resource.status["conditions"].is_array() && Status::of(&resource.status).condition("Ready").is_none()
+    resource.status.conditions.is_some() && resource.status.condition("Ready").is_none()
 }
 
 /// Returns the change to the password on the brokers. The password is set before the Secret is written, so brokers know

@@ -31,7 +31,9 @@ mod users;
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
-use ottla_crds::{CustomResource, Fault, Kafka, KafkaNodePool, Kind, Path, Problem};
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::{Kafka, KafkaNodePool, RawResource};
+use ottla_crds::{Fault, Kind, Path, Problem};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::fingerprint;
@@ -78,7 +80,7 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
     if !findings.refusals.is_empty() {
         return (None, findings);
     }
-    let document = Document::new("spec", &kafka.spec);
+    let document = Document::new("spec", kafka.spec.json());
     let mut spec = read(pass, &document.place(), &mut findings);
     // If reading ended early, unread fields mean nothing.
     if let Some(spec) = &mut spec {
@@ -100,18 +102,18 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
 
 /// Returns the number of listeners that a resource declares, whether or not they can be opened.
 pub(crate) fn listener_count(kafka: &Kafka) -> usize {
-    let document = Document::new("spec", &kafka.spec);
+    let document = Document::new("spec", kafka.spec.json());
     listeners::declared(&document.place().field("kafka").field("listeners"), &mut Findings::default()).len()
 }
 
 /// Reports where a resource violates its schema.
-pub(crate) fn check_schema<K: ottla_crds::resource::Marker>(
-    resource: &CustomResource<K>,
+pub(crate) fn check_schema<K: ottla_crds::Marker>(
+    resource: &RawResource<K>,
     kind: Kind,
     subject: &Subject,
     findings: &mut Findings,
 ) {
-    check_spec(&resource.spec, kind, subject, findings);
+    check_spec(resource.spec.json(), kind, subject, findings);
 }
 
 /// Reports where a spec violates the schema of its kind.
@@ -290,7 +292,7 @@ fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
     let claims: Vec<Claim<'_>> =
         claims.filter(|claim| ownership::is_claim_of(kafka.name(), adopted.is_some(), *claim)).collect();
     let of_claims = claims.iter().find_map(|claim| claim.annotation(names::CLUSTER_ID)?.parse().ok());
-    let of_status = || kafka.status["clusterId"].as_str().and_then(|text| text.parse().ok());
+    let of_status = || kafka.status.cluster_id.as_deref().and_then(|text| text.parse().ok());
     let of_user = || adopted.and_then(|text| text.parse().ok());
     let known = of_claims.or_else(of_status).or_else(of_user);
     if known.is_none() && adopted.is_some() && !claims.is_empty() {
@@ -357,16 +359,21 @@ pub fn is_kafka_version(text: &str) -> bool {
     }
 }
 
-/// Reads the topic controller from `entityOperator.topicOperator`, or from the legacy top-level `topicOperator`.
+/// Returns the place of the section that [`ottla_crds::kafka::KafkaSpec::watched_namespace`] reads, even if it is malformed.
+pub fn entity_section<'a>(spec: &Place<'a>, entities: Entities) -> Place<'a> {
+    let section = spec.field("entityOperator").field(entities.section());
+    if section.is_present() || entities == Entities::Users { section } else { spec.field(entities.section()) }
+}
+
+/// Reads the topic controller.
 pub(crate) fn topics(
     kafka: &Kafka,
     spec: &Place<'_>,
     settings: &Settings,
     findings: &mut Findings,
 ) -> Option<TopicController> {
-    let section = [spec.field("entityOperator").field("topicOperator"), spec.field("topicOperator")];
-    let section = section.into_iter().find(Place::is_present)?.enter();
-    let namespace = watched_namespace(kafka, &section, "topics", settings, findings);
+    let section = Some(entity_section(spec, Entities::Topics)).filter(Place::is_present)?.enter();
+    let namespace = watched_namespace(kafka, &section, Entities::Topics, settings, findings)?;
     let mut variables = entity_variables::Variables::of(spec, "topicOperatorContainer");
     let alterable = variables.alterable_settings(findings);
     variables.warn_of_rest(findings);
@@ -374,17 +381,19 @@ pub(crate) fn topics(
     Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Keys::new(), alterable, tenants })
 }
 
-/// Returns the namespace whose topics or users a controller serves.
+/// Returns the namespace whose topics or users a controller serves, or `None` if the spec asks for no controller.
 fn watched_namespace(
     kafka: &Kafka,
     section: &Place<'_>,
-    served: &str,
+    entities: Entities,
     settings: &Settings,
     findings: &mut Findings,
-) -> String {
+) -> Option<String> {
+    let served = entities.noun();
     let watched = section.field("watchedNamespace");
-    let namespace = match watched.text() {
-        Some(other) if other != kafka.namespace() && !settings.watched_namespaces => {
+    watched.take();
+    let namespace = match kafka.spec.watched_namespace(entities, kafka.namespace())? {
+        other if other != kafka.namespace() && !settings.watched_namespaces => {
             let message = format!(
                 "{} has no effect: {served} of other namespaces are served only where the operator's \
                  {WATCHED_NAMESPACES} is true",
@@ -393,7 +402,7 @@ fn watched_namespace(
             findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
             kafka.namespace()
         }
-        Some(other) if other != kafka.namespace() && !settings.serves(other) => {
+        other if other != kafka.namespace() && !settings.serves(other) => {
             let message = format!(
                 "{} must be a namespace that the operator watches (got {other}); no {served} are served until you add \
                  it to the chart's watchNamespaces",
@@ -402,9 +411,9 @@ fn watched_namespace(
             findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
             other
         }
-        watched => watched.unwrap_or(kafka.namespace()),
+        namespace => namespace,
     };
-    namespace.to_owned()
+    Some(namespace.to_owned())
 }
 
 /// Returns the interval of a controller's periodic reconciliation.

@@ -9,8 +9,8 @@ use futures::channel::mpsc;
 use kube::api::{Api, ListParams};
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::{reflector, watcher};
-use ottla_crds::resource::{Marker, OfKafka};
-use ottla_crds::{CustomResource, KafkaAccess, Kind};
+use ottla_crds::raw::{KafkaAccess, RawResource};
+use ottla_crds::{Kind, Marker};
 use ottla_plan::REFUSED;
 use ottla_plan::binding::{Binding, ObservedBinding, Reference, binding_failed};
 use serde_json::Value;
@@ -93,7 +93,7 @@ impl Bindings {
     /// Returns whether the cluster exists and the resource selector excludes it.
     async fn is_of_another_operator(&self, access: &KafkaAccess, kafka: &Reference) -> Result<bool, Error> {
         let Some(selector) = &self.context.settings.selector else { return Ok(false) };
-        if self.read::<OfKafka>(access, kafka).await?.is_none() {
+        if self.read::<ottla_crds::Kafka>(access, kafka).await?.is_none() {
             return Ok(false);
         }
         let Reference { namespace, name, .. } = kafka;
@@ -130,11 +130,7 @@ impl Bindings {
 
     /// Reads a resource and subscribes to its changes. Namespaces that are not served count as empty, even if the
     /// operator could read them.
-    async fn read<K: Marker>(
-        &self,
-        access: &KafkaAccess,
-        source: &Reference,
-    ) -> Result<Option<CustomResource<K>>, Error> {
+    async fn read<K: Marker>(&self, access: &KafkaAccess, source: &Reference) -> Result<Option<RawResource<K>>, Error> {
         let Reference { namespace, name, .. } = source;
         if let Scope::Some(served) = &self.context.settings.scope
             && namespace != access.namespace()
@@ -143,7 +139,7 @@ impl Bindings {
             return Ok(None);
         }
         self.context.dependents.subscribe(source, access.namespace(), access.name(), &self.trigger);
-        let api: Api<CustomResource<K>> = Api::namespaced(self.context.client.clone(), namespace);
+        let api: Api<RawResource<K>> = Api::namespaced(self.context.client.clone(), namespace);
         api.get_opt(name).await.attempt(|| format!("read {} {namespace}/{name}", K::NAME))
     }
 }

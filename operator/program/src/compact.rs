@@ -14,11 +14,10 @@ use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta, Time};
 use kube::Resource;
 use kube::core::DynamicResourceScope;
-use ottla_crds::resource::{
-    Marker, OfKafka, OfKafkaAccess, OfKafkaConnector, OfKafkaNodePool, OfKafkaTopic, OfKafkaUser,
-};
-use ottla_crds::shallow::Content;
-use ottla_crds::{CustomResource, Kind, WorkerResource};
+use ottla_crds::raw::shallow::Content;
+use ottla_crds::raw::{RawResource, WorkerResource};
+use ottla_crds::topic::KafkaTopicSpec;
+use ottla_crds::{Kind, Marker, Part};
 use ottla_model::{names, tenancy};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
@@ -28,15 +27,15 @@ use crate::kubernetes::FIELD_MANAGER;
 use crate::owner::{self, Reference};
 
 /// A cached Kafka.
-pub(crate) type CompactKafka = CompactResource<OfKafka>;
+pub(crate) type CompactKafka = CompactResource<ottla_crds::Kafka>;
 /// A cached KafkaNodePool.
-pub(crate) type CompactPool = CompactResource<OfKafkaNodePool>;
+pub(crate) type CompactPool = CompactResource<ottla_crds::KafkaNodePool>;
 /// A cached KafkaTopic.
-pub(crate) type CompactTopic = CompactResource<OfKafkaTopic>;
+pub(crate) type CompactTopic = CompactResource<ottla_crds::KafkaTopic>;
 /// A cached KafkaUser.
-pub(crate) type CompactUser = CompactResource<OfKafkaUser>;
+pub(crate) type CompactUser = CompactResource<ottla_crds::KafkaUser>;
 /// A cached KafkaAccess.
-pub(crate) type CompactAccess = CompactResource<OfKafkaAccess>;
+pub(crate) type CompactAccess = CompactResource<ottla_crds::KafkaAccess>;
 
 /// A custom resource as a watch delivered it.
 #[derive(Clone, Debug, Deserialize)]
@@ -59,7 +58,7 @@ pub(crate) struct CompactResource<K: Marker> {
 /// to the size of the program, so the kinds of Connect and MirrorMaker share this one, and so do all patches.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct CompactAny(pub(crate) CompactResource<OfKafkaConnector>);
+pub(crate) struct CompactAny(pub(crate) CompactResource<ottla_crds::KafkaConnector>);
 
 /// The labels and annotations of topics and users that the operator acts on. The full maps would more than double a
 /// resource's size. Users keep their labels anyway, because these are copied to their Secrets.
@@ -100,10 +99,11 @@ impl<K: Marker> From<Delivered> for CompactResource<K> {
             metadata.managed_fields = None;
         }
         let text = |value: &Value| (!value.is_null()).then(|| value.to_string().into_boxed_str());
+        let topic = if K::KIND == Kind::KafkaTopic { KafkaTopicSpec::decode(&spec.value).topic_name } else { None };
         CompactResource {
             metadata,
             marks,
-            topic: spec.value["topicName"].as_str().map(Box::from),
+            topic: topic.map(Box::from),
             spec: text(&spec.value),
             status: text(&status.value),
             is_within_depth_limit: !spec.is_cut,
@@ -149,14 +149,14 @@ impl<K: Marker> CompactResource<K> {
     }
 
     /// Returns the parsed resource. Topics and users have only the labels and annotations that were kept.
-    pub(crate) fn resource(&self) -> CustomResource<K> {
+    pub(crate) fn resource(&self) -> RawResource<K> {
         let parse = |text: &Option<Box<str>>| {
             let value = text.as_ref().map(|text| serde_json::from_str(text));
             value.map_or(Value::Null, |value| value.expect("it was written from a value that a parser follows"))
         };
-        let mut resource = CustomResource::new(self.namespace(), self.name(), parse(&self.spec));
+        let mut resource = RawResource::new(self.namespace(), self.name(), parse(&self.spec));
         resource.metadata = self.metadata.clone();
-        resource.status = parse(&self.status);
+        resource.status = parse(&self.status).into();
         if let Some(cluster) = &self.marks.cluster {
             let ((home, name), labels) = (tenancy::split(cluster), resource.metadata.labels.get_or_insert_default());
             labels.insert(names::CLUSTER.to_owned(), name.to_owned());
@@ -195,16 +195,25 @@ impl<K: Marker> CompactResource<K> {
 impl CompactAny {
     /// Returns the parsed resource, whose kind [runs clients](Kind::runs_clients).
     pub(crate) fn workers(&self, kind: Kind) -> WorkerResource {
-        let CustomResource { metadata, spec, status, .. } = self.0.resource();
-        WorkerResource { api_version: kind.api_version().to_owned(), kind, metadata, spec, status }
+        let RawResource { metadata, spec, status, .. } = self.0.resource();
+        WorkerResource {
+            api_version: kind.api_version().to_owned(),
+            kind,
+            metadata,
+            spec: spec.into_json(),
+            status: status.into_json(),
+        }
     }
 
     /// Returns the parsed resource, whose kind the caller knows.
-    pub(crate) fn typed<K: Marker>(&self) -> CustomResource<K> {
-        let CustomResource { metadata, spec, status, .. } = self.0.resource();
-        let mut resource = CustomResource::default();
-        (resource.metadata, resource.spec, resource.status) = (metadata, spec, status);
-        resource
+    pub(crate) fn typed<K: Marker>(&self) -> RawResource<K> {
+        let RawResource { metadata, spec, status, .. } = self.0.resource();
+        RawResource {
+            metadata,
+            spec: spec.into_json().into(),
+            status: status.into_json().into(),
+            ..RawResource::default()
+        }
     }
 
     /// Returns a label.
@@ -230,7 +239,7 @@ impl<K: Marker> Resource for CompactResource<K> {
     }
 
     fn plural((): &()) -> Cow<'_, str> {
-        K::PLURAL.into()
+        K::KIND.plural().into()
     }
 
     fn meta(&self) -> &ObjectMeta {
@@ -348,7 +357,7 @@ mod tests {
         let topic: CompactTopic = serde_json::from_str(&text).unwrap();
         assert_eq!((topic.name(), topic.namespace(), topic.cluster()), ("a", "b", Some("y")));
         assert!(topic.metadata.managed_fields.is_none() && topic.metadata.annotations.is_none());
-        assert_eq!((topic.topic(), &topic.resource().status["topicName"]), (Some("t"), &json!("s")));
+        assert_eq!((topic.topic(), &topic.resource().status.json()["topicName"]), (Some("t"), &json!("s")));
         assert!(!topic.is_within_depth_limit());
         let bare: CompactTopic = serde_json::from_str(r#"{"metadata": {"name": "a"}, "spec": null}"#).unwrap();
         assert!(bare.topic() == Some("a") && bare.is_within_depth_limit());
@@ -362,7 +371,7 @@ mod tests {
         let text = json!({"metadata": metadata, "spec": spec, "status": {"observedGeneration": 1}}).to_string();
         let topic: CompactTopic = serde_json::from_str(&text).unwrap();
         let resource = topic.resource();
-        assert_eq!((resource.spec, resource.status), (spec, json!({"observedGeneration": 1})));
+        assert_eq!((resource.spec.json(), resource.status.json()), (&spec, &json!({"observedGeneration": 1})));
         assert_eq!(resource.metadata.labels, Some([(names::CLUSTER.to_owned(), "b".to_owned())].into()));
         assert_eq!(resource.metadata.annotations, Some([(names::PAUSE.to_owned(), "true".to_owned())].into()));
     }

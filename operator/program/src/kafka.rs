@@ -236,7 +236,7 @@ pub(crate) fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use ottla_crds::Kafka;
+    use ottla_crds::raw::Kafka;
     use ottla_model::{Object, ObjectKind};
     use ottla_plan::World;
     use ottla_plan::settings::ConsoleSettings;

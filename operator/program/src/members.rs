@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kube::Resource;
 use kube::runtime::watcher::Event;
-use ottla_crds::resource::Marker;
+use ottla_crds::Marker;
 use tokio::time::Instant;
 
 use crate::clusters::{Key, Link};

@@ -11,7 +11,8 @@ use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessR
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams, PostParams};
-use ottla_crds::{Kafka, KafkaNodePool, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::adoption::{Custody, STAGE};

@@ -3,8 +3,8 @@
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kind, WorkerResource};
+use ottla_crds::raw::{RawResource, WorkerResource};
+use ottla_crds::{Kind, Marker};
 pub(crate) use ottla_plan::binding::Reference;
 use serde_json::Value;
 
@@ -43,9 +43,9 @@ impl<'a> Owner<'a> {
     }
 }
 
-impl<'a, K: Marker> From<&'a CustomResource<K>> for Owner<'a> {
-    fn from(resource: &'a CustomResource<K>) -> Owner<'a> {
-        Owner { kind: K::KIND, metadata: &resource.metadata, status: &resource.status }
+impl<'a, K: Marker> From<&'a RawResource<K>> for Owner<'a> {
+    fn from(resource: &'a RawResource<K>) -> Owner<'a> {
+        Owner { kind: K::KIND, metadata: &resource.metadata, status: resource.status.json() }
     }
 }
 

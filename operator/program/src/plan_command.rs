@@ -8,13 +8,12 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, bail};
 use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::validate;
-use ottla_crds::{KafkaConnector, Kind};
+use ottla_crds::raw::KafkaConnector;
+use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_local::check::{Planned, check};
 use ottla_local::manifests::{Level, Manifests, escaped, survey};
 use ottla_model::condition;
-use ottla_model::view::Status;
 use ottla_plan::Settings;
-use serde_json::Value;
 
 use crate::owner::Owner;
 
@@ -54,17 +53,17 @@ fn of_plan(Planned { kind, resource, mut plan, unanswered, connectors }: Planned
     }
     text.extend(unanswered.iter().map(|question| format!("#   {}\n", escaped(&question.to_string()))));
     // The messages quote the manifest, and must stay comments.
-    for condition in plan.status["conditions"].as_array_mut().into_iter().flatten() {
-        if let Some(Value::String(message)) = condition.get_mut("message") {
-            *message = escaped(message);
+    CommonStatus::edit(&mut plan.status, |status| {
+        for condition in status.conditions.iter_mut().flatten() {
+            condition.message = condition.message().map(escaped);
         }
-    }
+    });
     plan.notes.iter_mut().for_each(|note| *note = escaped(note));
     text += &plan.to_string();
     text.extend(connectors.iter().map(configuration));
     // A registry that waits for its Kafka has no objects yet.
     let is_accepted = match Kind::SERVERS.contains(&kind) {
-        true => Status::of(&plan.status).condition(condition::STALLED).is_none(),
+        true => CommonStatus::decode(&plan.status).condition(condition::STALLED).is_none(),
         false => !plan.objects.is_empty(),
     };
     Printed { text, is_accepted }

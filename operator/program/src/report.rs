@@ -10,7 +10,9 @@ use kube::api::Patch;
 use kube::runtime::events::{Event, EventType};
 use kube::{Client, Resource, ResourceExt};
 use ottla_connect_plan::connector::still_answered;
-use ottla_crds::{KafkaNodePool, Kind};
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::raw::KafkaNodePool;
+use ottla_crds::{CommonStatus, Kind, Status};
 pub(crate) use ottla_model::condition::not_ready;
 use ottla_model::names::Keys;
 use ottla_plan::{Plan, REFUSED};
@@ -48,16 +50,8 @@ pub(crate) async fn adoption(client: &Client, owner: Owner<'_>, plan: &Plan) -> 
 
 /// Returns whether the Kafka resource and its pools already have the planned statuses.
 pub(crate) fn is_written(seen: &Observed, plan: &Plan) -> bool {
-    seen.kafka.status == plan.status && of_pools(seen, plan).all(|(pool, planned)| pool.status == *planned)
-}
-
-/// Returns whether a status has the condition `Ready=True`.
-pub(crate) fn is_ready(status: &Value) -> bool {
-    status["conditions"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .any(|each| each["type"] == "Ready" && each["status"] == "True")
+    *seen.kafka.status.json() == plan.status
+        && of_pools(seen, plan).all(|(pool, planned)| pool.status.json() == planned)
 }
 
 fn of_pools<'a>(seen: &'a Observed, plan: &'a Plan) -> impl Iterator<Item = (&'a KafkaNodePool, &'a Value)> {
@@ -68,12 +62,12 @@ fn of_pools<'a>(seen: &'a Observed, plan: &'a Plan) -> impl Iterator<Item = (&'a
 /// unchanged.
 pub(crate) async fn denied(client: &Client, owner: Owner<'_>, error: &Error) -> Result<(), Error> {
     let Some(why) = error.denial() else { return Ok(()) };
-    let mut planned = owner.status.as_object().cloned().unwrap_or_default();
+    let mut planned = owner.status.clone();
     if owner.kind == Kind::Kafka {
-        planned.insert("phase".to_owned(), json!("Blocked"));
+        KafkaStatus::edit(&mut planned, |status| status.phase = Some("Blocked".to_owned()));
     }
-    planned.insert("observedGeneration".to_owned(), json!(owner.metadata.generation.unwrap_or(0)));
-    status(client, owner, &not_ready(&Value::Object(planned), owner.status, REFUSED, &why, now())).await
+    CommonStatus::edit(&mut planned, |status| status.set_observed_generation(owner.metadata.generation.unwrap_or(0)));
+    status(client, owner, &not_ready(&planned, owner.status, REFUSED, &why, now())).await
 }
 
 /// Writes the status of a resource, unless it is unchanged.

@@ -18,8 +18,8 @@ use futures::{StreamExt, stream};
 use kube::Resource;
 use ottla_administration::topics::{self, TopicResource};
 use ottla_client::{Admin, ClientError};
-use ottla_crds::resource::OfKafkaTopic;
-use ottla_crds::{KafkaTopic, Kind};
+use ottla_crds::raw::KafkaTopic;
+use ottla_crds::{Kind, Status};
 use ottla_model::tenancy;
 use ottla_plan::model::TopicController;
 use ottla_plan::topics::{Control, topic_failed, topic_unserved};
@@ -49,7 +49,7 @@ const RETRY: Duration = Duration::from_secs(30);
 
 /// Reconciles the KafkaTopics of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
-    let members: Shared<OfKafkaTopic, Memory> = Shared::default();
+    let members: Shared<ottla_crds::KafkaTopic, Memory> = Shared::default();
     passes::count(&context, &members);
     let topics = Topics { context: Arc::clone(&context), members: Arc::clone(&members) };
     passes::run(&context, namespace.as_deref(), &members, &topics, stop).await;
@@ -57,7 +57,7 @@ pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: 
 
 struct Topics {
     context: Arc<Context>,
-    members: Shared<OfKafkaTopic, Memory>,
+    members: Shared<ottla_crds::KafkaTopic, Memory>,
 }
 
 type Task = topics::Task<CompactTopic>;
@@ -75,14 +75,14 @@ struct Memory {
 type Gone = (Vec<Arc<CompactTopic>>, Option<Duration>);
 
 impl Reconciler for Topics {
-    type Kind = OfKafkaTopic;
+    type Kind = ottla_crds::KafkaTopic;
     type Memory = Memory;
 
     fn links(&self, clusters: &Clusters) -> BTreeMap<Key, Arc<Link>> {
         clusters.by(Part::Topics)
     }
 
-    async fn pass(&self, batch: Batch<OfKafkaTopic, Memory>) -> Done<OfKafkaTopic, Memory> {
+    async fn pass(&self, batch: Batch<ottla_crds::KafkaTopic, Memory>) -> Done<ottla_crds::KafkaTopic, Memory> {
         let began = Instant::now();
         let Batch { key, link, mut memory, members, mut gone } = batch;
         let (tasks, mut verdicts) = read(members);
@@ -393,7 +393,7 @@ impl TopicResource for CompactTopic {
 }
 
 /// Converts a batch into tasks, and into verdicts for the resources that cannot be parsed.
-fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
+fn read(members: Vec<Member<ottla_crds::KafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
     let (mut tasks, mut verdicts) = (Vec::new(), Vec::new());
     for Member { compact, siblings } in members {
         let task = Task { resource: compact, siblings };
@@ -424,7 +424,7 @@ fn judged(served: &Served, task: Task) -> Verdict {
 /// Returns the verdict for a resource whose topic could not be checked. A ready topic stays ready until the retry.
 fn unserved(task: Task, why: Option<&str>, next: Option<Duration>) -> Verdict {
     let topic = task.resource.resource();
-    let is_ready = report::is_ready(&topic.status);
+    let is_ready = topic.status.holds("Ready");
     let status = why.filter(|_| !(is_ready && next.is_some())).map(|why| topic_failed(&topic, why, now()));
     Verdict { resource: task.resource, control: Control::Keep, status, next: Ok(next) }
 }

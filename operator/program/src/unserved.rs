@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kube::api::ListParams;
-use ottla_crds::CustomResource;
-use ottla_crds::resource::Marker;
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::RawResource;
+use ottla_crds::{CommonStatus, Marker, Status};
 use ottla_model::condition::dated;
 use ottla_model::{names, tenancy};
 use ottla_plan::tenancy::{Tenants, why_ungranted};
@@ -47,11 +48,10 @@ enum Search {
 }
 
 impl Part {
-    /// Returns the plural noun for messages, and the field of `entityOperator` that enables the controller.
-    fn words(self) -> (&'static str, &'static str) {
+    fn entities(self) -> Entities {
         match self {
-            Part::Topics => ("topics", "topicOperator"),
-            Part::Users => ("users", "userOperator"),
+            Part::Topics => Entities::Topics,
+            Part::Users => Entities::Users,
         }
     }
 }
@@ -59,7 +59,8 @@ impl Part {
 /// Determines who serves the resources that name a cluster, given that this operator does not.
 pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Option<&Link>) -> Result<Served, Error> {
     let (namespace, cluster) = (&key.0, &key.1);
-    let (things, controller) = part.words();
+    let things = part.entities().noun();
+    let controller = part.entities().section();
     let nowhere = |why: String, is_certain: bool| Ok(Served::Nowhere { why, is_certain });
     if cluster.is_empty() {
         let why = format!("the label {} is missing: it must name a Kafka resource", names::CLUSTER);
@@ -113,20 +114,21 @@ async fn served_as_tenant(context: &Context, namespace: &str, home: &str, cluste
 
 /// Returns whether the finalizer of a deleted resource that no cluster serves may be removed. A standalone operator of
 /// Strimzi needs it to delete the topic, and reports on the deletion if that fails.
-pub(crate) fn is_abandoned<K: Marker>(resource: &CustomResource<K>, now: Timestamp) -> bool {
+pub(crate) fn is_abandoned<K: Marker>(resource: &RawResource<K>, now: Timestamp) -> bool {
     let Some(deleted) = &resource.metadata.deletion_timestamp else { return false };
-    let has_reacted = resource.status["observedGeneration"].as_i64() == resource.metadata.generation;
+    let has_reacted = resource.status.observed_generation() == resource.metadata.generation;
     !is_of_strimzi(resource) || (!has_reacted && deleted.0.as_millisecond() + REACTION_MS <= now.0)
 }
 
 /// Returns the status to write to a resource. If Strimzi has written the same conditions, they get a new time: only a
 /// change makes this operator their field manager, which lets it report later that the cluster is gone.
-pub(crate) fn claimed<K: Marker>(resource: &CustomResource<K>, mut status: Value, now: Timestamp) -> Value {
-    if is_of_strimzi(resource)
-        && status["conditions"] == resource.status["conditions"]
-        && let Some(conditions) = status["conditions"].as_array().cloned()
-    {
-        status["conditions"] = dated(conditions, &Value::Null, now);
+pub(crate) fn claimed<K: Marker>(resource: &RawResource<K>, mut status: Value, now: Timestamp) -> Value {
+    if is_of_strimzi(resource) {
+        CommonStatus::edit(&mut status, |status| {
+            if status.conditions() == resource.status.conditions() {
+                status.conditions = status.conditions.take().map(|conditions| dated(conditions, &[], now));
+            }
+        });
     }
     status
 }
@@ -152,7 +154,7 @@ impl Search {
 impl Served {
     /// Returns the reason to write into a resource's status. Returns `None` if that could overwrite the status from
     /// another operator.
-    pub(crate) fn why_not<K: Marker>(&self, resource: &CustomResource<K>) -> Option<&str> {
+    pub(crate) fn why_not<K: Marker>(&self, resource: &RawResource<K>) -> Option<&str> {
         let (Served::Nowhere { why, is_certain } | Served::Unseen { why, is_certain }) = self else { return None };
         let may_write = resource.metadata.deletion_timestamp.is_none()
             && !is_of_strimzi(resource)
@@ -172,14 +174,13 @@ impl Served {
 }
 
 /// Returns whether the status is empty or was written by this module.
-fn has_no_foreign_status<K: Marker>(resource: &CustomResource<K>) -> bool {
-    let first = &resource.status["conditions"][0];
-    first.is_null() || first["reason"] == "NotServed"
+fn has_no_foreign_status<K: Marker>(resource: &RawResource<K>) -> bool {
+    resource.status.conditions().first().is_none_or(|first| first.reason() == "NotServed")
 }
 
 /// Returns whether an operator other than Ottla's has written the conditions. Strimzi's standalone operators serve topics
 /// and users without any Kafka resource.
-fn is_of_strimzi<K: Marker>(resource: &CustomResource<K>) -> bool {
+fn is_of_strimzi<K: Marker>(resource: &RawResource<K>) -> bool {
     resource.metadata.managed_fields.is_some()
 }
 
@@ -191,12 +192,9 @@ async fn search(context: &Context, part: Part, namespace: &str, cluster: &str) -
         Scope::All => BTreeSet::from([None]),
         Scope::Some(served) => served.iter().map(String::as_str).chain([namespace]).map(Some).collect(),
     };
-    let (_, controller) = part.words();
     let could_serve = |kafka: &CompactKafka| {
-        let spec = kafka.resource().spec;
-        // The oldest API version has `topicOperator` at the top of the spec.
-        let sections = [&spec["entityOperator"][controller], &spec[controller]];
-        kafka.namespace() == namespace || sections.iter().any(|section| section["watchedNamespace"] == namespace)
+        let own = kafka.namespace();
+        own == namespace || kafka.resource().spec.watched_namespace(part.entities(), own) == Some(namespace)
     };
     let mut unread = Vec::new();
     for namespace in namespaces {
@@ -213,7 +211,7 @@ async fn search(context: &Context, part: Part, namespace: &str, cluster: &str) -
 
 #[cfg(test)]
 mod tests {
-    use ottla_crds::KafkaTopic;
+    use ottla_crds::raw::KafkaTopic;
     use serde_json::json;
 
     use super::*;

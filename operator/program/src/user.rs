@@ -13,8 +13,9 @@ use futures::{StreamExt, stream};
 use kube::Resource;
 use ottla_administration::users::{self, Common, Reconciled};
 use ottla_client::ClientError;
-use ottla_crds::resource::OfKafkaUser;
-use ottla_crds::{KafkaUser, Kind};
+use ottla_crds::raw::KafkaUser;
+use ottla_crds::user::UserAuthenticationType;
+use ottla_crds::{Kind, Status};
 use ottla_model::{Object, ObjectKey, ObjectKind, tenancy};
 use ottla_plan::REFUSED;
 use ottla_plan::model::UserController;
@@ -39,7 +40,7 @@ const RETRY: Duration = Duration::from_secs(10);
 
 /// Reconciles the KafkaUsers of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
-    let members: Shared<OfKafkaUser, ()> = Shared::default();
+    let members: Shared<ottla_crds::KafkaUser, ()> = Shared::default();
     passes::count(&context, &members);
     let users = Users { context: Arc::clone(&context), members: Arc::clone(&members) };
     passes::run(&context, namespace.as_deref(), &members, &users, stop).await;
@@ -47,7 +48,7 @@ pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: 
 
 struct Users {
     context: Arc<Context>,
-    members: Shared<OfKafkaUser, ()>,
+    members: Shared<ottla_crds::KafkaUser, ()>,
 }
 
 /// A due user, with its own Secret and the Secret that holds a user-provided password.
@@ -58,14 +59,14 @@ struct Task {
 }
 
 impl Reconciler for Users {
-    type Kind = OfKafkaUser;
+    type Kind = ottla_crds::KafkaUser;
     type Memory = ();
 
     fn links(&self, clusters: &Clusters) -> BTreeMap<Key, Arc<Link>> {
         clusters.by(Part::Users)
     }
 
-    async fn pass(&self, batch: Batch<OfKafkaUser, ()>) -> Done<OfKafkaUser, ()> {
+    async fn pass(&self, batch: Batch<ottla_crds::KafkaUser, ()>) -> Done<ottla_crds::KafkaUser, ()> {
         let began = Instant::now();
         // `gone` is not needed: deleted users are found by comparing with the brokers.
         let Batch { key, link, members, .. } = batch;
@@ -116,7 +117,7 @@ impl Reconciler for Users {
 
 impl Users {
     /// Reads the Secrets of a user, unless the user is paused, being deleted or unreadable.
-    async fn task(&self, member: Member<OfKafkaUser>, controller: &UserController) -> Task {
+    async fn task(&self, member: Member<ottla_crds::KafkaUser>, controller: &UserController) -> Task {
         let (compact, user) = (Arc::clone(&member.compact), member.compact.resource());
         if compact.is_paused() || compact.meta().deletion_timestamp.is_some() || !compact.is_within_depth_limit() {
             return Task { compact, user, secrets: Ok([None, None]) };
@@ -141,7 +142,8 @@ impl Users {
 
     /// Reads the clients CA, if any of these users authenticates by TLS.
     async fn clients_ca(&self, cluster: &str, link: &Link, controller: &UserController, tasks: &[Task]) -> ClientsCa {
-        if !tasks.iter().any(|task| task.user.spec["authentication"]["type"] == "tls") {
+        let authentication = |task: &Task| task.user.spec.authentication.as_ref()?.type_;
+        if !tasks.iter().any(|task| authentication(task) == Some(UserAuthenticationType::Tls)) {
             return ClientsCa::unreadable("no user needs it".to_owned());
         }
         let [key, certificate] = ClientsCa::secrets(cluster).map(|name| ObjectKind::Secret.named(name));
@@ -206,9 +208,9 @@ impl Users {
             && let Err(error) = apply::single(&self.context, user.namespace(), action, seen).await
         {
             if let Some(why) = error.refusal() {
-                let planned = plan.status.as_ref().unwrap_or(&user.status);
+                let planned = plan.status.as_ref().unwrap_or(user.status.json());
                 let why = format!("{}: {why}", action.target());
-                let status = report::not_ready(planned, &user.status, REFUSED, &why, now());
+                let status = report::not_ready(planned, user.status.json(), REFUSED, &why, now());
                 report::status(&self.context.client, user.into(), &status).await?;
             }
             return Err(error);
@@ -228,7 +230,7 @@ impl Users {
         &self,
         key: &Key,
         link: Option<&Link>,
-        members: Vec<Member<OfKafkaUser>>,
+        members: Vec<Member<ottla_crds::KafkaUser>>,
         began: Instant,
     ) -> Vec<(String, Duration)> {
         if members.is_empty() {
@@ -250,12 +252,12 @@ impl Users {
     /// Requeues users whose brokers are unreachable. Ready users stay ready.
     async fn postpone(
         &self,
-        members: Vec<Member<OfKafkaUser>>,
+        members: Vec<Member<ottla_crds::KafkaUser>>,
         unreached: &Unreachable,
         began: Instant,
     ) -> Vec<(String, Duration)> {
         let status = |user: &KafkaUser| {
-            let is_ready = report::is_ready(&user.status);
+            let is_ready = user.status.holds("Ready");
             (unreached.is_lasting && !is_ready).then(|| user_waiting(user, &unreached.why, now()))
         };
         self.write_statuses(members, status, unreached.wait, began).await
@@ -264,7 +266,7 @@ impl Users {
     /// Writes a status to each user for which `status` returns one.
     async fn write_statuses(
         &self,
-        members: Vec<Member<OfKafkaUser>>,
+        members: Vec<Member<ottla_crds::KafkaUser>>,
         status: impl Fn(&KafkaUser) -> Option<Value>,
         again: Duration,
         began: Instant,

@@ -1,6 +1,7 @@
 //! Validates our CRDs, the manifests of all API versions, and the operator's planned objects against a real API server.
 
-use ottla_crds::{Kafka, KafkaNodePool, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::Object;
 use ottla_pki::PrivateKey;
 use ottla_plan::{Action, Answer, Plan, Settings, World, plan_kafka};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKind};
 use ottla_pki::PrivateKey;

@@ -2,7 +2,7 @@
 
 /// The top folders from the lowest up. Those on one floor do not use each other.
 const FOLDERS: &[&[&str]] =
-    &[&["lib"], &["crds"], &["broker", "bridge", "connect", "registry"], &["operator"], &["console"], &["cli"]];
+    &[&["crds", "lib"], &["broker", "bridge", "connect", "registry"], &["operator"], &["console"], &["cli"]];
 
 /// The components of the broker's core from the lowest up. Its state machines and storage lie below all of them.
 const COMPONENTS: &[&str] = &["peers", "controller", "replicas", "coordinators", "queues", "stand-ins", "node", "api"];
@@ -44,7 +44,7 @@ impl Crate<'_> {
     /// Returns the rule that this crate would break by depending on another.
     pub(super) fn may_not_use(&self, used: &Crate<'_>) -> Option<&'static str> {
         let (is_cli, is_apart) = (self.top() == "cli", self.top() != used.top());
-        let is_server = FOLDERS[2].contains(&used.top());
+        let is_server = FOLDERS[1].contains(&used.top());
         let rules = [
             (self.top() == "lib" && is_apart, "lib/ uses only lib/"),
             (is_apart && self.floor() <= used.floor(), "a folder uses only those on lower floors"),

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_advice::{Seen, cluster};
-use ottla_crds::Kind;
+use ottla_crds::registry_schema::SchemaSpec;
+use ottla_crds::{Kind, Part};
 use ottla_model::{fingerprint, names, tenancy};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
-use super::{Change, Claim, Event, Owner, Pod, Resource, text};
+use super::{Change, Claim, Event, Owner, Pod, Resource};
 
 /// The most events of a cluster, which is the most rows that a page holds.
 const EVENTS_MAX: usize = 500;
@@ -200,7 +201,9 @@ impl Facts {
             Kind::KafkaUser => is_in(scope.users_namespace.as_ref()),
             Kind::KafkaNodePool | Kind::KafkaRebalance => is_in(Some(&scope.namespace)),
             Kind::KafkaConnector => resource.cluster.as_ref().is_some_and(|workers| has(Kind::KafkaConnect, workers)),
-            Kind::Schema => has(Kind::SchemaRegistry, &text(&resource.spec()["registry"])),
+            Kind::Schema => {
+                has(Kind::SchemaRegistry, &SchemaSpec::decode(&resource.spec()).registry.unwrap_or_default())
+            }
             kind => has(kind, &resource.name),
         };
         if !is_ours {

@@ -150,7 +150,7 @@ fn trouble(pod: view::Pod<'_>) -> Option<String> {
     };
     let condition = |kind: &str, status: &str| {
         let found = pod.status().condition(kind).filter(|one| one.status() == status)?;
-        explained(&found.to_value())
+        explained(found.body())
     };
     condition("DisruptionTarget", "True")
         .or_else(|| pod.is_terminating().then(|| "Terminating".to_owned()))

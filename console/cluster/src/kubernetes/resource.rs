@@ -1,9 +1,11 @@
 //! A custom resource in compact form. Its spec and status are kept as text, which takes a tenth of the memory of a tree.
 
-use ottla_crds::Kind;
+use ottla_crds::topic::{KafkaTopicSpec, KafkaTopicStatus};
+use ottla_crds::user::{KafkaUserSpec, UserAuthenticationType};
+use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_model::time::time_of;
-use ottla_model::view::{self, Meta, Status};
-use ottla_model::{names, tenancy};
+use ottla_model::view::Meta;
+use ottla_model::{condition, names, tenancy};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -64,14 +66,18 @@ impl Resource {
         let namespace = text(&metadata["namespace"]);
         let home = tenancy::foreign_home(kind, &namespace, object.label(names::CLUSTER_NAMESPACE));
         let qualified = tenancy::qualify(home.and(Some(&namespace)), &name);
-        let kafka_name = match (kind, spec["authentication"]["type"].as_str()) {
-            (Kind::KafkaTopic, _) => spec["topicName"].as_str().unwrap_or(&name).to_owned(),
-            (Kind::KafkaUser, Some("tls" | "tls-external")) => format!("CN={qualified}"),
+        let kafka_name = match kind {
+            Kind::KafkaTopic => KafkaTopicSpec::decode(spec).topic_name.unwrap_or_else(|| name.clone()),
+            Kind::KafkaUser => match KafkaUserSpec::decode(spec).authentication_type() {
+                Some(UserAuthenticationType::Tls | UserAuthenticationType::TlsExternal) => format!("CN={qualified}"),
+                Some(UserAuthenticationType::ScramSha512) | None => qualified,
+            },
             _ => qualified,
         };
-        let is_renamed = document["status"]["topicName"].as_str().is_some_and(|before| before != kafka_name);
+        let is_renamed =
+            || KafkaTopicStatus::decode(&document["status"]).topic_name.is_some_and(|before| before != kafka_name);
         let claims_name =
-            kind != Kind::KafkaTopic || (!names::is_false(object.annotation(names::MANAGED)) && !is_renamed);
+            kind != Kind::KafkaTopic || (!names::is_false(object.annotation(names::MANAGED)) && !is_renamed());
         let author = writers_of_spec(document).min_by_key(|one| time_of(&one["time"])).unwrap_or(document);
         Some(Resource {
             kind,
@@ -109,14 +115,14 @@ impl Resource {
 
     /// Returns its conditions.
     pub fn conditions(&self) -> Vec<Condition> {
-        let read = |one: view::Condition<'_>| Condition {
+        let read = |one: &ottla_crds::Condition| Condition {
             kind: one.kind().to_owned(),
             holds: one.is_true(),
             reason: one.reason().to_owned(),
             message: one.message().unwrap_or_default().to_owned(),
-            since: one.since(),
+            since: condition::since(one),
         };
-        Status::of(&self.status()).conditions().map(read).collect()
+        CommonStatus::decode(&self.status()).conditions().iter().map(read).collect()
     }
 
     /// Returns the first condition that holds and is no warning. For a KafkaRebalance, that is its state.

@@ -7,6 +7,9 @@ use ottla_client::admin::quotas::{QuotaChanges, QuotaEntity, USER};
 use ottla_client::authorization::{PatternType, Permission, ResourceType, Rule};
 use ottla_console_cluster::kubernetes::{Change, Kind, Resource};
 use ottla_console_cluster::{Call, Preview, Severity};
+use ottla_crds::Part;
+use ottla_crds::kafka::{KafkaSpec, QuotasType};
+use ottla_crds::user::{self, AclResourceType, AclRule, AclType};
 use ottla_model::users::{IGNORED_USERS, manages_acls};
 use serde_json::{Map, Value, json};
 
@@ -39,8 +42,7 @@ pub(super) fn plan_rules(
     let Some(principal) = created.iter().chain(deleted).map(|rule| &rule.principal).next() else {
         return (preview, None);
     };
-    let kafka = call.cluster.platform().and_then(|platform| platform.facts().kafka.clone());
-    if kafka.is_some_and(|kafka| !manages_acls(&kafka.spec()["kafka"]["authorization"])) {
+    if kafka_spec(call).is_some_and(|spec| !manages_acls(spec.cluster())) {
         return (preview, None);
     }
     let Some(user) = enforced(call, principal) else {
@@ -73,8 +75,7 @@ pub(super) fn plan_quotas(
         .filter_map(|(key, field)| Some(((*field).to_owned(), changes.get(*key)?.map(number).into())));
     let patch = json!({"quotas": fields.collect::<Map<String, Value>>()});
     let Some(name) = name else {
-        let kafka = call.cluster.platform().and_then(|platform| platform.facts().kafka.clone());
-        if kafka.is_some_and(|kafka| kafka.spec()["kafka"]["quotas"]["type"] == "kafka") {
+        if kafka_spec(call).and_then(|spec| spec.cluster().quotas.as_ref()?.type_) == Some(QuotasType::Kafka) {
             let reason = "The operator sets these quotas, and would revert the change.";
             return (preview.refused(reason, "Change spec.kafka.quotas of the Kafka resource."), None);
         }
@@ -88,6 +89,10 @@ pub(super) fn plan_quotas(
             (warn_of_removal(call, preview, &principal, patch), None)
         }
     }
+}
+
+fn kafka_spec(call: &Call) -> Option<KafkaSpec> {
+    Some(KafkaSpec::decode(&call.cluster.platform()?.facts().kafka.as_ref()?.spec()))
 }
 
 fn enforced(call: &Call, principal: &str) -> Option<Arc<Resource>> {
@@ -168,17 +173,22 @@ fn with_rules(spec: &Value, created: &[Rule], deleted: &[Rule]) -> Option<Value>
 
 /// Returns whether an entry equals a rule in all but the operation.
 fn is_about(entry: &Value, rule: &Rule) -> bool {
-    let (resource, pattern) = (&entry["resource"], &rule.pattern);
-    let is_named = resource["name"] == *pattern.name
-        && (resource["patternType"] == "prefix") == (pattern.pattern_type == PatternType::Prefixed);
-    type_name(pattern.resource_type) == Some(resource["type"].as_str().unwrap_or("topic"))
+    let Ok(AclRule { resource: Some(resource), host, type_, .. }) = serde_json::from_value(entry.clone()) else {
+        return false;
+    };
+    let pattern = &rule.pattern;
+    let is_named = resource.name.as_deref() == Some(&*pattern.name)
+        && (resource.pattern_type == Some(user::PatternType::Prefix))
+            == (pattern.pattern_type == PatternType::Prefixed);
+    resource_type(pattern.resource_type) == resource.type_.or(Some(AclResourceType::Topic))
         && (is_named || pattern.resource_type == ResourceType::Cluster)
-        && entry["host"].as_str().unwrap_or("*") == rule.host
-        && (entry["type"] == "deny") == (rule.permission == Permission::Deny)
+        && host.as_deref().unwrap_or("*") == rule.host
+        && (type_ == Some(AclType::Deny)) == (rule.permission == Permission::Deny)
 }
 
 fn new_entry(rule: &Rule, operation: &Value) -> Option<Value> {
-    let mut entry = json!({"resource": {"type": type_name(rule.pattern.resource_type)?}, "operations": [operation]});
+    let mut entry =
+        json!({"resource": {"type": resource_type(rule.pattern.resource_type)?}, "operations": [operation]});
     if rule.pattern.resource_type != ResourceType::Cluster {
         entry["resource"]["name"] = json!(rule.pattern.name);
     }
@@ -194,12 +204,12 @@ fn new_entry(rule: &Rule, operation: &Value) -> Option<Value> {
     Some(entry)
 }
 
-fn type_name(kind: ResourceType) -> Option<&'static str> {
+fn resource_type(kind: ResourceType) -> Option<AclResourceType> {
     match kind {
-        ResourceType::Topic => Some("topic"),
-        ResourceType::Group => Some("group"),
-        ResourceType::Cluster => Some("cluster"),
-        ResourceType::TransactionalId => Some("transactionalId"),
+        ResourceType::Topic => Some(AclResourceType::Topic),
+        ResourceType::Group => Some(AclResourceType::Group),
+        ResourceType::Cluster => Some(AclResourceType::Cluster),
+        ResourceType::TransactionalId => Some(AclResourceType::TransactionalId),
         ResourceType::DelegationToken | ResourceType::User | ResourceType::Unknown | ResourceType::Any => None,
     }
 }

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use ottla_advice::PartitionName;
 use ottla_console_cluster::kubernetes::{Facts, Kind};
 use ottla_console_cluster::{Call, Exact, Time, View};
+use ottla_crds::Part;
+use ottla_crds::rebalance::KafkaRebalanceStatus;
 use ottla_vocabulary::NodeId;
 use serde::Serialize;
 use ts_rs::TS;
@@ -98,9 +100,10 @@ pub(super) fn restarts(platform: &Facts) -> Vec<Restart> {
 
 pub(super) fn rebalances(platform: &Facts) -> Vec<RebalanceRow> {
     let rows = platform.of_kind(Kind::KafkaRebalance).map(|resource| {
-        let (state, status) = (resource.state(), resource.status());
+        let state = resource.state();
         let (state, message) = state.map_or(("New".to_owned(), String::new()), |state| (state.kind, state.message));
-        let figure = |field: &str| status["optimizationResult"][field].as_u64();
+        let result = KafkaRebalanceStatus::decode(&resource.status()).optimization_result;
+        let figure = |field: &str| result.as_ref()?.get(field)?.as_u64();
         RebalanceRow {
             name: resource.name.clone(),
             state,

@@ -4,6 +4,8 @@ use ottla_advice::schemas as advice;
 use ottla_console_cluster::journal::{Change, Difference, Subject};
 use ottla_console_cluster::services::{Reference, RestError};
 use ottla_console_cluster::{Action, Call, Preview, Problem, Reply, Severity, command};
+use ottla_crds::Part;
+use ottla_crds::registry_schema::SchemaSpec;
 use ottla_http::Method;
 use ottla_registry_api::topic_of;
 use serde::{Deserialize, Serialize};
@@ -141,7 +143,8 @@ pub(super) async fn set_level(call: &Call) -> Result<Reply, Problem> {
         None => preview
             .consequence(Severity::Note, "The subject loses all settings of its own, and follows the registry's."),
     };
-    let resource = resource_of(call, name).filter(|resource| resource.spec()["compatibility"].is_string());
+    let resource =
+        resource_of(call, name).filter(|resource| SchemaSpec::decode(&resource.spec()).compatibility.is_some());
     let change = resource.map(|resource| resource.change_spec(json!({"compatibility": level})));
     if let Some(change) = &change {
         preview = through_resource::preview(call, preview, change, "compatibility").await;

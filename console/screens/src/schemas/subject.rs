@@ -7,6 +7,8 @@ use ottla_advice::schemas as advice;
 use ottla_console_cluster::kubernetes::{Kind, Resource};
 use ottla_console_cluster::services::{Reference, Registry, RestError, Version, subject_segment};
 use ottla_console_cluster::{Call, Problem, Refusal, Reply};
+use ottla_crds::Part;
+use ottla_crds::registry_schema::SchemaSpec;
 use ottla_http::StatusCode;
 use ottla_registry_api::topic_of;
 use serde::Serialize;
@@ -151,7 +153,7 @@ pub(super) async fn version(registry: &Registry, name: &str, number: i64) -> Res
 pub(super) fn resource_of(call: &Call, name: &str) -> Option<Arc<Resource>> {
     let facts = call.cluster.platform()?.facts();
     let mut schemas = facts.of_kind(Kind::Schema).filter(|one| one.is_reconciled);
-    schemas.find(|one| one.spec()["subject"].as_str().unwrap_or(&one.name) == name).cloned()
+    schemas.find(|one| SchemaSpec::decode(&one.spec()).subject.as_deref().unwrap_or(&one.name) == name).cloned()
 }
 
 /// Returns the other subjects that have a version's schema or refer to it, as far as the visitor may read them.

@@ -25,7 +25,7 @@ use std::fmt;
 use serde_json::Value;
 
 pub use place::{Field, Lines};
-pub use stream::{java_configuration, resources};
+pub use stream::{java_configuration, resources, values};
 pub use write::write;
 
 /// A document, or an item of a list of resources.

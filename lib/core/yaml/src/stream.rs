@@ -31,6 +31,14 @@ pub fn resources(text: &str) -> Vec<Result<Document, Error>> {
     found
 }
 
+/// Like [`resources`], without their positions.
+///
+/// # Errors
+/// At the first document that cannot be parsed.
+pub fn values(text: &str) -> Result<Vec<Value>, Error> {
+    resources(text).into_iter().map(|document| Ok(document?.value)).collect()
+}
+
 /// Reads a configuration that was written for a Java program, such as the JMX exporter. An empty text is null.
 ///
 /// # Errors

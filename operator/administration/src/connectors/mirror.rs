@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ottla_connect_plan::connector::{self, Context, Outcome, Report, RestError};
 use ottla_connect_plan::model::Connector;
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_vocabulary::Timestamp;
 use tokio::sync::Mutex;
 use tokio::task::{JoinError, JoinSet};

@@ -12,7 +12,8 @@ use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use ottla_connect_plan::model::State;
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::names;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -54,9 +55,9 @@ async fn status_after(api: &RestApi, name: &str, passes: usize) -> Value {
     let mut resource = KafkaConnector::new("streams", name, json!({"class": "a.Source"}));
     resource.metadata.labels = Some(names::keys([(names::CLUSTER, "c")]));
     for _ in 0..passes {
-        resource.status = reconcile_connector(api, &resource, &Context::default(), || Timestamp(0)).await.status;
+        resource.status = reconcile_connector(api, &resource, &Context::default(), || Timestamp(0)).await.status.into();
     }
-    resource.status
+    resource.status.into_json()
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{Admin, ClientError};
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
 use ottla_plan::tenancy::{Grant, Tenants};
 use ottla_plan::topics::usage::Usage;
 use ottla_plan::topics::{ObservedTopic, TopicPlan, topic_name};

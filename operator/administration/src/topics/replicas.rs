@@ -6,6 +6,7 @@ use std::time::Duration;
 use ottla_balance::{BrokerState, Signals, World};
 use ottla_balancing::Cluster;
 use ottla_client::{Admin, ClientError};
+use ottla_crds::{CommonStatus, Part, Status};
 use ottla_plan::topics::replicas::{Change, decide, report};
 use ottla_plan::topics::topic_failed;
 use ottla_plan::upkeep::Upkeep;
@@ -41,8 +42,8 @@ pub(super) async fn advance<R: TopicResource>(
         let (Some(change), Some(status)) = (change, &mut verdict.status) else { continue };
         match &change {
             Change::Impossible(message) => {
-                status["conditions"] =
-                    topic_failed(&verdict.resource.to_kafka_topic(), message, now)["conditions"].take();
+                let failed = CommonStatus::decode(&topic_failed(&verdict.resource.to_kafka_topic(), message, now));
+                CommonStatus::edit(status, |status| status.conditions = failed.conditions);
                 let (request, code) = ("AlterPartitionReassignments", ErrorCode::InvalidReplicationFactor);
                 verdict.next = Err(ClientError::Refused { request, code, message: message.clone() });
             }

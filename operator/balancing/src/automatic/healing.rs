@@ -255,8 +255,8 @@ fn imbalance(inputs: &Inputs<'_>, memory: &mut Memory) -> Demand {
     }
     // Only what the template would improve counts as a problem.
     let template = resources::template(Purpose::Imbalance, inputs).ok().flatten();
-    let names = template.and_then(|template| template.spec["goals"].as_array()).filter(|names| !names.is_empty());
-    let goals = names.and_then(|names| Goals::parse(names.iter().filter_map(|name| name.as_str())).ok());
+    let names = template.and_then(|template| template.spec.goals.as_ref()).filter(|names| !names.is_empty());
+    let goals = names.and_then(|names| Goals::parse(names).ok());
     let assessment = assess(world, with_disks(goals.unwrap_or(defaults.goals)), &defaults.limits);
     let need = uneven("imbalance", &assessment.skews, inputs, memory);
     let of_directories = uneven_directories(&assessment, inputs, memory);

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_crds::kafka::AutoRebalanceStatus;
 use ottla_plan::upkeep::{EMPTIED_KEY, STATUS_KEY, WARNINGS_KEY};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -34,7 +35,7 @@ pub struct Memory {
     /// When rebalances ended without gain in the last hour, by purpose.
     pub(super) failures: BTreeMap<String, Vec<i64>>,
     /// `status.autoRebalance`.
-    pub(super) status: Value,
+    pub(super) status: Option<AutoRebalanceStatus>,
     /// The warnings for the Kafka resource.
     pub(super) warnings: Vec<String>,
     /// The problems that no plan can help, by purpose, each with the obstacle.
@@ -74,7 +75,7 @@ impl Memory {
 
     /// Returns the entries of its ConfigMap. They change only when a problem or a rebalance begins or ends.
     pub fn data(&self) -> BTreeMap<String, String> {
-        let status = Some((STATUS_KEY, self.status.clone())).filter(|(_, status)| !status.is_null());
+        let status = self.status.as_ref().map(|status| (STATUS_KEY, json!(status)));
         let emptied = (!self.emptied.is_empty()).then(|| (EMPTIED_KEY, json!(self.emptied)));
         let entries = [(MEMORY_KEY, json!(self)), (WARNINGS_KEY, json!(self.warnings))].into_iter().chain(status);
         entries.chain(emptied).map(|(key, value)| (key.to_owned(), value.to_string())).collect()

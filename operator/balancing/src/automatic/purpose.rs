@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{Goal, Goals, Mode, Request};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_plan::upkeep;
 use ottla_vocabulary::{NodeId, TopicName};
 use serde::{Deserialize, Serialize};
@@ -86,7 +86,7 @@ impl Purpose {
         self.names()[0]
     }
 
-    /// Returns the reason of its event. For the modes of `autoRebalance`, this is also the state in the status.
+    /// Returns the reason of its event.
     pub const fn reason(self) -> &'static str {
         self.names()[1]
     }

@@ -5,9 +5,9 @@
 //! it, or until the brokers or directories that it names no longer need it.
 
 use ottla_balance::{Obstacle, Request};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
+use ottla_crds::{Condition, Status};
 use ottla_model::names;
-use ottla_model::view::{Condition, Status};
 use ottla_plan::upkeep::Healing;
 use serde_json::{Value, json};
 
@@ -156,7 +156,7 @@ fn review(
         _ => (FAILURES_MAX <= failures.len(), inputs.upkeep.graces.rest_ms),
     };
     outcome.has_given_up |= has_given_up;
-    let cause = Status::of(&resource.status).condition("NotReady").and_then(Condition::message);
+    let cause = resource.status.condition("NotReady").and_then(Condition::message);
     let next = if has_given_up {
         "after three such attempts, the next one waits for up to an hour"
     } else {
@@ -235,7 +235,7 @@ fn try_plan(purpose: Purpose, order: &Order, inputs: &Inputs<'_>) -> Result<u64,
 
 fn render(purpose: Purpose, need: &Need, template: Option<&KafkaRebalance>, inputs: &Inputs<'_>) -> KafkaRebalance {
     let upkeep = inputs.upkeep;
-    let mut spec = template.and_then(|template| template.spec.as_object()).cloned().unwrap_or_default();
+    let mut spec = template.and_then(|template| template.spec.json().as_object()).cloned().unwrap_or_default();
     spec.retain(|field, _| !matches!(field.as_str(), "brokers" | "moveReplicasOffVolumes" | "rebalanceDisk"));
     let mode = match purpose {
         Purpose::LostBrokers | Purpose::RemoveBrokers => "remove-brokers",

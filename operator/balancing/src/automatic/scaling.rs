@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{BrokerState, World};
+use ottla_crds::kafka::{AutoRebalanceMode, AutoRebalanceState, AutoRebalanceStatus, DueRebalance};
 use ottla_model::time::text_of;
 use ottla_plan::upkeep::{INTERNAL_TOPICS, Mode, Upkeep};
 use ottla_vocabulary::NodeId;
-use serde_json::{Value, json};
 
 use super::purpose::Order;
 use super::resources;
@@ -46,31 +46,35 @@ pub(super) fn demands(inputs: &Inputs<'_>, memory: &mut Memory) -> (Demand, Dema
 pub(super) fn report(inputs: &Inputs<'_>, memory: &mut Memory) {
     let upkeep = inputs.upkeep;
     if upkeep.modes.is_empty() {
-        memory.status = Value::Null;
+        memory.status = None;
         return;
     }
-    let purposes = [Purpose::RemoveBrokers, Purpose::AddBrokers, Purpose::Imbalance];
+    let states = [
+        (Purpose::RemoveBrokers, AutoRebalanceState::RebalanceOnScaleDown),
+        (Purpose::AddBrokers, AutoRebalanceState::RebalanceOnScaleUp),
+        (Purpose::Imbalance, AutoRebalanceState::RebalanceOnImbalance),
+    ];
     let is_running = |purpose: Purpose| {
         memory.rounds.get(purpose.name()).is_some_and(|round| round.failed_ms.is_none())
             && resources::find(purpose, inputs).and_then(State::of) != Some(State::Stopped)
     };
-    let state = purposes.into_iter().find(|purpose| is_running(*purpose)).map_or("Idle", Purpose::reason);
+    let running = states.into_iter().find(|(purpose, _)| is_running(*purpose));
+    let state = Some(running.map_or(AutoRebalanceState::Idle, |(_, state)| state));
+    let due = |mode, brokers| DueRebalance { mode: Some(mode), brokers };
     let mut modes = Vec::new();
     if memory.rounds.contains_key(Purpose::RemoveBrokers.name()) {
-        let brokers: Vec<i32> = upkeep.draining.iter().map(|id| id.0).collect();
-        modes.push(json!({"mode": Mode::RemoveBrokers.name(), "brokers": brokers}));
+        let brokers = upkeep.draining.iter().map(|id| i64::from(id.0)).collect();
+        modes.push(due(AutoRebalanceMode::RemoveBrokers, Some(brokers)));
     }
-    let brokers = unfilled(upkeep, memory);
-    modes.extend((!brokers.is_empty()).then(|| json!({"mode": Mode::AddBrokers.name(), "brokers": brokers})));
-    modes.extend(is_running(Purpose::Imbalance).then(|| json!({"mode": Mode::Imbalance.name()})));
-    let since = match memory.status["state"] == state {
-        true => memory.status["lastTransitionTime"].clone(),
-        false => json!(text_of(inputs.now)),
+    let brokers: Vec<i64> = unfilled(upkeep, memory).into_iter().map(i64::from).collect();
+    modes.extend((!brokers.is_empty()).then(|| due(AutoRebalanceMode::AddBrokers, Some(brokers))));
+    modes.extend(is_running(Purpose::Imbalance).then(|| due(AutoRebalanceMode::Imbalance, None)));
+    let last_transition_time = match memory.status.take() {
+        Some(old) if old.state == state => old.last_transition_time,
+        _ => Some(text_of(inputs.now)),
     };
-    memory.status = json!({"state": state, "lastTransitionTime": since});
-    if !modes.is_empty() {
-        memory.status["modes"] = Value::Array(modes);
-    }
+    let modes = (!modes.is_empty()).then_some(modes);
+    memory.status = Some(AutoRebalanceStatus { state, last_transition_time, modes });
 }
 
 fn leaving(upkeep: &Upkeep, world: &World) -> Demand {

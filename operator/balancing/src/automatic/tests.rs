@@ -104,7 +104,7 @@ impl Cluster {
     }
 
     fn set_state(&mut self, name: &str, state: &str) {
-        self.resource(name).status = json!({"conditions": [{"type": state, "status": "True"}]});
+        self.resource(name).status = json!({"conditions": [{"type": state, "status": "True"}]}).into();
     }
 
     /// Carries out a resource, and returns the bytes that it copied.
@@ -131,7 +131,8 @@ impl Cluster {
     }
 
     fn status(&self) -> Value {
-        json!([self.memory.status["state"], self.memory.status["modes"]])
+        let status = json!(self.memory.status);
+        json!([status["state"], status["modes"]])
     }
 }
 
@@ -153,7 +154,7 @@ fn an_absent_broker_is_given_up_after_an_hour_even_if_the_operator_restarts() {
     assert_eq!(cluster.wait(1), [LOST]);
     let why = "broker 1 has been down for longer than its grace period";
     assert_eq!(cluster.events, [format!("BrokerLost: {why}: KafkaRebalance {LOST} starts")]);
-    assert_eq!(cluster.resource(LOST).spec, json!({"mode": "remove-brokers", "brokers": [1]}));
+    assert_eq!(*cluster.resource(LOST).spec.json(), json!({"mode": "remove-brokers", "brokers": [1]}));
     cluster.run(LOST);
     assert_eq!((cluster.wait(1), cluster.held(1)), (Vec::new(), 0));
 
@@ -212,7 +213,7 @@ fn a_tenth_of_the_brokers_is_given_up_at_a_time() {
     [1, 5].into_iter().for_each(|id| cluster.set_up(id, false));
     for id in [1, 5] {
         cluster.wait(61);
-        assert_eq!(cluster.resource(LOST).spec["brokers"], json!([id]));
+        assert_eq!(cluster.resource(LOST).spec.json()["brokers"], json!([id]));
         cluster.run(LOST);
     }
 }
@@ -324,7 +325,7 @@ fn three_attempts_without_gain_suspend_healing_and_a_stop_holds() {
     cluster.set_up(1, false);
     cluster.wait(61);
     for _ in 0..55 {
-        cluster.rebalances.iter_mut().for_each(|one| one.status = json!({"conditions": [{"type": "NotReady"}]}));
+        cluster.rebalances.iter_mut().for_each(|one| one.status = json!({"conditions": [{"type": "NotReady"}]}).into());
         cluster.wait(1);
     }
     let attempts = |cluster: &Cluster| cluster.events.iter().filter(|event| event.starts_with("BrokerLost")).count();
@@ -368,7 +369,7 @@ fn scaling_uses_templates_and_reports_as_strimzi_does() {
     cluster.rebalances.push(KafkaRebalance::new("", "slow", json!({"mode": "full", "replicationThrottle": 1000})));
     assert_eq!(cluster.wait(1), [REMOVE]);
     assert_eq!(
-        cluster.resource(REMOVE).spec,
+        *cluster.resource(REMOVE).spec.json(),
         json!({"mode": "remove-brokers", "brokers": [2], "replicationThrottle": 1000})
     );
     assert_eq!(cluster.status(), json!(["RebalanceOnScaleDown", [{"mode": "remove-brokers", "brokers": [2]}, adding]]));
@@ -458,7 +459,7 @@ fn a_deleted_resource_that_a_foreign_finalizer_keeps_is_reported_and_holds_up_no
     let hold = |resource: &mut KafkaRebalance| {
         resource.metadata.deletion_timestamp = serde_json::from_value(json!("2027-01-01T00:00:00Z")).unwrap();
         resource.metadata.finalizers = Some(vec!["example.com/backup".to_owned()]);
-        resource.status = json!({"conditions": [{"type": "Rebalancing"}]});
+        resource.status = json!({"conditions": [{"type": "Rebalancing"}]}).into();
     };
     let mut cluster = Cluster::new(3);
     cluster.drain(2);

@@ -1,7 +1,7 @@
 //! Specs of KafkaRebalances and of `cruiseControl`: what they mean, and what is said about wrong ones.
 
 use ottla_balance::{Capacity, Goal, Mode, Strategy};
-use ottla_crds::KafkaRebalance;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_model::names;
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
@@ -64,7 +64,7 @@ fn a_rebalance_recovers_when_its_cluster_is_corrected() {
     let mut rig = Rig::skewed();
     rig.create("r", Value::Null);
     let resource = rig.resource("r");
-    resource.status = unserved(resource, Timestamp(0)).unwrap();
+    resource.status = unserved(resource, Timestamp(0)).unwrap().into();
     assert_eq!(unserved(resource, Timestamp(1000)), None);
     assert_eq!(rig.state("r"), "NotReady NoSuchResourceException");
     (rig.cluster.balancing.is_enabled, rig.is_reachable) = (false, false);
@@ -153,10 +153,11 @@ fn a_wrong_setting_of_cruise_control_gets_a_warning_and_its_default() {
 #[test]
 fn the_default_status_counts_as_new_and_a_template_without_a_cluster_is_observed() {
     let mut resource = KafkaRebalance::new("n", "r", json!({}));
-    (resource.metadata.generation, resource.status) = (Some(1), ottla_crds::Kind::KafkaRebalance.unseen_status());
+    resource.metadata.generation = Some(1);
+    resource.status = ottla_crds::Kind::KafkaRebalance.unseen_status().into();
     assert!(crate::State::of(&resource).is_none() && crate::is_active(&resource));
     resource.metadata.annotations = Some([("strimzi.io/rebalance-template".to_owned(), "true".to_owned())].into());
-    resource.status = unserved(&resource, Timestamp(0)).unwrap();
-    assert_eq!(resource.status, json!({"observedGeneration": 1}));
+    resource.status = unserved(&resource, Timestamp(0)).unwrap().into();
+    assert_eq!(*resource.status.json(), json!({"observedGeneration": 1}));
     assert_eq!(unserved(&resource, Timestamp(0)), None);
 }

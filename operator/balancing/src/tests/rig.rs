@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_balance::{Broker, Partition, Replica, ReplicaState, Signals, Step, World};
-use ottla_crds::{Kafka, KafkaRebalance};
+use ottla_crds::raw::{Kafka, KafkaRebalance};
 use ottla_model::names;
 use ottla_plan::{Settings, plan_kafka};
 use ottla_vocabulary::{NodeId, Timestamp, TopicPartition};
@@ -35,7 +35,7 @@ pub(super) fn plan_with(cruise_control: Value) -> (Cluster, ottla_plan::Plan) {
     let storage = json!({"type": "jbod", "volumes": [volume(0), volume(1)]});
     let part = json!({"replicas": 3, "listeners": [listener], "storage": storage, "resources": {"limits": {"cpu": 2}}});
     let mut kafka = Kafka::new("n", "c", json!({"kafka": part}));
-    kafka.spec["cruiseControl"] = cruise_control;
+    kafka.spec.json_mut()["cruiseControl"] = cruise_control;
     let objects = ottla_plan::World::default();
     let plan = plan_kafka(&kafka, &[], &objects, &Settings::default(), Timestamp(0));
     (Cluster::of(&kafka, &plan, &objects), plan)
@@ -86,7 +86,8 @@ impl Rig {
 
     pub(super) fn change(&mut self, name: &str, spec: Value) {
         let resource = self.resource(name);
-        (resource.spec, resource.metadata.generation) = (spec, resource.metadata.generation.map(|last| last + 1));
+        resource.spec = spec.into();
+        resource.metadata.generation = resource.metadata.generation.map(|last| last + 1);
     }
 
     pub(super) fn annotate(&mut self, name: &str, key: &str, value: &str) {
@@ -112,7 +113,7 @@ impl Rig {
                 self.config_maps.insert(update.name.clone(), rendered.body);
             }
             let resource = self.resource(&update.name);
-            resource.status = update.status;
+            resource.status = update.status.into();
             resource
                 .metadata
                 .annotations
@@ -184,7 +185,7 @@ impl Rig {
     }
 
     pub(super) fn status(&self, name: &str) -> Value {
-        self.resources.iter().find(|resource| resource.name() == name).unwrap().status.clone()
+        self.resources.iter().find(|resource| resource.name() == name).unwrap().status.json().clone()
     }
 
     /// Returns the state and its reason, and then the reasons of the warnings.
@@ -192,7 +193,7 @@ impl Rig {
         let Some(resource) = self.resources.iter().find(|resource| resource.name() == name) else {
             return "gone".into();
         };
-        let conditions = own_conditions(&resource.status);
+        let conditions = own_conditions(resource.status.json());
         assert!(State::of(resource).is_some() && conditions[1..].iter().all(|other| other["type"] == "Warning"));
         let reasons: Vec<&str> = conditions.iter().map(|one| one["reason"].as_str().unwrap_or_default()).collect();
         format!("{} {}", conditions[0]["type"].as_str().unwrap(), reasons.join(", ")).trim().replace(" ,", ",")

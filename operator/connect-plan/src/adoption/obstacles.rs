@@ -1,12 +1,14 @@
 //! Checks whether a valid resource has an image, setting or connector that would fail after the adoption.
 
-use ottla_crds::{KafkaConnector, Kind, WorkerResource};
+use ottla_crds::connect::KafkaConnectSpec;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
+use ottla_crds::shared::FreeObject;
+use ottla_crds::{Kind, Part};
 use ottla_model::ObjectKind;
 use ottla_model::names::is_true;
 use ottla_plan::World;
 use ottla_plan::adoption::ADOPT;
 use ottla_plan::image::Image;
-use serde_json::Value;
 
 use crate::names::{self, Names};
 use crate::validate::{self, process};
@@ -37,14 +39,17 @@ pub struct Candidate<'a> {
 impl Candidate<'_> {
     /// Returns the first obstacle with its remedy.
     pub fn obstacle(&self) -> Option<String> {
-        let of_image = match self.resource.spec["image"].as_str().filter(|image| !image.is_empty()) {
+        // The other kinds have these fields in the same form, or not at all.
+        let spec = KafkaConnectSpec::decode(&self.resource.spec);
+        let of_image = match spec.workers.image.as_deref().filter(|image| !image.is_empty()) {
             _ if self.resource.kind == Kind::KafkaBridge => return None,
             Some(image) => self.old_image(image),
+            None if spec.build.is_some() => None,
             None => self.unnamed_image(),
         };
         let has_resources = is_true(self.resource.annotation(validate::USE_CONNECTOR_RESOURCES));
         let mut connectors = self.connectors.iter().filter(|_| has_resources);
-        of_image.or_else(|| missing_credential(&self.resource.spec)).or_else(|| connectors.find_map(of_connector))
+        of_image.or_else(|| missing_credential(spec.config.as_ref()?)).or_else(|| connectors.find_map(of_connector))
     }
 
     /// Strimzi before 0.46 passes the settings in variables, so an image that was built for it reads no file.
@@ -64,7 +69,7 @@ impl Candidate<'_> {
     fn unnamed_image(&self) -> Option<String> {
         let set = self.world.named(ObjectKind::StrimziPodSet, &self.names().component())?;
         let running = set["spec"]["pods"][0]["spec"]["containers"][0]["image"].as_str()?;
-        (self.is_java && !self.resource.spec["build"].is_object() && !is_stock(running)).then(|| {
+        (self.is_java && !is_stock(running)).then(|| {
             format!("the workers run {running}, whose plugins Ottla's image may lack; name that image in spec.image")
         })
     }
@@ -83,13 +88,13 @@ fn is_stock(image: &str) -> bool {
 
 fn of_connector(connector: &KafkaConnector) -> Option<String> {
     let refusal = validate::connector(connector).1.refusals.into_iter().next().map(|refusal| refusal.message);
-    let why = refusal.or_else(|| missing_credential(&connector.spec))?;
+    let why = refusal.or_else(|| missing_credential(connector.spec.connector.config.as_ref()?))?;
     Some(format!("KafkaConnector {}: {why}", connector.name()))
 }
 
 /// Names a setting that refers to one of [`STRIMZIS_CREDENTIALS`]. Its value is not quoted, because it may hold a password.
-fn missing_credential(spec: &Value) -> Option<String> {
-    spec["config"].as_object()?.iter().find_map(|(key, value)| {
+fn missing_credential(config: &FreeObject) -> Option<String> {
+    config.iter().find_map(|(key, value)| {
         let value = value.as_str()?;
         let place = STRIMZIS_CREDENTIALS.into_iter().find(|place| value.contains(place))?.trim_matches([':', '}', '.']);
         Some(format!(

@@ -1,6 +1,9 @@
 //! Decides which operator should run a resource: by its own annotation, or else by the Kafka that it connects to.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::connect::KafkaConnectSpec;
+use ottla_crds::mirror_maker2::KafkaMirrorMaker2Spec;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{Kind, Part};
 use ottla_plan::adoption::{ADOPT, CONFIRMED, Custody, STAGE};
 use ottla_plan::question::Inquiry;
 
@@ -22,10 +25,14 @@ pub(super) enum Request {
 
 /// Returns the namespace and the name of the Kafka that a resource follows. A mirror follows its target.
 pub fn kafka_of(resource: &WorkerResource) -> Option<(String, String)> {
-    let spec = &resource.spec;
-    let listed = spec["clusters"].as_array().into_iter().flatten().filter(|one| one["alias"] == spec["connectCluster"]);
-    let servers = [spec, &spec["target"]].into_iter().chain(listed).find_map(|one| one["bootstrapServers"].as_str())?;
-    Address::new(servers, resource.namespace()).kafka()
+    let servers = match resource.kind {
+        Kind::KafkaMirrorMaker2 => {
+            KafkaMirrorMaker2Spec::decode(&resource.spec).target_cluster()?.bootstrap_servers.clone()
+        }
+        // Bridges and registries have the same field.
+        _ => KafkaConnectSpec::decode(&resource.spec).bootstrap_servers,
+    };
+    Address::new(&servers?, resource.namespace()).kafka()
 }
 
 /// Returns the request, or why the annotation is invalid.

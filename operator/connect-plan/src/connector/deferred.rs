@@ -1,10 +1,11 @@
 //! Decides about the work that a pass puts off: a configuration that the workers have refused, and a request to change
 //! offsets that waits for the connector to stop. Both depend on earlier passes, so they are kept in `status.deferred`.
 
+use ottla_crds::shared::FreeObject;
 use ottla_model::condition::Trouble;
 use ottla_model::time::{text_of, time_of};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::RestError;
 use super::diagnosis::REST_ERROR;
@@ -60,13 +61,16 @@ struct Waiting {
 
 impl Deferred {
     /// Reads a connector's entry in a status.
-    pub(super) fn read(status: &Value) -> Deferred {
-        Deferred { refusal: Refusal::read(&status["configuration"]), request: Waiting::read(&status["offsets"]) }
+    pub(super) fn read(entry: &FreeObject) -> Deferred {
+        Deferred {
+            refusal: entry.get("configuration").and_then(Refusal::read),
+            request: entry.get("offsets").and_then(Waiting::read),
+        }
     }
 
     /// Returns a connector's entry in a status, unless nothing is deferred.
-    pub(super) fn status(&self, connector: &str) -> Option<Value> {
-        let mut fields = Map::new();
+    pub(super) fn status(&self, connector: &str) -> Option<FreeObject> {
+        let mut fields = FreeObject::new();
         if let Some(Refusal { revision, count, last, message }) = &self.refusal {
             let entry =
                 json!({"revision": revision, "count": count, "lastTimestamp": text_of(*last), "message": message});
@@ -79,7 +83,7 @@ impl Deferred {
             return None;
         }
         fields.insert("connectorName".to_owned(), json!(connector));
-        Some(Value::Object(fields))
+        Some(fields)
     }
 
     /// Records that the workers have refused the configuration with this revision.

@@ -2,7 +2,7 @@
 //! Strimzi's. An invalid value becomes a warning, and the annotation stays.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_model::finding::Reason;
 use ottla_model::names::Keys;
 

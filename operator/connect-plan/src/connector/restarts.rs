@@ -3,11 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use ottla_model::time::{text_of, time_of};
+use ottla_crds::connector::{AutoRestartStatus, KafkaConnectorStatus, SecretsStatus};
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_model::time::{self, text_of};
 use ottla_model::view::Meta;
 use ottla_model::{Object, fingerprint};
 use ottla_vocabulary::{Duration, Timestamp};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::deferred::Deferred;
 use crate::model::AutoRestart;
@@ -56,33 +58,37 @@ impl Memory {
     }
 
     /// Reads the status of a KafkaConnector.
-    pub(super) fn of_connector(status: &Value) -> Memory {
-        let secrets = &status["secrets"];
-        let changed = time_of(&secrets["changedTimestamp"]);
-        let secrets = secrets["revision"].as_str().map(|revision| Secrets { revision: revision.to_owned(), changed });
+    pub(super) fn of_connector(status: &KafkaConnectorStatus) -> Memory {
         Memory {
-            restarts: Restarts::read(&status["autoRestart"]),
-            secrets,
-            deferred: Deferred::read(&status["deferred"]),
+            restarts: status.auto_restart.as_ref().and_then(Restarts::read),
+            secrets: status.secrets.as_ref().and_then(Secrets::read),
+            deferred: status.deferred.as_ref().map(Deferred::read).unwrap_or_default(),
         }
     }
 
     /// Reads the part of a mirror's status that is about one connector.
-    pub(super) fn of_mirror(status: &Value, connector: &str) -> Memory {
-        let entry = |field: &str| status[field].as_array()?.iter().find(|one| one["connectorName"] == connector);
-        let deferred = entry("deferred").map(Deferred::read).unwrap_or_default();
-        Memory { restarts: entry("autoRestartStatuses").and_then(Restarts::read), secrets: None, deferred }
+    pub(super) fn of_mirror(status: &MirrorStatus, connector: &str) -> Memory {
+        let restarts =
+            status.auto_restart_statuses.iter().flatten().find(|one| one.connector_name.as_deref() == Some(connector));
+        let deferred =
+            status.deferred.iter().flatten().find(|one| one.get("connectorName").is_some_and(|name| name == connector));
+        let deferred = deferred.map(Deferred::read).unwrap_or_default();
+        Memory { restarts: restarts.and_then(Restarts::read), secrets: None, deferred }
     }
 }
 
 impl Restarts {
-    fn read(status: &Value) -> Option<Restarts> {
-        let count = u32::try_from(status["count"].as_u64()?).ok()?;
-        Some(Restarts { count, last: time_of(&status["lastRestartTimestamp"])? })
+    fn read(status: &AutoRestartStatus) -> Option<Restarts> {
+        let count = u32::try_from(status.count?).ok()?;
+        Some(Restarts { count, last: time::parse(status.last_restart_timestamp.as_deref()?)? })
     }
 
-    pub(super) fn status(self, connector: &str) -> Value {
-        json!({"count": self.count, "connectorName": connector, "lastRestartTimestamp": text_of(self.last)})
+    pub(super) fn status(self, connector: &str) -> AutoRestartStatus {
+        AutoRestartStatus {
+            connector_name: Some(connector.to_owned()),
+            count: Some(self.count.into()),
+            last_restart_timestamp: Some(text_of(self.last)),
+        }
     }
 
     /// Returns the end of the back-off, n² + n minutes after the nth restart. At that time a failed connector is
@@ -128,10 +134,12 @@ impl Secrets {
         self.changed.map(|changed| Timestamp(changed.0.saturating_add(delay_ms)))
     }
 
-    pub(super) fn status(&self) -> Value {
-        match self.changed {
-            Some(changed) => json!({"revision": self.revision, "changedTimestamp": text_of(changed)}),
-            None => json!({"revision": self.revision}),
-        }
+    pub(super) fn status(&self) -> SecretsStatus {
+        SecretsStatus { revision: Some(self.revision.clone()), changed_timestamp: self.changed.map(text_of) }
+    }
+
+    fn read(status: &SecretsStatus) -> Option<Secrets> {
+        let changed = status.changed_timestamp.as_deref().and_then(time::parse);
+        Some(Secrets { revision: status.revision.clone()?, changed })
     }
 }

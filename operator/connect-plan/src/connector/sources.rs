@@ -3,12 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::WorkerResource;
+use ottla_crds::bridge::KafkaBridgeSpec;
+use ottla_crds::connect::KafkaConnectSpec;
+use ottla_crds::mirror_maker::KafkaMirrorMakerSpec;
+use ottla_crds::mirror_maker2::KafkaMirrorMaker2Spec;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::registry::SchemaRegistrySpec;
+use ottla_crds::shared::{
+    ConfigMapVolume, ContainerTemplate, ExternalConfiguration, FreeObject, PodTemplate, SecretVolume,
+};
+use ottla_crds::{Kind, Part};
 use ottla_model::{ObjectKey, ObjectKind, names as shared};
 use serde_json::Value;
 
 use crate::names;
-use crate::validate::templates::container_field;
 
 /// The config providers that read objects through the Kubernetes API.
 const PROVIDERS: [(&str, ObjectKind); 2] = [
@@ -35,31 +43,38 @@ struct Mount {
     entry: Option<String>,
 }
 
+/// The parts of a spec that declare sources. Each kind has them in other fields.
+struct Declarations {
+    configs: Vec<FreeObject>,
+    external: Option<ExternalConfiguration>,
+    /// The templates of the pod and of its main container.
+    templates: Option<(Box<PodTemplate>, Box<ContainerTemplate>)>,
+}
+
 impl Sources {
     /// Reads the providers and volumes of workers or servers. Invalid ones are skipped; validation reports them.
     pub fn of(connect: &WorkerResource) -> Sources {
-        let spec = &connect.spec;
+        let Declarations { configs, external, templates } = Declarations::of(connect);
         let provider = |(key, class): (&String, &Value)| {
             let alias = key.strip_prefix("config.providers.")?.strip_suffix(".class")?;
             PROVIDERS.iter().find(|(known, _)| class == known).map(|(_, kind)| (alias.to_owned(), *kind))
         };
         let mut mounts = Vec::new();
-        for volume in elements(&spec["externalConfiguration"]["volumes"]) {
-            let path = format!("{}/{}", names::EXTERNAL_PATH, volume["name"].as_str().unwrap_or_default());
-            mounts.extend(mounts_of(volume, &path, None));
+        for volume in external.and_then(|external| external.volumes).unwrap_or_default() {
+            let path = format!("{}/{}", names::EXTERNAL_PATH, volume.name.unwrap_or_default());
+            mounts.extend(mounts_of(volume.secret.as_ref(), volume.config_map.as_ref(), &path, None));
         }
-        for mount in elements(&spec["template"][container_field(connect.kind)]["volumeMounts"]) {
-            let volume = elements(&spec["template"]["pod"]["volumes"]).find(|volume| volume["name"] == mount["name"]);
-            if let Some((volume, path)) = volume.zip(mount["mountPath"].as_str()) {
-                mounts.extend(mounts_of(volume, path.trim_end_matches('/'), mount["subPath"].as_str()));
-            }
+        let (pod, container) = templates.unwrap_or_default();
+        for mount in container.volume_mounts.iter().flatten() {
+            let volume = pod.volumes.iter().flatten().find(|volume| volume.name == mount.name);
+            let Some((volume, path)) = volume.zip(mount.mount_path.as_deref()) else { continue };
+            let path = path.trim_end_matches('/');
+            let sub_path = mount.sub_path.as_deref();
+            mounts.extend(mounts_of(volume.secret.as_ref(), volume.config_map.as_ref(), path, sub_path));
         }
         mounts.retain(|mount| !mount.path.is_empty());
         mounts.sort_by(|one, other| other.path.cmp(&one.path));
-        // The workers of a mirror take the settings of its target.
-        let holders = [spec, &spec["target"]].into_iter().chain(elements(&spec["clusters"]));
-        let providers =
-            holders.filter_map(|holder| holder["config"].as_object()).flatten().filter_map(provider).collect();
+        let providers = configs.iter().flatten().filter_map(provider).collect();
         Sources { namespace: connect.namespace().to_owned(), providers, mounts }
     }
 
@@ -128,16 +143,61 @@ impl Sources {
     }
 }
 
+impl Declarations {
+    fn of(resource: &WorkerResource) -> Declarations {
+        match resource.kind {
+            Kind::KafkaMirrorMaker2 => {
+                let spec = KafkaMirrorMaker2Spec::decode(&resource.spec);
+                // The workers of a mirror take the settings of its target.
+                let clusters =
+                    spec.target.map(|target| target.cluster).into_iter().chain(spec.clusters.unwrap_or_default());
+                let configs = clusters.filter_map(|cluster| cluster.config).collect();
+                let templates = spec.template.and_then(|all| all.workers.pod.zip(all.workers.connect_container));
+                Declarations { configs, external: spec.external_configuration, templates }
+            }
+            Kind::KafkaMirrorMaker => {
+                let spec = KafkaMirrorMakerSpec::decode(&resource.spec);
+                let templates = spec.template.and_then(|all| all.pod.zip(all.mirror_maker_container));
+                Declarations { configs: Vec::new(), external: None, templates }
+            }
+            Kind::KafkaBridge => {
+                let spec = KafkaBridgeSpec::decode(&resource.spec);
+                let templates = spec.template.and_then(|all| all.servers.pod.zip(all.bridge_container));
+                Declarations { configs: Vec::from_iter(spec.config), external: None, templates }
+            }
+            Kind::SchemaRegistry => {
+                let spec = SchemaRegistrySpec::decode(&resource.spec);
+                let templates = spec.template.and_then(|all| all.servers.pod.zip(all.registry_container));
+                Declarations { configs: Vec::from_iter(spec.config), external: None, templates }
+            }
+            _ => {
+                let spec = KafkaConnectSpec::decode(&resource.spec);
+                let templates = spec.template.and_then(|all| all.workers.pod.zip(all.workers.connect_container));
+                Declarations { configs: Vec::from_iter(spec.config), external: spec.external_configuration, templates }
+            }
+        }
+    }
+}
+
 /// Returns the paths at which a volume's object appears.
-fn mounts_of(volume: &Value, path: &str, sub_path: Option<&str>) -> Vec<Mount> {
-    let (source, object) = match (volume["secret"]["secretName"].as_str(), volume["configMap"]["name"].as_str()) {
-        (Some(name), _) if shared::is_valid(name) => (&volume["secret"], ObjectKind::Secret.named(name)),
-        (_, Some(name)) if shared::is_valid(name) => (&volume["configMap"], ObjectKind::ConfigMap.named(name)),
+fn mounts_of(
+    secret: Option<&SecretVolume>,
+    config_map: Option<&ConfigMapVolume>,
+    path: &str,
+    sub_path: Option<&str>,
+) -> Vec<Mount> {
+    let (items, object) = match (secret, config_map) {
+        (Some(SecretVolume { secret_name: Some(name), items, .. }), _) if shared::is_valid(name) => {
+            (items, ObjectKind::Secret.named(name))
+        }
+        (_, Some(ConfigMapVolume { name: Some(name), items, .. })) if shared::is_valid(name) => {
+            (items, ObjectKind::ConfigMap.named(name))
+        }
         _ => return Vec::new(),
     };
     let mount =
         |path: String, entry: Option<&str>| Mount { path, object: object.clone(), entry: entry.map(str::to_owned) };
-    let mut items = elements(&source["items"]).filter_map(|item| item["path"].as_str().zip(item["key"].as_str()));
+    let mut items = items.iter().flatten().filter_map(|item| item.path.as_deref().zip(item.key.as_deref()));
     match sub_path {
         Some(file) => vec![mount(path.to_owned(), items.find(|item| item.0 == file).map(|item| item.1).or(sub_path))],
         None => {
@@ -151,13 +211,8 @@ fn is_of_name(character: char) -> bool {
     character.is_alphanumeric() || "-_.".contains(character)
 }
 
-fn elements(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
 #[cfg(test)]
 mod tests {
-    use ottla_crds::Kind;
     use serde_json::json;
 
     use super::*;

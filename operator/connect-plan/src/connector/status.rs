@@ -1,12 +1,14 @@
 //! Builds the status of a KafkaConnector, and the part of a mirror's status that describes its connectors.
 
-use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
+use ottla_crds::shared::FreeObject;
+use ottla_crds::{CommonStatus, Condition, Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::Reason;
 use ottla_model::names;
-use ottla_model::view::{Condition, Status};
 use ottla_vocabulary::{Duration, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::diagnosis::{self, REST_ERROR, Warning};
 use super::{Report, RestError, requests};
@@ -78,38 +80,41 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
             Trouble::underway("WorkersNotReady", format!("no worker of KafkaConnect {cluster} is ready: {why}"))
         }
     };
-    let mut status = condition::with_conditions(resource, conditions(Some(&problem), &warnings), now);
-    set(&mut status, "connectorStatus", None);
-    status
+    let mut status = condition::observed(resource, conditions(Some(&problem), &warnings), now);
+    status.connector_status = None;
+    status.encode_over(resource.status.json())
 }
 
 /// Adds the status of a mirror's connectors to the status of its workers. The mirror is ready if both are.
 ///
 /// `connectors` is null until a pass has seen the wanted connectors; the old entries then stay.
 pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now: Timestamp) -> Value {
+    let mut status = MirrorStatus::decode(planned);
     // Without workers there are no connectors to wait for.
-    if planned["replicas"] == 0 {
-        let mut status = planned.clone();
-        set(&mut status, "connectors", None);
-        return status;
+    if status.replicas == Some(0) {
+        status.connectors = None;
+        return status.encode_over(planned);
     }
-    let all = |status: &Value| status["conditions"].as_array().cloned().unwrap_or_default();
-    let (conditions, entries) = match connectors {
-        Value::Null => (condition::underway(CREATING, "waiting for the connectors"), old),
-        known => (all(known), known),
+    let old = MirrorStatus::decode(old);
+    let reported = match connectors {
+        Value::Null => MirrorStatus {
+            conditions: Some(condition::underway(CREATING, "waiting for the connectors")),
+            ..old.clone()
+        },
+        known => MirrorStatus::decode(known),
     };
-    let (warnings, state): (Vec<Value>, Vec<Value>) = conditions.into_iter().partition(|one| one["type"] == "Warning");
-    let mut merged = all(planned);
-    if let Some(ready) = merged.iter().position(|one| one["type"] == "Ready") {
+    let (warnings, state): (Vec<_>, Vec<_>) =
+        reported.conditions.into_iter().flatten().partition(|one| one.kind() == "Warning");
+    let mut merged = status.conditions().to_vec();
+    if let Some(ready) = merged.iter().position(|one| one.kind() == "Ready") {
         merged.splice(ready..=ready, state);
     }
     merged.extend(warnings);
-    let mut status = planned.clone();
-    status["conditions"] = condition::dated(merged, old, now);
-    for field in ["connectors", "autoRestartStatuses", "deferred"] {
-        set(&mut status, field, entries.get(field).cloned());
-    }
-    status
+    status.set_conditions(condition::dated(merged, old.conditions(), now));
+    status.connectors = reported.connectors;
+    status.auto_restart_statuses = reported.auto_restart_statuses;
+    status.deferred = reported.deferred;
+    status.encode_over(planned)
 }
 
 /// Validates a KafkaConnector. Returns the wanted connector and the warnings, or the status of a paused or invalid
@@ -132,18 +137,16 @@ pub(super) fn admit(resource: &KafkaConnector, now: Timestamp) -> Result<(Connec
 
 /// Builds the status of a KafkaConnector after a pass.
 pub(super) fn of_connector(resource: &KafkaConnector, report: &Report, selector: &str, now: Timestamp) -> Value {
-    let mut status = condition::with_conditions(resource, conditions(report.problem.as_ref(), &report.warnings), now);
+    let mut status = condition::observed(resource, conditions(report.problem.as_ref(), &report.warnings), now);
     let mut budget = TRACES_BYTES_MAX;
-    set(&mut status, "connectorStatus", report.status.clone().map(|status| bounded(status, &mut budget)));
-    set(&mut status, "autoRestart", report.memory.restarts.map(|restarts| restarts.status(&report.name)));
-    set(&mut status, "secrets", report.memory.secrets.as_ref().map(|secrets| secrets.status()));
-    set(&mut status, "deferred", report.memory.deferred.status(&report.name));
-    status["tasksMax"] = json!(report.tasks_max);
-    status["labelSelector"] = json!(selector);
-    if let Some(topics) = &report.topics {
-        status["topics"] = json!(topics);
-    }
-    status
+    status.connector_status = report.status.as_ref().and_then(|reply| bounded(reply, &mut budget));
+    status.auto_restart = report.memory.restarts.map(|restarts| restarts.status(&report.name));
+    status.secrets = report.memory.secrets.as_ref().map(|secrets| secrets.status());
+    status.deferred = report.memory.deferred.status(&report.name);
+    status.tasks_max = Some(report.tasks_max);
+    status.label_selector = Some(selector.to_owned());
+    status.topics = report.topics.clone().or(status.topics);
+    status.encode_over(resource.status.json())
 }
 
 /// Builds the status of a mirror's connectors after a pass over each.
@@ -171,44 +174,47 @@ pub(super) fn of_mirror(
     warnings.extend(requests::inspect_mirror(resource, &names));
 
     let mut budget = TRACES_BYTES_MAX;
-    let connectors = reports.iter().filter_map(|report| Some(bounded(report.status.clone()?, &mut budget)));
+    let connectors = reports.iter().filter_map(|report| bounded(report.status.as_ref()?, &mut budget));
     let restarts = reports.iter().filter_map(|report| Some(report.memory.restarts?.status(&report.name)));
-    let restarts: Vec<Value> = restarts.collect();
-    let mut status = json!({
-        "conditions": condition::dated(conditions(problem.as_ref(), &warnings), &resource.status, now),
-        "connectors": connectors.collect::<Vec<_>>(),
-    });
-    set(&mut status, "autoRestartStatuses", (!restarts.is_empty()).then_some(Value::Array(restarts)));
-    let deferred: Vec<Value> =
-        reports.iter().filter_map(|report| report.memory.deferred.status(&report.name)).collect();
-    set(&mut status, "deferred", (!deferred.is_empty()).then_some(Value::Array(deferred)));
-    status
+    let deferred = reports.iter().filter_map(|report| report.memory.deferred.status(&report.name));
+    let old = CommonStatus::decode(&resource.status);
+    let status = MirrorStatus {
+        conditions: Some(condition::dated(conditions(problem.as_ref(), &warnings), old.conditions(), now)),
+        connectors: Some(connectors.collect()),
+        auto_restart_statuses: Some(Vec::from_iter(restarts)).filter(|all| !all.is_empty()),
+        deferred: Some(Vec::from_iter(deferred)).filter(|all| !all.is_empty()),
+        ..MirrorStatus::default()
+    };
+    status.encode()
 }
 
 /// Returns the time until the next pass: half the age of the newest condition. A connector that has just changed is
 /// likely to change again, and a call that keeps failing is retried less and less often.
-pub(super) fn poll_interval(status: &Value, now: Timestamp) -> Duration {
-    let newest = Status::of(status).conditions().filter_map(Condition::since).max().unwrap_or(now);
+pub(super) fn poll_interval(status: &CommonStatus, now: Timestamp) -> Duration {
+    let newest = status.conditions().iter().filter_map(condition::since).max().unwrap_or(now);
     let age = Duration::from_millis(u64::try_from(now.0 - newest.0).unwrap_or(0));
     // An error whose text varies always looks new.
-    let has_failed = Status::of(status).condition("NotReady").is_some_and(|one| one.reason() == REST_ERROR);
+    let has_failed = status.condition("NotReady").is_some_and(|one| one.reason() == REST_ERROR);
     (age / 2).clamp(if has_failed { 4 * POLL_MIN } else { POLL_MIN }, POLL_MAX)
 }
 
 /// Adds a warning to a status.
 pub(super) fn add_warning(status: &mut Value, reason: &'static str, message: &str, now: Timestamp) {
-    let old = status.clone();
-    condition::append(status, [condition::warning(reason, message)], &old, now);
+    CommonStatus::edit(status, |status| {
+        let old = status.conditions().to_vec();
+        condition::append(status, [condition::warning(reason, message)], &old, now);
+    });
 }
 
-fn conditions(problem: Option<&Trouble>, warnings: &[Warning]) -> Vec<Value> {
+fn conditions(problem: Option<&Trouble>, warnings: &[Warning]) -> Vec<Condition> {
     let mut conditions = condition::readiness(problem);
     conditions.extend(warnings.iter().map(|one| condition::warning(one.reason, &one.message)));
     conditions
 }
 
 /// Summarizes the traces in a worker's reply that exceed the remaining budget of bytes.
-fn bounded(mut status: Value, budget: &mut usize) -> Value {
+fn bounded(reply: &Value, budget: &mut usize) -> Option<FreeObject> {
+    let mut status = reply.as_object()?.clone();
     let mut bound = |instance: &mut Value| {
         let Some(Value::String(trace)) = instance.get_mut("trace") else { return };
         match budget.checked_sub(trace.len()) {
@@ -218,12 +224,5 @@ fn bounded(mut status: Value, budget: &mut usize) -> Value {
     };
     status.get_mut("connector").into_iter().for_each(&mut bound);
     status.get_mut("tasks").and_then(Value::as_array_mut).into_iter().flatten().for_each(&mut bound);
-    status
-}
-
-fn set(status: &mut Value, field: &str, value: Option<Value>) {
-    match value {
-        Some(value) => status[field] = value,
-        None => drop(status.as_object_mut().map(|fields| fields.remove(field))),
-    }
+    Some(status)
 }

@@ -107,7 +107,7 @@ impl Bench {
     }
 
     fn change(&mut self, changes: &Value) {
-        changes.as_object().unwrap().iter().for_each(|(field, value)| self.resource.spec[field] = value.clone());
+        self.resource.spec.json_mut().as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
     }
 
     fn annotate(&mut self, key: &str, value: &str) {
@@ -124,7 +124,7 @@ impl Bench {
             Ok(pass) => conclude(&self.resource, &self.worker.drive(pass, self.now), &self.context, self.now),
             Err(outcome) => *outcome,
         };
-        self.resource.status = outcome.status.clone();
+        self.resource.status = outcome.status.clone().into();
         for (key, _) in &outcome.answered {
             self.resource.metadata.annotations.as_mut().unwrap().remove(key).unwrap();
         }
@@ -147,7 +147,7 @@ impl Bench {
     }
 
     fn conditions(&self) -> String {
-        conditions(&self.resource.status)
+        conditions(self.resource.status.json())
     }
 }
 
@@ -176,10 +176,10 @@ fn a_connector_is_created_in_its_state_and_then_left_alone() {
     for state in ["running", "paused", "stopped"] {
         let mut bench = Bench::settled(&json!({"state": state}));
         assert_eq!(bench.worker.state, state.to_uppercase());
-        let status = bench.resource.status.clone();
+        let status = bench.resource.status.json().clone();
         assert_eq!((&status["topics"], &status["tasksMax"]), (&json!(["a", "b"]), &json!(1)));
         bench.run_until(5);
-        assert_eq!((bench.writes().as_str(), &bench.resource.status), ("", &status));
+        assert_eq!((bench.writes().as_str(), bench.resource.status.json()), ("", &status));
         assert_eq!(bench.pass().again_after, Some(Duration::from_secs(30)));
     }
 }
@@ -227,7 +227,7 @@ fn a_connector_whose_configuration_cannot_be_read_is_not_created_again() {
         bench.worker.errors.insert("read the configuration", error);
         bench.pass();
         assert_has(&bench.conditions(), "NotReady ConnectRestException could not read the configuration");
-        assert_eq!((bench.writes().as_str(), &bench.resource.status["connectorStatus"]), ("", &Value::Null));
+        assert_eq!((bench.writes().as_str(), &bench.resource.status.json()["connectorStatus"]), ("", &Value::Null));
     }
 }
 
@@ -347,7 +347,7 @@ fn restarts_back_off_while_the_database_is_gone_and_are_forgotten_later() {
         bench.worker.is_database_down = false;
         restarts.extend(bench.run_until(420));
         assert_eq!((&restarts[..], bench.conditions() == "Ready"), (expected, is_ready), "{auto_restart}");
-        assert!(!is_ready || bench.resource.status["autoRestart"].is_null());
+        assert!(!is_ready || bench.resource.status.json()["autoRestart"].is_null());
     }
 }
 

@@ -1,7 +1,7 @@
 //! Refuses a changed alias of a mirror. Offsets are stored under the connector's name, which has both aliases, so a
 //! renamed connector would copy every record again.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::finding::{Findings, Reason};
 
 use super::mirror_connectors::SOURCE;

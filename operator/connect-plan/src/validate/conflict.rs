@@ -8,11 +8,16 @@
 mod address;
 mod flow;
 
-use ottla_crds::WorkerResource;
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::shared::WorkerStatus;
+use ottla_crds::{Condition, Part, Status};
 use ottla_mirroring::FAILBACK;
 use ottla_model::condition;
 use ottla_model::finding::{Findings, Reason};
-use ottla_model::view::{Condition, Status};
 
 pub use self::address::Address;
 use self::flow::Flow;
@@ -37,16 +42,17 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
     if role.replicas == 0 {
         return;
     }
-    let mut earlier: Vec<&WorkerResource> = others.iter().copied().filter(|other| precedes(other, resource)).collect();
-    earlier.sort_by_key(|other| precedence(other));
-    for other in earlier {
+    let rivals = others.iter().copied().filter(|other| !is_same(other, resource));
+    let ranked = BTreeMap::from_iter(rivals.map(|other| (precedence(other), other)));
+    for (_, &other) in ranked.range(..precedence(resource)) {
         // The other resource may run with an earlier spec despite its errors, so it still counts.
         let theirs = unchecked_role(other);
+        let status = MirrorStatus::decode(&other.status);
         // A pause or a refusal keeps a resource from being scaled down.
-        let claims = |theirs: &Role| has_workers(other) || (0 < theirs.replicas && !is_only_prepared(other));
+        let claims = |theirs: &Role| Some(0) < status.replicas || (0 < theirs.replicas && !is_only_prepared(&status));
         let Some(mut theirs) = theirs.filter(claims) else { continue };
         // For the same reasons, a connector may run although its spec says otherwise.
-        for connector in theirs.connectors.iter_mut().filter(|connector| is_running(other, &connector.name)) {
+        for connector in theirs.connectors.iter_mut().filter(|connector| is_running(&status, &connector.name)) {
             connector.state = State::Running;
         }
         let owner = describe(other);
@@ -59,7 +65,7 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
 }
 
 /// Reports the conflicts with what the workers of other resources still use, whatever their specs and their precedence.
-/// If both resources already use the same group or topic, [`precedes`] decides, so that only one is refused.
+/// If both resources already use the same group or topic, [`precedence`] decides, so that only one is refused.
 fn check_applied(resource: &WorkerResource, role: &Role, others: &[&WorkerResource], findings: &mut Findings) {
     let (ours, wanted) = (Applied::of(&resource.status), role.storage());
     let running = running_connectors(resource, &ours);
@@ -132,20 +138,21 @@ pub(super) fn describe(resource: &WorkerResource) -> String {
 
 /// Orders resources. Age alone would let an edit of an old resource push aside a newer one that already runs.
 fn precedence(resource: &WorkerResource) -> impl Ord {
-    let conditions = Status::of(&resource.status).conditions();
+    let status = MirrorStatus::decode(&resource.status);
+    let conditions = status.conditions().iter();
     let refusals = Vec::from_iter(conditions.filter(|one| one.kind() == "NotReady").map(Condition::reason));
     let has_lost = refusals.contains(&Reason::ResourceConflict.name());
-    let observed = resource.status["observedGeneration"].as_i64();
+    let observed = status.observed_generation;
     let is_accepted = observed.is_some()
         && observed == resource.metadata.generation
         && !refusals.contains(&Reason::InvalidResource.name());
     let created = resource.metadata.creation_timestamp.as_ref().map(|time| time.0);
     (
         has_lost,
-        is_only_prepared(resource),
+        is_only_prepared(&status),
         has_lost || !is_accepted,
         // Nothing validates the edits of a paused resource.
-        is_accepted && is_paused(resource),
+        is_accepted && is_paused(&status),
         created.is_none(),
         created,
         resource.namespace(),
@@ -155,26 +162,28 @@ fn precedence(resource: &WorkerResource) -> impl Ord {
 }
 
 pub(super) fn has_workers(resource: &WorkerResource) -> bool {
-    resource.status["replicas"].as_i64().is_some_and(|count| 0 < count)
+    WorkerStatus::decode(&resource.status).replicas.is_some_and(|count| 0 < count)
 }
 
-fn is_paused(resource: &WorkerResource) -> bool {
-    Status::of(&resource.status).condition(condition::PAUSED).is_some()
+fn is_paused(status: &MirrorStatus) -> bool {
+    status.condition(condition::PAUSED).is_some()
 }
 
 /// Returns whether a resource has been paused since its creation. Strimzi reports 0 replicas for paused workers that run.
-fn is_only_prepared(resource: &WorkerResource) -> bool {
-    is_paused(resource) && resource.status["replicas"].is_null()
+fn is_only_prepared(status: &MirrorStatus) -> bool {
+    is_paused(status) && status.replicas.is_none()
 }
 
 /// Returns whether the workers of a mirror last reported one of its connectors as running.
-fn is_running(resource: &WorkerResource, connector: &str) -> bool {
-    let mut reported = resource.status["connectors"].as_array().into_iter().flatten();
-    has_workers(resource) && reported.any(|one| one["name"] == connector && one["connector"]["state"] == "RUNNING")
+fn is_running(status: &MirrorStatus, connector: &str) -> bool {
+    let named = status.connectors.iter().flatten().filter(|one| one.get("name").is_some_and(|name| name == connector));
+    let is_reported = named.filter_map(|one| one.get("connector")).any(|instance| instance["state"] == "RUNNING");
+    is_reported && status.replicas.is_some_and(|count| 0 < count)
 }
 
 fn running_connectors(resource: &WorkerResource, applied: &Applied) -> Vec<Connector> {
-    applied.connectors().into_iter().filter(|connector| is_running(resource, &connector.name)).collect()
+    let status = LazyCell::new(|| MirrorStatus::decode(&resource.status));
+    applied.connectors().into_iter().filter(|connector| is_running(&status, &connector.name)).collect()
 }
 
 /// Describes the group and the storage topics that two resources have in common on one cluster.

@@ -1,6 +1,7 @@
 //! Reads the role of a KafkaConnect, and of a KafkaConnectS2I, which runs as one.
 
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason};
 

@@ -1,6 +1,7 @@
 //! Reads a KafkaConnector, and the fields that the connectors of a mirror share with it.
 
-use ottla_crds::{KafkaConnector, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaConnector;
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_plan::validate::{check_spec, unread};
@@ -13,11 +14,11 @@ use crate::names;
 /// class, so they are not checked here.
 pub fn connector(resource: &KafkaConnector) -> (Option<Connector>, Findings) {
     let (subject, mut findings) = (&Subject::Connector, Findings::default());
-    check_spec(&resource.spec, Kind::KafkaConnector, subject, &mut findings);
+    check_spec(resource.spec.json(), Kind::KafkaConnector, subject, &mut findings);
     if !findings.refusals.is_empty() {
         return (None, findings);
     }
-    let document = Document::new("spec", &resource.spec);
+    let document = Document::new("spec", resource.spec.json());
     let spec = document.place();
     let why = "name one of the classes in status.connectorPlugins of the KafkaConnect";
     let class = required(&spec.field("class"), why, subject, &mut findings);

@@ -1,7 +1,8 @@
 //! Reads the role of a KafkaMirrorMaker. Kafka 4.0 removed its program, so it runs as a mirror that keeps the names of
 //! topics and, like the original, copies nothing but records.
 
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason};
 use serde_json::json;

@@ -1,7 +1,9 @@
 //! Chooses the program that the workers run: the native mirror if it can honour the whole resource, and otherwise
 //! Apache's worker. docs/internals/design/connect.md#two-runtimes has the reasoning.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::Part;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::shared::Workers;
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 use ottla_model::finding::{Findings, Reason};
 
@@ -84,8 +86,8 @@ fn obstacle(resource: &WorkerResource, role: &Role, needs: &Needs) -> Option<Str
     ];
     let of_sections = sections.into_iter().find(|(applies, _)| *applies).map(|(_, why)| why.to_owned());
     let of_jvm = || {
-        let properties = resource.spec["jvmOptions"]["javaSystemProperties"].as_array()?;
-        let mut names = properties.iter().filter_map(|property| property["name"].as_str());
+        let properties = Workers::decode(&resource.spec).jvm_options?.java_system_properties?;
+        let mut names = properties.iter().filter_map(|property| property.name.as_deref());
         let name = names.find(|name| CONNECTION_PROPERTIES.iter().any(|prefix| name.starts_with(prefix)))?;
         Some(format!("the system property {name} in spec.jvmOptions needs a Java virtual machine"))
     };

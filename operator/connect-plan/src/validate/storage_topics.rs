@@ -3,7 +3,7 @@
 //! Workers on the source often have storage topics of the same names. Copied records would replace the connectors and
 //! the offsets of the workers on the target.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_mirroring::settings::{DEFINITIONS, list};
 use ottla_mirroring::{Settings, unsupported};
 use ottla_model::finding::{Findings, Reason};

@@ -42,7 +42,7 @@ pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, find
 }
 
 /// Returns the field of `spec.template` that describes the main container.
-pub(crate) fn container_field(kind: Kind) -> &'static str {
+fn container_field(kind: Kind) -> &'static str {
     match kind {
         Kind::KafkaMirrorMaker => "mirrorMakerContainer",
         Kind::KafkaBridge => "bridgeContainer",

@@ -2,7 +2,8 @@
 
 use ottla_connect_plan::adoption::{kafka_of, report_connectors, report_failed, takes_connectors};
 use ottla_connect_plan::names::Names;
-use ottla_crds::{KafkaConnector, Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_model::ObjectKind;
 use ottla_model::names::{self, PAUSE};
 use ottla_model::view::Meta;
@@ -256,7 +257,7 @@ fn workers_stay_with_strimzi_while_a_connector_would_lose_its_password() {
         assert!(progress.starts_with("Blocked: KafkaConnector orders: spec.config.password"), "{progress}");
         assert!(progress.contains(expected), "{progress}");
         assert_eq!((shared.pods(), shared.resource.annotation(PAUSE)), ([3, 0], None));
-        shared.namespace.connectors[0].spec["config"]["password"] = "${strimzienv:PASSWORD}".into();
+        shared.namespace.connectors[0].spec.json_mut()["config"]["password"] = "${strimzienv:PASSWORD}".into();
         assert!(shared.follow(Custody::Adopted).starts_with("Adopted"));
     }
 }

@@ -1,7 +1,7 @@
 //! Workers that do not run their spec: what they claim, and what is still done for their connectors.
 
 use ottla_connect_plan::model::State;
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use serde_json::json;
 
 use crate::support::{Namespace, annotate, assert_state, change, connect, failing, mirror, running};

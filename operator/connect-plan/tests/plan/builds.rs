@@ -1,6 +1,6 @@
 //! A `build` with an `output`: the Job, its image, and the workers in the meantime.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 

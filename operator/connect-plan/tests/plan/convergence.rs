@@ -1,6 +1,7 @@
 //! A resource becomes ready, stays quiet, and leaves the objects of others alone.
 
-use ottla_crds::{Kafka, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::Kafka;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::{Action, Plan, plan_kafka};
 use serde_json::json;

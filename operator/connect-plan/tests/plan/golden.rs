@@ -1,7 +1,7 @@
 //! Snapshots of the plans for the manifests in `cases/`, for line-by-line review. The snapshot of `connect` is complete,
 //! and the others are diffs against it. `cargo insta review` shows the effect of a change.
 
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::ObjectKind;
 use serde_json::json;
 use similar::TextDiff;

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use ottla_connect_plan::{Inputs, WorkersPlan, plan_workers};
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::adoption::Custody;
@@ -39,7 +40,7 @@ pub struct Namespace {
     pub others: Vec<WorkerResource>,
     /// Which operator runs the Kafka `c`.
     pub custody: Option<Custody>,
-    pub connectors: Vec<ottla_crds::KafkaConnector>,
+    pub connectors: Vec<ottla_crds::raw::KafkaConnector>,
     uids: u32,
 }
 

@@ -16,7 +16,7 @@ fn the_resources_in_the_pages_are_valid() {
     for block in pages::blocks().unwrap().iter().filter(|block| block.language == "yaml") {
         let documents = match block.text.lines().next().and_then(|line| ours(line.strip_prefix("# Part of a ")?)) {
             Some(kind) => vec![support::minimal(kind, &block.text)],
-            None => ottla_crds::manifest::documents(&block.text).unwrap(),
+            None => ottla_yaml::values(&block.text).unwrap(),
         };
         for document in documents.iter().filter(|document| document["kind"].as_str().and_then(ours).is_some()) {
             let (model, mut findings) = support::any(document, &Platform::Kubernetes);

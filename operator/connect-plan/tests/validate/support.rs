@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use ottla_connect_plan::model::Workers;
 use ottla_connect_plan::validate;
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::WorkerResource;
 use ottla_model::finding::Findings;
 use ottla_plan::Settings;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 pub(crate) fn manifests() -> BTreeMap<String, Vec<Value>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/manifests/connect");
     let read = |file: PathBuf| {
-        let mut documents = ottla_crds::manifest::documents(&std::fs::read_to_string(&file).unwrap()).unwrap();
+        let mut documents = ottla_yaml::values(&std::fs::read_to_string(&file).unwrap()).unwrap();
         documents.iter_mut().for_each(|document| document["metadata"]["namespace"] = json!("streams"));
         (file.file_stem().unwrap().to_string_lossy().into_owned(), documents)
     };
@@ -50,7 +51,7 @@ pub(crate) fn minimal(kind: Kind, fragment: &str) -> Value {
     let metadata = json!({"name": "first", "namespace": "streams"});
     let mut resource =
         json!({"apiVersion": kind.api_version(), "kind": kind.name(), "metadata": metadata, "spec": spec});
-    ottla_crds::manifest::documents(fragment).unwrap().iter().for_each(|fragment| merge(&mut resource, fragment));
+    ottla_yaml::values(fragment).unwrap().iter().for_each(|fragment| merge(&mut resource, fragment));
     resource
 }
 

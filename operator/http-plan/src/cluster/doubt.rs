@@ -2,6 +2,7 @@
 //! servers, and the operator knows neither their addresses nor the labels of their namespace.
 
 use ottla_connect_plan::validate::WORKERS;
+use ottla_crds::shared::{LabelSelector, Peer, Scalar, SelectorTerm};
 use ottla_model::finding::{Findings, Reason};
 use ottla_model::names::{self, Keys};
 use ottla_pki::{Certificate, Name};
@@ -47,27 +48,28 @@ pub(super) fn warn(
 }
 
 fn admits(peer: &Value, servers: &Servers) -> bool {
+    let Ok(peer) = serde_json::from_value::<Peer>(peer.clone()) else { return false };
     let mut of_pods = servers.given_metadata().labels;
     of_pods.extend(servers.names().labels());
     let of_namespace = names::keys([("kubernetes.io/metadata.name", &servers.namespace)]);
-    peer["ipBlock"].is_null()
-        && selects(&peer["namespaceSelector"], &of_namespace)
-        && selects(&peer["podSelector"], &of_pods)
+    peer.ip_block.is_none()
+        && selects(&peer.namespace_selector.unwrap_or_default(), &of_namespace)
+        && selects(&peer.pod_selector.unwrap_or_default(), &of_pods)
 }
 
-/// Returns whether a selector matches an object that has at least these labels. An absent selector does.
-fn selects(selector: &Value, labels: &Keys) -> bool {
-    let has = |key: &str, value: &Value| labels.get(key).is_some_and(|own| value == own);
-    let holds = |expression: &Value| {
-        let key = expression["key"].as_str().unwrap_or_default();
-        match expression["operator"].as_str() {
-            Some("In") => expression["values"].as_array().into_iter().flatten().any(|value| has(key, value)),
+/// Returns whether a selector matches an object that has at least these labels. An empty selector does.
+fn selects(selector: &LabelSelector, labels: &Keys) -> bool {
+    let has = |key: &str, value: &str| labels.get(key).is_some_and(|own| own == value);
+    let holds = |expression: &SelectorTerm| {
+        let key = expression.key.as_deref().unwrap_or_default();
+        match expression.operator.as_deref() {
+            Some("In") => expression.values.iter().flatten().any(|value| has(key, value)),
             Some("Exists") => labels.contains_key(key),
             _ => false,
         }
     };
-    selector["matchLabels"].as_object().into_iter().flatten().all(|(key, value)| has(key, value))
-        && selector["matchExpressions"].as_array().into_iter().flatten().all(holds)
+    selector.match_labels.iter().flatten().all(|(key, value)| matches!(value, Scalar::String(text) if has(key, text)))
+        && selector.match_expressions.iter().flatten().all(holds)
 }
 
 /// Returns whether the first certificate in a listener's status names the bootstrap host, and its issuer is in the chain.

@@ -3,7 +3,8 @@
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_connect_plan::model::{Connection, Properties};
 use ottla_connect_plan::validate::{WORKERS, connection, settings};
-use ottla_crds::{Kind, ServerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::ServerResource;
 use ottla_model::document::{Place, setting_text};
 use ottla_model::finding::{Findings, Reason};
 use ottla_model::names;

@@ -1,8 +1,8 @@
 //! Snapshots of the plans for the manifests in `tests/manifests/http`, and the examples of the pages. The snapshots of
 //! `my-bridge` and `schemas` are complete, and the others are diffs against the first.
 
-use ottla_crds::manifest::documents;
-use ottla_crds::{Kafka, Kind, SchemaResource, ServerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, SchemaResource, ServerResource};
 use ottla_harness::pages;
 use ottla_http_plan::schema::Pass;
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ fn servers(mut document: Value) -> ServerResource {
 #[test]
 fn manifests() {
     let mut base = None;
-    for mut resource in MANIFESTS.into_iter().flat_map(|text| documents(text).unwrap()).map(servers) {
+    for mut resource in MANIFESTS.into_iter().flat_map(|text| ottla_yaml::values(text).unwrap()).map(servers) {
         let name = resource.name().to_owned();
         if resource.kind == Kind::KafkaBridge {
             // With one name for all, the diffs show only what the specs change.
@@ -48,7 +48,7 @@ fn the_resources_in_the_pages_are_valid() {
     let spec = json!({"kafka": {"listeners": [listener]}, "entityOperator": {"userOperator": {}}});
     namespace.kafka = Some(Kafka::new("streams", "my-cluster", spec));
     for block in pages::blocks().unwrap().iter().filter(|block| block.language == "yaml") {
-        for document in documents(&block.text).unwrap() {
+        for document in ottla_yaml::values(&block.text).unwrap() {
             let status = match document["kind"].as_str().and_then(Kind::from_name) {
                 Some(Kind::KafkaBridge | Kind::SchemaRegistry) => namespace.plan(&servers(document)).plan.status,
                 Some(Kind::Schema) => {

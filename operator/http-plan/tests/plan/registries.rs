@@ -1,6 +1,7 @@
 //! A registry whose label names its Kafka: the listener that it gets, its user, and the operator's own login.
 
-use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, ServerResource};
 use ottla_model::ObjectKind;
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use serde_json::{Value, json};
@@ -22,7 +23,7 @@ fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) -> Namespace 
     let spec =
         json!({"kafka": {"listeners": declared, "authorization": acls}, "entityOperator": {"userOperator": users}});
     let mut kafka = Kafka::new("streams", "c", spec);
-    kafka.status = json!({"listeners": open});
+    kafka.status = json!({"listeners": open}).into();
     Namespace { kafka: Some(kafka), ..Namespace::new() }
 }
 
@@ -164,7 +165,7 @@ fn the_token_is_kept_while_old_servers_without_a_login_run() {
 fn the_user_has_acls_under_every_authorizer_that_reads_them() {
     let (mut namespace, mut registry) = (with_kafka(&["tls"], true, true), resource(Kind::SchemaRegistry, json!({})));
     let authorization = json!({"type": "keycloak", "delegateToKafkaAcls": true});
-    namespace.kafka.as_mut().unwrap().spec["kafka"]["authorization"] = authorization;
+    namespace.kafka.as_mut().unwrap().spec.json_mut()["kafka"]["authorization"] = authorization;
     start(&mut namespace, &mut registry);
     assert!(namespace.get(ObjectKind::KafkaUser, "my-registry")["spec"]["authorization"]["acls"].is_array());
 }
@@ -257,7 +258,7 @@ fn a_listener_that_may_keep_the_servers_out_is_the_last_choice_and_moves_no_regi
             if is_running {
                 start(&mut namespace, &mut registry);
             }
-            let listener = &mut namespace.kafka.as_mut().unwrap().spec["kafka"]["listeners"][0];
+            let listener = &mut namespace.kafka.as_mut().unwrap().spec.json_mut()["kafka"]["listeners"][0];
             listener.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
             if is_running {
                 namespace.reconcile(&mut registry);
@@ -281,10 +282,10 @@ fn a_doubt_never_makes_a_new_registry_give_up_tls() {
     ] {
         let (mut namespace, mut registry) = (with_kafka(kinds, true, false), resource(Kind::SchemaRegistry, spec));
         let kafka = namespace.kafka.as_mut().unwrap();
-        let (listeners, last) = (&mut kafka.spec["kafka"]["listeners"], kinds.len() - 1);
+        let (listeners, last) = (&mut kafka.spec.json_mut()["kafka"]["listeners"], kinds.len() - 1);
         listeners[0]["networkPolicyPeers"] = peers.clone();
         (listeners[last]["name"], listeners[last]["tls"]) = (json!("plain"), json!(false));
-        kafka.status["listeners"][last]["name"] = json!("plain");
+        kafka.status.json_mut()["listeners"][last]["name"] = json!("plain");
         start(&mut namespace, &mut registry);
         // The choice must not change once the status names a listener.
         namespace.reconcile(&mut registry);
@@ -301,7 +302,7 @@ fn a_running_registry_moves_only_to_a_listener_that_admits_it() {
             (with_kafka(&["none"], true, false), resource(Kind::SchemaRegistry, json!({})));
         start(&mut namespace, &mut registry);
         namespace.kafka = with_kafka(&["none", "tls"], true, false).kafka;
-        namespace.kafka.as_mut().unwrap().spec["kafka"]["listeners"][1]["networkPolicyPeers"] = peers;
+        namespace.kafka.as_mut().unwrap().spec.json_mut()["kafka"]["listeners"][1]["networkPolicyPeers"] = peers;
         start(&mut namespace, &mut registry);
         assert_eq!(registry.status["bootstrapServers"], expected);
     }
@@ -320,8 +321,8 @@ fn a_listeners_own_certificate_fits_if_it_names_the_bootstrap_host_and_has_its_i
         let chain = if has_issuer { own + &authority.truststore() } else { own };
         let mut namespace = with_kafka(&["scram-sha-512", "tls"], true, true);
         let kafka = namespace.kafka.as_mut().unwrap();
-        kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"brokerCertChainAndKey": {}});
-        kafka.status["listeners"][0] =
+        kafka.spec.json_mut()["kafka"]["listeners"][0]["configuration"] = json!({"brokerCertChainAndKey": {}});
+        kafka.status.json_mut()["listeners"][0] =
             json!({"name": "scr", "bootstrapServers": "c.streams.svc:9092", "certificates": [chain]});
         let properties = start(&mut namespace, &mut resource(Kind::SchemaRegistry, json!({})));
         assert_eq!(properties.contains("servers=c.streams.svc:9092"), fits, "{name} {has_issuer}");

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use ottla_config::broker::oauth_client::{Grant, OAuthClientConfig};
 use ottla_config::jaas::LoginModule;
-use ottla_crds::{Kind, ServerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::ServerResource;
 use ottla_model::ObjectKind;
 use ottla_plan::Action;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};

@@ -1,7 +1,7 @@
 //! The calls for one Schema, and its status.
 
 use ottla_connect_plan::connector::RestError;
-use ottla_crds::SchemaResource;
+use ottla_crds::raw::SchemaResource;
 use ottla_http_plan::schema::{Call, Pass};
 use ottla_model::ObjectKind;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use crate::support::{NOW, Namespace, assert_state};
 fn schema(fields: &Value) -> SchemaResource {
     let mut schema = SchemaResource::new("streams", "orders-value", json!({"registry": "r", "schema": "\"long\""}));
     schema.metadata.generation = Some(1);
-    let spec = schema.spec.as_object_mut().unwrap();
+    let spec = schema.spec.json_mut().as_object_mut().unwrap();
     spec.extend(fields.as_object().unwrap().clone());
     spec.retain(|_, value| !value.is_null());
     schema
@@ -27,7 +27,7 @@ fn run(schema: &mut SchemaResource, calls: &[(Call, Value)]) {
             |code: u64| Err(RestError::Refused { status: code.try_into().unwrap(), message: "its words".to_owned() });
         status = pass.on_reply(reply.as_u64().map_or(Ok(reply.clone()), refused), NOW);
     }
-    schema.status = status.unwrap();
+    schema.status = status.unwrap().into();
 }
 
 fn found() -> (Call, Value) {
@@ -38,12 +38,12 @@ fn found() -> (Call, Value) {
 fn a_schema_is_registered_only_if_it_is_missing_and_keeps_its_id_after_a_refusal() {
     let mut schema = schema(&json!({}));
     run(&mut schema, &[(Call::LookUp, json!(404)), (Call::Register, json!({"id": 7})), found()]);
-    assert_state(&schema.status, "Ready", "");
+    assert_state(schema.status.json(), "Ready", "");
     run(&mut schema, &[found()]);
     run(&mut schema, &[(Call::LookUp, json!(404)), (Call::Register, json!(409))]);
-    assert_state(&schema.status, "NotReady IncompatibleSchema", "orders-value: its words");
+    assert_state(schema.status.json(), "NotReady IncompatibleSchema", "orders-value: its words");
     assert_eq!(
-        ["subject", "id", "version"].map(|field| schema.status[field].clone()),
+        ["subject", "id", "version"].map(|field| schema.status.json()[field].clone()),
         [json!("orders-value"), json!(7), json!(2)]
     );
 }
@@ -53,10 +53,10 @@ fn an_outage_shows_only_on_a_schema_that_is_not_registered_yet() {
     let mut schema = schema(&json!({}));
     run(&mut schema, &[found()]);
     run(&mut schema, &[(Call::LookUp, json!(500))]);
-    assert_state(&schema.status, "Ready", "");
+    assert_state(schema.status.json(), "Ready", "");
     schema.metadata.generation = Some(2);
     run(&mut schema, &[(Call::LookUp, json!(404)), (Call::Register, json!({"id": 8})), (Call::LookUp, json!(404))]);
-    assert_state(&schema.status, "NotReady RegistryNotReady", "its words");
+    assert_state(schema.status.json(), "NotReady RegistryNotReady", "its words");
 }
 
 #[test]
@@ -66,9 +66,9 @@ fn a_level_is_set_before_the_schema_and_removed_only_by_the_resource_that_set_it
         &mut schema,
         &[(Call::ReadLevel, json!(404)), (Call::SetLevel("NONE".to_owned()), json!({})), (Call::LookUp, json!(422))],
     );
-    assert_state(&schema.status, "NotReady SchemaRefused", "its words");
+    assert_state(schema.status.json(), "NotReady SchemaRefused", "its words");
     run(&mut schema, &[(Call::ReadLevel, json!({"compatibilityLevel": "NONE"})), found()]);
-    schema.spec.as_object_mut().unwrap().remove("compatibility");
+    schema.spec.json_mut().as_object_mut().unwrap().remove("compatibility");
     run(&mut schema, &[(Call::RemoveLevel, json!({})), found()]);
     run(&mut schema, &[found()]);
 }
@@ -95,6 +95,10 @@ fn the_text_comes_from_one_place_and_a_subject_has_one_level() {
         "NotReady ResourceConflict",
         "spec.compatibility",
     );
+    let misspelled = schema(&json!({"compatibility": "FUL"}));
+    let newer = schema(&json!({"compatibility": "NONE"}));
+    let refused = Pass::start(&newer, &[&misspelled], &namespace.world, NOW).map(drop).unwrap_err();
+    assert_state(&refused, "NotReady ResourceConflict", "spec.compatibility");
 }
 
 #[test]
@@ -102,7 +106,7 @@ fn a_schema_that_the_registry_is_known_to_lack_is_not_ready() {
     let mut schema = schema(&json!({}));
     run(&mut schema, &[found()]);
     run(&mut schema, &[(Call::LookUp, json!(404)), (Call::Register, json!(500))]);
-    assert_state(&schema.status, "NotReady RegistryNotReady", "its words");
+    assert_state(schema.status.json(), "NotReady RegistryNotReady", "its words");
 }
 
 #[test]

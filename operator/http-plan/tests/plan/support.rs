@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
-use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, ServerResource};
 use ottla_http_plan::{Inputs, ServersPlan, plan_servers};
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::question::ROUNDS_MAX;

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balancing::Cluster;
 use ottla_config::catalogue;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaAccess, KafkaRebalance, KafkaTopic, KafkaUser, Kind, Path};
+use ottla_crds::kafka::{Entities, KafkaStatus};
+use ottla_crds::raw::{Kafka, KafkaAccess, KafkaRebalance, KafkaTopic, KafkaUser, RawResource};
+use ottla_crds::{Kind, Marker, Part, Path};
 use ottla_http_plan::schema;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::tenancy::{self, tenant_of};
@@ -61,22 +62,22 @@ impl Checker<'_> {
         Ok(())
     }
 
-    fn add_schema<K: Marker>(&mut self, resource: &CustomResource<K>) {
+    fn add_schema<K: Marker>(&mut self, resource: &RawResource<K>) {
         let mut findings = Findings::default();
-        check_spec(&resource.spec, K::KIND, &Subject::Kafka, &mut findings);
+        check_spec(resource.spec.json(), K::KIND, &Subject::Kafka, &mut findings);
         self.add_findings(&title_of(resource), &findings);
     }
 
-    fn require_label<K: Marker>(&mut self, resource: &CustomResource<K>, kind: &str) {
+    fn require_label<K: Marker>(&mut self, resource: &RawResource<K>, kind: &str) {
         if resource.label(names::CLUSTER).is_none() {
             let message = format!("metadata.labels must have {}, with the name of a {kind}", names::CLUSTER);
             self.add(&title_of(resource), Level::Error, ("", &message), &[]);
         }
     }
 
-    /// Returns the place of a resource's cluster, and reports a label that leads nowhere. `served` is as for
-    /// [`why_unserved`].
-    fn cluster_of<K: Marker>(&mut self, resource: &CustomResource<K>, served: Option<(&str, &str)>) -> Option<usize> {
+    /// Returns the place of a resource's cluster, and reports a label that leads nowhere. For topics and users,
+    /// it also reports a cluster that does not manage them.
+    fn cluster_of<K: Marker>(&mut self, resource: &RawResource<K>, served: Option<Entities>) -> Option<usize> {
         self.require_label(resource, "Kafka");
         let (home, name) = tenancy::cluster_of(resource)?;
         let place = self.place_of(home, Some(name));
@@ -95,7 +96,8 @@ impl Checker<'_> {
     }
 
     fn topic(&mut self, topic: &KafkaTopic, claims: &Claims<'_>, usage: &mut Usage) {
-        let (resource, place) = (title_of(topic), self.cluster_of(topic, Some(("topics", "topicOperator"))));
+        let resource = title_of(topic);
+        let place = self.cluster_of(topic, Some(Entities::Topics));
         let rivals: Vec<KafkaTopic> = claims.rivals(topic).cloned().collect();
         let mut plan = plan_topic(topic, &rivals, None, now());
         if let Some(controller) = place.and_then(|place| self.checked.plans[place].plan.topics.clone()) {
@@ -120,18 +122,20 @@ impl Checker<'_> {
                 let field = Path::root().field("spec").field("config").field(key);
                 self.add(&resource, Level::Error, ("", &format!("{field} is not a setting of topics")), &[]);
             }
-            let number = |field: &str| topic.spec[field].as_i64().unwrap_or(1);
+            let replicas = topic.spec.replicas.unwrap_or(1);
             let brokers = place.and_then(|place| brokers(&self.checked.plans[place].plan));
-            if let Some(brokers) = brokers.filter(|brokers| *brokers < number("replicas")) {
-                let message = format!(
-                    "spec.replicas must be at most {brokers}, the number of brokers (got {})",
-                    number("replicas")
-                );
+            if let Some(brokers) = brokers.filter(|brokers| *brokers < replicas) {
+                let message =
+                    format!("spec.replicas must be at most {brokers}, the number of brokers (got {replicas})");
                 self.add(&resource, Level::Error, ("", &message), &[]);
             }
-            let (partitions, factor) = (number("partitions") as i32, number("replicas") as i16);
-            let observed =
-                ObservedTopic { id: Uuid::default(), partitions, replication_factors: [factor].into(), config };
+            let partitions = topic.spec.partitions.unwrap_or(1) as i32;
+            let observed = ObservedTopic {
+                id: Uuid::default(),
+                partitions,
+                replication_factors: [replicas as i16].into(),
+                config,
+            };
             plan = plan_topic(topic, &rivals, Some(&observed), now());
         }
         self.add_conditions(&resource, &plan.status.unwrap_or_default(), &BOTH, &[]);
@@ -140,7 +144,7 @@ impl Checker<'_> {
     fn users(&mut self) -> Result<(), CryptoError> {
         let mut by_cluster: BTreeMap<Option<usize>, Vec<&KafkaUser>> = BTreeMap::new();
         for user in &self.manifests.users {
-            let place = self.cluster_of(user, Some(("users", "userOperator")));
+            let place = self.cluster_of(user, Some(Entities::Users));
             by_cluster
                 .entry(place.filter(|place| self.checked.plans[*place].plan.users.is_some()))
                 .or_default()
@@ -247,12 +251,13 @@ impl Checker<'_> {
     }
 }
 
-fn title_of<K: Marker>(resource: &CustomResource<K>) -> String {
+fn title_of<K: Marker>(resource: &RawResource<K>) -> String {
     title(K::NAME, resource.namespace(), resource.name())
 }
 
 /// Returns the number of brokers in the plan of an accepted cluster.
 fn brokers(plan: &Plan) -> Option<i64> {
-    let (_, all) = plan.status["readyBrokers"].as_str()?.split_once('/')?;
+    let ready = KafkaStatus::decode(&plan.status).ready_brokers?;
+    let (_, all) = ready.split_once('/')?;
     all.parse().ok().filter(|count| 0 < *count)
 }

@@ -151,3 +151,30 @@ fn the_resources_of_a_tenant_are_checked_against_its_grant_if_that_is_in_the_fil
     ];
     assert_remarks(&format!("{members}---\n{}", KAFKA.replace("  kafka:\n", grant)), &starts);
 }
+
+#[test]
+fn topics_and_users_count_as_served_exactly_where_the_plan_serves_them() {
+    for (sections, expected) in [
+        ("entityOperator: {topicOperator: {watchedNamespace: b}, userOperator: {watchedNamespace: b}}", [true, true]),
+        ("topicOperator: {watchedNamespace: b}", [true, false]),
+        // Only the topic operator has an old layout.
+        ("userOperator: {}", [false, false]),
+    ] {
+        let cluster = KAFKA.replace("entityOperator: {topicOperator: {}, userOperator: {}}", sections);
+        let checked = check_text(&[cluster, member("KafkaTopic", "t", "{}"), member("KafkaUser", "u", "{}")].concat());
+        let Plan { topics, users, .. } = &checked.plans[0].plan;
+        let planned =
+            [topics.as_ref().map(|one| one.namespace.as_str()), users.as_ref().map(|one| one.namespace.as_str())];
+        assert_eq!(planned, expected.map(|is_served| is_served.then_some("default")), "{sections}");
+        let is_silent = |words: &str| !checked.remarks.iter().any(|remark| remark.statement().contains(words));
+        assert_eq!(["manages no topics", "manages no users"].map(is_silent), expected, "{sections}");
+    }
+}
+
+#[test]
+fn a_malformed_topic_operator_is_no_error_of_the_topics() {
+    let cluster = KAFKA.replace("topicOperator: {}", "topicOperator: true");
+    let remarks = check_text(&(cluster + &member("KafkaTopic", "t", "{}"))).remarks;
+    let says = |words: &str| remarks.iter().any(|remark| remark.statement().contains(words));
+    assert_eq!(["topicOperator must be an object", "manages no topics"].map(says), [true, false]);
+}

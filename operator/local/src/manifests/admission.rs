@@ -3,7 +3,7 @@
 
 use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::manifest::DEFAULT_NAMESPACE;
+use ottla_crds::raw::DEFAULT_NAMESPACE;
 use ottla_crds::{Kind, Path};
 use ottla_model::names;
 use serde_json::{Value, json};

@@ -95,7 +95,10 @@ fn an_error_names_file_line_resource_and_field() {
 fn doubtful_fields_are_taken_with_a_warning() {
     let text = "metadata:\n  name: t\n  labels: {a: b c}\n  annotations:\n    team:\nspec: {replicas: 1,\n  replicas: 2}\nconfig: {}";
     let (manifests, remarks) = read_files(&[("a.yaml", &format!("{KAFKA}{TOPIC}{text}"))]).unwrap();
-    assert_eq!((manifests.topics[0].annotation("team"), &manifests.topics[0].spec["replicas"]), (Some(""), &2.into()));
+    assert_eq!(
+        (manifests.topics[0].annotation("team"), &manifests.topics[0].spec.json()["replicas"]),
+        (Some(""), &2.into())
+    );
     let starts = [
         "a.yaml:13: KafkaTopic default/t: spec.replicas is set twice",
         "a.yaml:9: KafkaTopic default/t: metadata.labels.a must have at most 63",

@@ -7,9 +7,11 @@ use std::time::Duration;
 use ottla_connect_plan::connector::{self, Context, Outcome, Sources, Unserved};
 use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::{Api, WorkersPlan};
-use ottla_crds::{KafkaConnector, Kind, WorkerResource};
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
+use ottla_crds::shared::{ConnectorPlugin, WorkerStatus};
+use ottla_crds::{Kind, Status};
 use ottla_model::{ObjectKey, names};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::nodes::refused;
 use super::{LocalError, Supervisor};
@@ -30,7 +32,7 @@ pub(super) struct Group {
     is_held: bool,
     /// The status of those connectors, or null until a job has seen them.
     mirrored: Value,
-    plugins: Option<Vec<Value>>,
+    plugins: Option<Vec<ConnectorPlugin>>,
 }
 
 impl Group {
@@ -58,7 +60,7 @@ impl Supervisor {
             false => group.planned.clone(),
         };
         if let Some(plugins) = &group.plugins {
-            status["connectorPlugins"] = json!(plugins);
+            WorkerStatus::edit(&mut status, |status| status.connector_plugins = Some(plugins.clone()));
         }
         self.state.report(resource, status);
     }
@@ -173,7 +175,7 @@ impl Supervisor {
             _ => return Err(Unserved::Unready("its status says why".to_owned())),
         };
         let Localized { mut resource, mounts, .. } = self.localizer().connector(original, connect);
-        resource.status = Value::Null;
+        resource.status = Value::Null.into();
         let sources = Sources::in_directories(&mounts);
         let context = self.context(resource.namespace(), api, &connector::references(&resource, &sources), sources);
         Ok(Job { url: api.url.clone(), work: Work::Connector(resource, context) })
@@ -197,6 +199,8 @@ impl Supervisor {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_plan::{Plan, WantedNode, hibernation};

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_administration::schemas;
-use ottla_crds::{KafkaUser, Kind, SchemaResource, ServerResource};
+use ottla_crds::bridge::KafkaBridgeSpec;
+use ottla_crds::raw::{KafkaUser, SchemaResource, ServerResource};
+use ottla_crds::{Kind, Part};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, management_port, plan_servers, schema};
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::platform::Socket;
@@ -71,8 +73,9 @@ impl Supervisor {
         }
         let mut kafkas = self.manifests.kafkas.iter();
         let kafka = kafkas.find(|kafka| kafka.namespace() == home && Some(kafka.name()) == kafka_of(resource)).cloned();
+        let bridge_port = KafkaBridgeSpec::decode(&resource.spec).http.and_then(|http| u64::try_from(http.port?).ok());
         // A management port that the server of another state folder takes would report that server's health as ours.
-        let management = management_port(resource.kind, resource.spec["http"]["port"].as_u64());
+        let management = management_port(resource.kind, bridge_port);
         let is_internal = move |socket: &Socket| socket.port == management;
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings, password) = (kafka.as_ref(), &self.settings, ottla_pki::random_password);

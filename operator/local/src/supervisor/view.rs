@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka};
-use ottla_model::view::{Condition, Meta, Status};
+use ottla_crds::raw::{Kafka, RawResource};
+use ottla_crds::{CommonStatus, Condition, Marker, Part, Status};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, condition, names};
-use serde_json::Value;
 
 use super::{NodeKey, Supervisor};
 use crate::manifests::{Level, absolute, title};
@@ -75,8 +74,8 @@ impl Supervisor {
 
     fn places(&self) -> BTreeMap<String, String> {
         let (manifests, mut places) = (&self.manifests, BTreeMap::new());
-        let mut add = |(kind, metadata, status): (&str, &ObjectMeta, &Value)| {
-            let Some(message) = Status::of(status).condition(condition::STALLED).and_then(Condition::message) else {
+        let mut add = |(kind, metadata, stalled): (&str, &ObjectMeta, Option<&Condition>)| {
+            let Some(message) = stalled.and_then(Condition::message) else {
                 return;
             };
             let [namespace, name] =
@@ -93,12 +92,13 @@ impl Supervisor {
         manifests.topics.iter().map(parts).chain(manifests.users.iter().map(parts)).for_each(&mut add);
         manifests.accesses.iter().map(parts).chain(manifests.connectors.iter().map(parts)).for_each(&mut add);
         manifests.schemas.iter().map(parts).for_each(&mut add);
-        let hosts = manifests.workers.iter().chain(&manifests.servers);
-        hosts.map(|host| (host.kind.name(), &host.metadata, &host.status)).for_each(add);
+        for host in manifests.workers.iter().chain(&manifests.servers) {
+            add((host.kind.name(), &host.metadata, CommonStatus::decode(&host.status).condition(condition::STALLED)));
+        }
         places
     }
 }
 
-fn parts<K: Marker>(resource: &CustomResource<K>) -> (&'static str, &ObjectMeta, &Value) {
-    (K::NAME, &resource.metadata, &resource.status)
+fn parts<K: Marker>(resource: &RawResource<K>) -> (&'static str, &ObjectMeta, Option<&Condition>) {
+    (K::NAME, &resource.metadata, resource.status.condition(condition::STALLED))
 }

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_model::ObjectKind;
 use ottla_model::condition::{dated, underway};
 use ottla_model::view::Meta;
 use ottla_plan::question::ROUNDS_MAX;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::nodes::{refused, terminate};
 use super::{IDLE, LocalError, Supervisor, requeue_delay};
@@ -159,7 +160,7 @@ impl Supervisor {
 /// Returns the status of a resource whose Kafka has never been ready.
 pub(super) fn awaiting(resource: &WorkerResource, kafka: &str) -> Value {
     let conditions = underway("Creating", &format!("waiting for Kafka {kafka} to be ready"));
-    let mut status = if resource.status.is_object() { resource.status.clone() } else { json!({}) };
-    status["conditions"] = dated(conditions, &resource.status, now());
-    status
+    let mut status = CommonStatus::decode(&resource.status);
+    status.conditions = Some(dated(conditions, status.conditions(), now()));
+    status.encode_over(&resource.status)
 }

@@ -1,6 +1,6 @@
 //! Says which operator runs a Kafka, for the workers and bridges that follow it.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::names;
 
 use super::{ADOPT, CONFIRMED, FOLLOWED, STAGE, members};

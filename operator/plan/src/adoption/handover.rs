@@ -2,7 +2,8 @@
 //!
 //! Strimzi may still be watching, so it stays paused until the user removes the pause.
 
-use ottla_model::view::{Condition, Meta, Pod, Status};
+use ottla_crds::{CommonStatus, Condition, Part, Status};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
@@ -116,7 +117,7 @@ impl<'a> Adoption<'a> {
             key: ObjectKind::PersistentVolumeClaim.named(name),
             patch: json!({"metadata": {
                 "labels": {names::MANAGED_BY: names::OPERATOR},
-                "annotations": {names::CLUSTER_ID: self.pass.kafka.status["clusterId"], nodes::FROM_STRIMZI: "true"},
+                "annotations": {names::CLUSTER_ID: self.pass.kafka.status.cluster_id, nodes::FROM_STRIMZI: "true"},
             }}),
             because: "a later node may use it".to_owned(),
         };
@@ -126,10 +127,11 @@ impl<'a> Adoption<'a> {
     /// Returns the ordinary plan, with the progress of the adoption.
     fn run(&self) -> Plan {
         let mut plan = crate::kafka::plan_own(&Pass { kafka: &self.as_adopted(), ..self.pass });
-        let is_ready = plan.is_settled() && Status::of(&plan.status).condition("Ready").is_some();
+        let status = CommonStatus::decode(&plan.status);
+        let is_ready = plan.is_settled() && status.condition("Ready").is_some();
         let mut report = Report { leaves_status: self.has_paused(), ..Report::default() };
         let progress = if !is_ready {
-            let why = Status::of(&plan.status).conditions().next().and_then(Condition::message);
+            let why = status.conditions().first().and_then(Condition::message);
             let why = why.unwrap_or("taking over Strimzi's objects");
             Some(format!("Confirming: {}", plan.waits.first().map_or(why.to_owned(), ToString::to_string)))
         } else if self.pass.kafka.annotation(VOTERS).is_some() {

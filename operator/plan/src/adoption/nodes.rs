@@ -64,7 +64,7 @@ impl Adoption<'_> {
             let subject = |client| format!("CN={}-{client},O={}", self.pass.kafka.name(), ottla_pki::ORGANIZATION);
             authorization.super_users.extend(CLIENTS.map(subject));
         }
-        if self.pass.kafka.spec["kafka"]["config"][SESSION_TIMEOUT].is_null() {
+        if self.pass.kafka.spec.cluster().setting(SESSION_TIMEOUT).is_none() {
             // Apache's brokers send heartbeats too rarely for the operator's short default.
             spec.draft.config.remove(SESSION_TIMEOUT);
         }

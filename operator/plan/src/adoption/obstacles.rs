@@ -4,9 +4,11 @@
 use std::collections::BTreeSet;
 
 use ottla_config::Properties;
+use ottla_crds::Status;
+use ottla_crds::kafka::Entities;
 use ottla_model::condition::PAUSED;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::{Meta, Pod, Status};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use serde_json::Value;
 
@@ -49,11 +51,11 @@ impl Adoption<'_> {
     /// Checks that Strimzi has finished its work, so that the cluster matches its spec and a later report of a pause is new.
     pub(super) fn check_rest(&self, findings: &mut Findings) {
         let status = &self.pass.kafka.status;
-        let is_ready = Status::of(status).holds("Ready");
-        let is_current = status["observedGeneration"].as_i64() == self.pass.kafka.metadata.generation;
+        let is_ready = status.holds("Ready");
+        let is_current = status.observed_generation == self.pass.kafka.metadata.generation;
         let why = if names::is_true(self.pass.kafka.annotation(names::PAUSE)) {
             format!("annotation {} is set; remove it, so that Strimzi can finish its work first", names::PAUSE)
-        } else if !is_ready || !is_current || Status::of(status).condition(PAUSED).is_some() {
+        } else if !is_ready || !is_current || status.condition(PAUSED).is_some() {
             "Strimzi does not report the cluster as Ready; the adoption begins once it does".to_owned()
         } else {
             return;
@@ -110,7 +112,7 @@ impl Adoption<'_> {
         let policy = names::network_policy(&cluster.name);
         Err(if is_migrating || !self.members.iter().any(Member::is_controller) {
             format!("the cluster uses ZooKeeper; finish a migration to KRaft with Strimzi, or {MIRROR}")
-        } else if !self.pass.kafka.spec["kafka"]["tieredStorage"].is_null() {
+        } else if self.pass.kafka.spec.cluster().tiered_storage.is_some() {
             format!("spec.kafka.tieredStorage is set, and Kafka and Ottla cannot share a tiered topic; {MIRROR}")
         } else if volumes.any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
             format!("a pool has ephemeral storage, which a new pod cannot take over; {MIRROR}")
@@ -132,10 +134,11 @@ impl Adoption<'_> {
 
     /// Returns another namespace whose topics or users Strimzi serves, and Ottla would not.
     fn unserved_namespace(&self) -> Option<&str> {
-        let watched = |part| self.pass.kafka.spec["entityOperator"][part]["watchedNamespace"].as_str();
+        let kafka = self.pass.kafka;
+        let watched = |entities| kafka.spec.watched_namespace(entities, kafka.namespace());
         let is_served = |other: &str| self.pass.settings.watched_namespaces && self.pass.settings.serves(other);
-        let mut all = ["topicOperator", "userOperator"].into_iter().filter_map(watched);
-        all.find(|other| *other != self.pass.kafka.namespace() && !is_served(other))
+        let mut all = [Entities::Topics, Entities::Users].into_iter().filter_map(watched);
+        all.find(|other| *other != kafka.namespace() && !is_served(other))
     }
 
     fn check_node(&self, cluster: &Cluster, member: &Member<'_>) -> Result<(), String> {

@@ -1,6 +1,6 @@
 //! Lists what an adoption would change, and what stands in its way. It uses the rules that the operator follows.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
@@ -51,7 +51,7 @@ pub fn preview(
     if !adoption.has_paused() {
         adoption.check_rest(&mut findings);
     }
-    if !kafka.spec["cruiseControl"].is_null() {
+    if kafka.spec.cruise_control.is_some() {
         let message = "spec.cruiseControl gets no metrics from Ottla's nodes; let running KafkaRebalances finish, and start none until you confirm";
         findings.warn(&Subject::Kafka, Reason::CruiseControl, message.to_owned());
     }

@@ -1,6 +1,6 @@
 //! The listeners of a Kafka resource as clients see them: security settings from the spec, addresses from the status.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::document::Document;
 use ottla_model::finding::Findings;
 use serde_json::Value;
@@ -36,13 +36,12 @@ pub struct ClientListener {
 impl ClientListener {
     /// Returns the listeners of a cluster in the order of its spec.
     pub fn all(kafka: &Kafka) -> Vec<ClientListener> {
-        let place = Document::new("spec", &kafka.spec).place().field("kafka").field("listeners");
+        let place = Document::new("spec", kafka.spec.json()).place().field("kafka").field("listeners");
         // Mistakes are reported on the Kafka resource.
         let declared = validate::declared_listeners(&place, &mut Findings::default());
         let listeners = declared.into_iter().map(|asked| {
-            let mut open = kafka.status["listeners"].as_array().into_iter().flatten();
-            let status = open.find(|open| open["name"] == asked.name.as_str()).unwrap_or(&Value::Null);
-            let certificates = status["certificates"].as_array().into_iter().flatten().filter_map(Value::as_str);
+            let status = kafka.status.listeners.iter().flatten().find(|open| open.name.as_ref() == Some(&asked.name));
+            let certificates = status.and_then(|open| open.certificates.as_ref()).into_iter().flatten();
             let section = asked.place.field("authentication");
             let authentication = section.field("type").text();
             let is_sasl = match authentication {
@@ -62,7 +61,7 @@ impl ClientListener {
                 name: asked.name,
                 has_tls: asked.has_tls,
                 protocol: Listener::protocol_with(asked.has_tls, is_sasl),
-                bootstrap: status["bootstrapServers"].as_str().filter(|text| !text.is_empty()).map(str::to_owned),
+                bootstrap: status.and_then(|open| open.bootstrap_servers.clone()).filter(|text| !text.is_empty()),
                 certificates: certificates.flat_map(|pem| [pem.trim_end(), "\n"]).collect(),
                 authentication: authentication.map(str::to_owned),
                 is_internal: asked.kind == ListenerType::Internal,

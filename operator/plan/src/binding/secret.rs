@@ -6,11 +6,13 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::{KafkaAccess, KafkaUser, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::{KafkaAccess, KafkaUser};
+use ottla_crds::user::UserAuthenticationType;
 use ottla_model::tenancy::login_of;
 use ottla_model::{Object, ObjectKind, names};
 
-use super::{Binding, ClientListener, authentication};
+use super::{Binding, ClientListener};
 use crate::rules::certificates;
 use crate::{parts, users, validate};
 
@@ -44,14 +46,14 @@ pub(super) fn of_listener(listener: &ClientListener) -> Option<Entries> {
 /// Returns the entries with a user's credentials; `None` while its Secret lacks them.
 pub(super) fn of_user(user: &KafkaUser, secret: Option<&Object>) -> Option<Entries> {
     let mut entries = Entries::new();
-    let required = match authentication(user) {
-        Some("tls") => "user.key",
-        Some("scram-sha-512") => {
+    let required = match user.spec.authentication_type() {
+        Some(UserAuthenticationType::Tls) => "user.key",
+        Some(UserAuthenticationType::ScramSha512) => {
             set(&mut entries, &["username", "user"], &login_of(user));
             set(&mut entries, &["sasl.mechanism", "saslMechanism"], "SCRAM-SHA-512");
             "password"
         }
-        _ => return Some(entries),
+        Some(UserAuthenticationType::TlsExternal) | None => return Some(entries),
     };
     // The name comes from a status. A forged one must not expose another Secret.
     let secret = secret.filter(|secret| users::is_made_for(&secret.body, user))?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
+use serde_json::json;
 
 use super::*;
 
@@ -26,10 +27,11 @@ impl Case {
         let open = listeners.map(
             |each| json!({"name": each["name"], "bootstrapServers": each["name"], "certificates": ["new\n", "old"]}),
         );
-        kafka.status = json!({"listeners": open});
+        kafka.status = json!({"listeners": open}).into();
         let mut user = KafkaUser::new("streams", "alice", json!({"authentication": {"type": authentication}}));
         user.metadata.labels = Some(names::keys([(names::CLUSTER, "c")]));
-        (user.metadata.uid, user.status) = (Some("1".to_owned()), json!({"secret": "alice"}));
+        user.metadata.uid = Some("1".to_owned());
+        user.status = json!({"secret": "alice"}).into();
         let entries = if authentication == "tls" {
             ["user.crt", "user.key", "ca.crt"]
         } else {
@@ -55,16 +57,16 @@ impl Case {
                 Ok(binding) => binding.plan(&self.access, &self.observed, now),
                 Err(status) => BindingPlan { actions: Vec::new(), status },
             };
-            assert!(round == 0 || (plan.actions.is_empty() && plan.status == self.access.status), "{plan:?}");
+            assert!(round == 0 || (plan.actions.is_empty() && plan.status == *self.access.status.json()), "{plan:?}");
             for action in plan.actions {
                 self.observed.secrets.retain(|secret| secret.key != action.target());
                 if let Action::Apply(secret) = action {
                     self.observed.secrets.push(secret);
                 }
             }
-            self.access.status = plan.status;
+            self.access.status = plan.status.into();
         }
-        self.access.status["conditions"][0]["message"].as_str().unwrap().to_owned()
+        self.access.status.json()["conditions"][0]["message"].as_str().unwrap().to_owned()
     }
 
     fn entries(&self) -> String {
@@ -92,7 +94,7 @@ fn the_secret_has_the_entries_that_strimzi_documents() {
     let mut case = Case::new("streams", "tls");
     case.settle();
     assert!(case.entries().contains("Protocol=SSL ssl.keystore.crt=<user.crt> ssl.keystore.key=<user.key> ssl.trust"));
-    case.access.spec["user"] = Value::Null;
+    case.access.spec.json_mut()["user"] = Value::Null;
     case.settle();
     assert!(
         case.entries()
@@ -104,7 +106,7 @@ fn the_secret_has_the_entries_that_strimzi_documents() {
 fn listeners_in_the_object_form_are_found() {
     let mut case = Case::new("streams", "tls-external");
     let listeners = json!({"plain": {}, "tls": {"authentication": {"type": "tls"}}});
-    case.observed.kafka.as_mut().unwrap().spec["kafka"]["listeners"] = listeners;
+    case.observed.kafka.as_mut().unwrap().spec.json_mut()["kafka"]["listeners"] = listeners;
     assert_eq!(case.settle(), "Ready");
     assert!(case.entries().contains("=tls provider=strimzi security.protocol=SSL securityProtocol=SSL ssl.truststore"));
 }
@@ -122,9 +124,9 @@ fn another_namespace_has_credentials_only_while_their_owner_consents() {
         ("shop", "billing", "spec.user: "),
     ] {
         case.allow(kafka, user);
-        assert!(case.settle().starts_with(expected), "{kafka:?} {user:?}: {}", case.access.status);
+        assert!(case.settle().starts_with(expected), "{kafka:?} {user:?}: {}", case.access.status.json());
         assert_eq!(case.observed.secrets.len(), usize::from(expected == "Ready"));
-        assert_eq!(case.access.status["binding"].is_object(), expected == "Ready");
+        assert_eq!(case.access.status.json()["binding"].is_object(), expected == "Ready");
     }
     let (refused, user) = (case.settle(), case.observed.user.take().unwrap());
     assert_eq!(Binding::read(&case.access, Timestamp(0)).unwrap().credentials(&user), None);
@@ -139,9 +141,10 @@ fn secrets_of_others_are_neither_copied_nor_overwritten_nor_deleted() {
 
     let mut case = Case::new("streams", "tls");
     case.observed.secrets.extend(case.observed.credentials.clone());
-    case.access.spec["secretName"] = json!("alice");
+    case.access.spec.json_mut()["secretName"] = json!("alice");
     assert!(case.settle().starts_with("spec.secretName: Secret alice exists"));
-    (case.access.spec["secretName"], case.access.status) = (Value::Null, json!({"binding": {"name": "alice"}}));
+    case.access.spec.json_mut()["secretName"] = Value::Null;
+    case.access.status = json!({"binding": {"name": "alice"}}).into();
     assert_eq!(case.settle(), "Ready");
     assert_eq!(case.observed.secrets.first(), case.observed.credentials.as_ref());
 }
@@ -160,13 +163,13 @@ fn a_secret_of_strimzi_stays_until_it_can_be_taken_over() {
 fn a_renamed_secret_replaces_the_old_one() {
     let mut case = Case::new("streams", "tls");
     case.settle();
-    case.access.spec["secretName"] = json!("other");
-    case.access.spec["template"] = json!({"secret": {"metadata": {"labels": {"team": "a"}}}});
+    case.access.spec.json_mut()["secretName"] = json!("other");
+    case.access.spec.json_mut()["template"] = json!({"secret": {"metadata": {"labels": {"team": "a"}}}});
     assert_eq!(Binding::read(&case.access, Timestamp(0)).unwrap().former_secret.unwrap().name, "app");
     case.settle();
     let [secret] = &case.observed.secrets[..] else { panic!("{:?}", case.observed.secrets) };
     assert_eq!((secret.key.name.as_str(), Meta::of(&secret.body).label("team")), ("other", Some("a")));
-    assert_eq!(case.access.status["binding"]["name"], "other");
+    assert_eq!(case.access.status.json()["binding"]["name"], "other");
 }
 
 #[test]
@@ -175,8 +178,12 @@ fn a_mistake_is_named_and_leaves_the_secret_as_it_is() {
         let mut case = Case::new("streams", "scram-sha-512");
         case.settle();
         let before = case.entries();
-        change(&mut case.access.spec, case.observed.kafka.as_mut().unwrap(), case.observed.user.as_mut().unwrap());
-        assert!(case.settle().contains(expected), "{}", case.access.status);
+        change(
+            case.access.spec.json_mut(),
+            case.observed.kafka.as_mut().unwrap(),
+            case.observed.user.as_mut().unwrap(),
+        );
+        assert!(case.settle().contains(expected), "{}", case.access.status.json());
         assert_eq!(case.entries(), before);
     };
     check(|spec, _, _| spec["kafka"]["listener"] = json!("plain"), "(got \"plain\"); choose one of scram1, scram2, a");
@@ -184,10 +191,10 @@ fn a_mistake_is_named_and_leaves_the_secret_as_it_is() {
     check(|spec, _, _| spec["user"]["name"] = json!(""), "spec.user.name must be a name");
     check(|spec, _, _| spec["user"]["kind"] = json!("Secret"), "spec.user.kind must be KafkaUser");
     check(|spec, _, _| *spec = Value::Null, "spec.kafka is missing");
-    check(|_, kafka, _| kafka.status = Value::Null, "listener scram1 is not open");
-    check(|_, kafka, _| kafka.spec = Value::Null, "has no listener that authenticates KafkaUser alice");
+    check(|_, kafka, _| kafka.status = Value::Null.into(), "listener scram1 is not open");
+    check(|_, kafka, _| kafka.spec = Value::Null.into(), "has no listener that authenticates KafkaUser alice");
     check(|_, _, user| user.metadata.labels = None, "is not a user of Kafka streams/c");
-    check(|_, _, user| user.spec = Value::Null, "spec.kafka.listener: is required");
+    check(|_, _, user| user.spec = Value::Null.into(), "spec.kafka.listener: is required");
 }
 
 #[test]
@@ -198,10 +205,10 @@ fn a_new_protocol_reaches_applications_only_when_brokers_use_it() {
         [(1, "Ready", "=SASL_SSL"), (2, "Rejected", "=SASL_SSL"), (2, "Ready", "=SASL_PLAINTEXT")]
     {
         let kafka = case.observed.kafka.as_mut().unwrap();
-        kafka.spec["kafka"]["listeners"][3]["tls"] = json!(false);
+        kafka.spec.json_mut()["kafka"]["listeners"][3]["tls"] = json!(false);
         kafka.metadata.generation = Some(2);
-        kafka.status["observedGeneration"] = json!(generation);
-        kafka.status["phase"] = json!(phase);
+        kafka.status.json_mut()["observedGeneration"] = json!(generation);
+        kafka.status.json_mut()["phase"] = json!(phase);
         case.settle();
         assert!(case.entries().contains(expected), "{generation} {phase}: {}", case.entries());
     }
@@ -219,7 +226,7 @@ fn a_copied_password_leaves_its_namespace_only_with_the_consent_of_its_source() 
             (false, Some(""), false),
             (false, None, true),
         ] {
-            case.observed.user.as_mut().unwrap().spec["authentication"]["password"] =
+            case.observed.user.as_mut().unwrap().spec.json_mut()["authentication"]["password"] =
                 json!(has_reference.then(|| json!({})));
             case.observed.credentials.as_mut().unwrap().body["metadata"]["annotations"][names::PASSWORD_CONSENT] =
                 json!(consent);
@@ -239,10 +246,10 @@ fn a_custom_listener_with_scram_fits_and_is_the_last_choice() {
         [(json!("PLAIN, SCRAM-SHA-512"), true), (json!(["SCRAM-SHA-512"]), true), (json!("SCRAM-SHA-256"), false)]
     {
         let mut case = Case::new("streams", "scram-sha-512");
-        case.observed.kafka.as_mut().unwrap().spec["kafka"]["listeners"][3]["authentication"] =
+        case.observed.kafka.as_mut().unwrap().spec.json_mut()["kafka"]["listeners"][3]["authentication"] =
             json!({"type": "custom", "sasl": true, "listenerConfig": {"sasl.enabled.mechanisms": mechanisms}});
         assert!(case.settle() == "Ready" && case.entries().contains("servers=scram2"));
-        case.access.spec["kafka"]["listener"] = json!("scram1");
+        case.access.spec.json_mut()["kafka"]["listener"] = json!("scram1");
         assert_eq!(case.settle() == "Ready", fits, "{mechanisms}");
     }
 }
@@ -251,7 +258,7 @@ fn a_custom_listener_with_scram_fits_and_is_the_last_choice() {
 fn a_grant_is_the_consent_of_the_cluster_and_not_of_its_users() {
     let mut case = Case::new("shop", "scram-sha-512");
     let grant = |case: &mut Case, tenants: Value| {
-        let spec = &mut case.observed.kafka.as_mut().unwrap().spec;
+        let spec = case.observed.kafka.as_mut().unwrap().spec.json_mut();
         (spec["tenants"], spec["kafka"]["authorization"]) = (tenants, json!({"type": "simple"}));
         spec["entityOperator"] = json!({"topicOperator": {}, "userOperator": {}});
         case.settle()

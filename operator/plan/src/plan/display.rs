@@ -3,9 +3,9 @@
 use core::fmt;
 use std::collections::BTreeSet;
 
+use ottla_crds::{CommonStatus, Part, Status};
 use ottla_model::names;
 use ottla_model::time::text_of;
-use ottla_model::view::Status;
 
 use super::{Action, Plan, Scope, Wait};
 use crate::hibernation::Scaling;
@@ -118,7 +118,7 @@ fn listed<'a, T: fmt::Display + 'a>(changes: impl Iterator<Item = (&'a String, &
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# Conditions")?;
-        for condition in Status::of(&self.status).conditions() {
+        for condition in CommonStatus::decode(&self.status).conditions() {
             let message = condition.message().unwrap_or_default();
             writeln!(f, "#   {}={} {} {message}", condition.kind(), condition.status(), condition.reason())?;
         }

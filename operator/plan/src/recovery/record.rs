@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaNodePool};
+use ottla_crds::Marker;
+use ottla_crds::raw::{Kafka, KafkaNodePool, RawResource};
 use ottla_model::hibernation::HIBERNATE;
 use ottla_model::names::{self, Keys};
 use serde::{Deserialize, Serialize};
@@ -85,9 +85,9 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], spec: &Spec, n
         };
         manifest.metadata.labels.get_or_insert_default().insert(names::CLUSTER.to_owned(), spec.name.clone());
         let roles = [pool.is_controller.then_some("controller"), pool.is_broker.then_some("broker")];
-        manifest.spec["roles"] = roles.into_iter().flatten().collect();
-        manifest.spec["replicas"] = json!(pool.nodes.len());
-        manifest.spec["storage"] = storage(&pool.storage);
+        manifest.spec.json_mut()["roles"] = roles.into_iter().flatten().collect();
+        manifest.spec.json_mut()["replicas"] = json!(pool.nodes.len());
+        manifest.spec.json_mut()["storage"] = storage(&pool.storage);
         let mut claims = render::claim_templates(spec, pool);
         let kept = [crate::adoption::FROM_STRIMZI, detached::POOL_ORDINALS];
         for (key, value) in kept.into_iter().filter_map(|key| pool.templates.claim.annotations.get_key_value(key)) {
@@ -118,17 +118,17 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], spec: &Spec, n
     json!(record).to_string()
 }
 
-fn has_own_kind<K: Marker>(resource: &CustomResource<K>) -> bool {
+fn has_own_kind<K: Marker>(resource: &RawResource<K>) -> bool {
     resource.kind == K::NAME && resource.api_version.split('/').next() == Some(K::KIND.group())
 }
 
 /// Returns a resource without its status, and without the metadata of Kubernetes and of other tools.
-fn manifest<K: Marker>(resource: &CustomResource<K>) -> CustomResource<K> {
+fn manifest<K: Marker>(resource: &RawResource<K>) -> RawResource<K> {
     let only = |keys: &Option<Keys>, is_kept: fn(&str) -> bool| {
         let kept: Keys = keys.clone().into_iter().flatten().filter(|(key, _)| is_kept(key)).collect();
         (!kept.is_empty()).then_some(kept)
     };
-    let mut manifest = CustomResource::new(resource.namespace(), resource.name(), resource.spec.clone());
+    let mut manifest = RawResource::new(resource.namespace(), resource.name(), resource.spec.json().clone());
     manifest.metadata.labels = only(&resource.metadata.labels, |key| !names::is_tracking(key));
     manifest.metadata.annotations = only(&resource.metadata.annotations, |key| {
         (key.starts_with(names::STRIMZI) || key.starts_with(names::OTTLA))

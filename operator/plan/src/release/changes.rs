@@ -105,7 +105,7 @@ pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Finding
         let message = format!("the setting {key} has no effect in release {version}; to upgrade, {remedy}");
         findings.warn(&Subject::Kafka, Reason::Configuration, message);
     }
-    if release.is_image_of_user && pass.kafka.spec["kafka"]["image"].is_null() {
+    if release.is_image_of_user && pass.kafka.spec.cluster().image.is_none() {
         let message = format!(
             "spec.kafka.image was removed, but the default image of release {version} is unknown, so the nodes keep {}; \
              name an image, or {remedy}",

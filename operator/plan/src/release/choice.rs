@@ -2,7 +2,7 @@
 //!
 //! A mistake in an annotation gets a warning and never starts an upgrade.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 use ottla_model::window::{Window, allows_maintenance};

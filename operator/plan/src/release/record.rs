@@ -133,7 +133,7 @@ fn infer(pass: &Pass<'_>, pools: &[Pool]) -> Option<Release> {
         pull_policy: text(&container["imagePullPolicy"]).filter(is_set),
         pull_secrets: pull_secrets.unwrap_or_else(|| settings.image_pull_secrets.clone()),
         architecture: None,
-        is_image_of_user: kafka.spec["kafka"]["image"] == image,
+        is_image_of_user: kafka.spec.cluster().image.as_ref() == Some(&image),
         image,
     })
 }

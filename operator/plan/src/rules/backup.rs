@@ -8,13 +8,15 @@ mod job;
 
 use std::collections::BTreeSet;
 
-use ottla_crds::Kafka;
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::raw::Kafka;
+use ottla_crds::{Condition, Status};
 use ottla_model::names::{self, Keys};
 use ottla_model::time::{text_of, time_of};
-use ottla_model::view::{Claim, Condition, Meta, Pod, Status};
+use ottla_model::view::{self, Claim, Meta, Pod};
 use ottla_model::{ObjectKey, ObjectKind, condition};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 pub use self::annotations::BACKUP_TO;
 use self::annotations::{RESTORE_FROM, Request};
@@ -32,8 +34,6 @@ pub const BACKED_UP: &str = "BackedUp";
 const RESTORED: &str = "Restored";
 /// Marks the claims of a cluster that needs no restore. Unlike the status, they outlive the Kafka resource.
 pub(crate) const RESTORE_ENDED: &str = "ottla.io/restored";
-/// The field of the status that tells a cluster that has served from a new one.
-const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
 /// The time for which a failed Job stays, with its logs.
 const RETRY_MS: i64 = 300_000;
 /// The number of intervals after which a successful backup no longer counts.
@@ -45,7 +45,7 @@ const POLL_MS: i64 = 10_000;
 struct Jobs<'a> {
     pass: Pass<'a>,
     cluster: &'a Cluster,
-    status: Value,
+    status: KafkaStatus,
     steps: Steps,
 }
 
@@ -59,11 +59,11 @@ enum State {
 }
 
 /// Returns whether a cluster with this status may still wait for its restore.
-pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool {
+pub(crate) fn is_restoring(kafka: &Kafka, status: &KafkaStatus, world: &World) -> bool {
     kafka.annotation(RESTORE_FROM).is_some()
-        && status[HAS_SERVED].is_null()
+        && !status.has_been_ready()
         && world.platform.machine().is_none()
-        && !Status::of(status).holds(RESTORED)
+        && !status.holds(RESTORED)
 }
 
 /// Decides whether the cluster waits for its restore.
@@ -92,7 +92,12 @@ pub(crate) fn restored(pass: &Pass<'_>) -> (Keys, Option<String>) {
 }
 
 /// Decides the steps for the Jobs, and adds their conditions to the planned status.
-pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, restore: Restore, status: Value) -> (Value, Steps) {
+pub(crate) fn decide(
+    pass: &Pass<'_>,
+    cluster: &Cluster,
+    restore: Restore,
+    status: KafkaStatus,
+) -> (KafkaStatus, Steps) {
     let mut jobs = Jobs { pass: *pass, cluster, status, steps: Steps::default() };
     jobs.decide(restore);
     (jobs.status, jobs.steps)
@@ -119,8 +124,7 @@ impl Jobs<'_> {
         let policy = job::policy(self.cluster);
         let is_wanted = backup.is_some() || restore.is_some();
         let present = world.get(&policy.key).map(Meta::of);
-        let was_wanted =
-            present.is_some() || [BACKED_UP, RESTORED].iter().any(|kind| Status::of(old).condition(kind).is_some());
+        let was_wanted = present.is_some() || [BACKED_UP, RESTORED].iter().any(|kind| old.condition(kind).is_some());
         if world.platform.machine().is_some() || !(is_wanted || was_wanted) {
             return;
         }
@@ -131,7 +135,7 @@ impl Jobs<'_> {
         }
         let restored = match restore {
             Some(request) if progress == Restore::Running => Some(self.restore(request)),
-            Some(_) => Status::of(old).condition(RESTORED).map(Condition::to_value),
+            Some(_) => old.condition(RESTORED).cloned(),
             None => self.withdraw("restore", RESTORED),
         };
         let backed_up = match backup {
@@ -139,12 +143,12 @@ impl Jobs<'_> {
             Some(Err(why)) => Some(State::Failed(why).condition(BACKED_UP)),
             None => self.withdraw("backup", BACKED_UP),
         };
-        condition::append(&mut self.status, restored.into_iter().chain(backed_up), old, self.pass.now);
+        condition::append(&mut self.status, restored.into_iter().chain(backed_up), old.conditions(), self.pass.now);
     }
 
-    fn back_up(&mut self, request: &Request) -> Value {
-        let last = Status::of(&self.pass.kafka.status).condition(BACKED_UP).filter(|last| last.status() != "Unknown");
-        let succeeded = last.filter(|last| last.is_true()).and_then(Condition::since);
+    fn back_up(&mut self, request: &Request) -> Condition {
+        let last = self.pass.kafka.status.condition(BACKED_UP).filter(|last| last.status() != "Unknown");
+        let succeeded = last.filter(|last| last.is_true()).and_then(condition::since);
         let overdue = succeeded
             .filter(|time| request.every_ms.is_some_and(|every| time.0 + OVERDUE_INTERVALS * every <= self.pass.now.0));
         match (self.advance(request), last, overdue) {
@@ -153,12 +157,12 @@ impl Jobs<'_> {
                 let message = format!("no backup has succeeded since {since}: {why}; delete the Job if it hangs");
                 condition::with_status(BACKED_UP, "False", "Overdue", &message)
             }
-            (State::Pending(_), Some(last), _) => last.to_value(),
+            (State::Pending(_), Some(last), _) => last.clone(),
             (state, ..) => state.condition(BACKED_UP),
         }
     }
 
-    fn restore(&mut self, mut request: Request) -> Value {
+    fn restore(&mut self, mut request: Request) -> Condition {
         request.arguments.push(format!("--own-keys={}", own_keys(self.cluster)));
         let state = self.advance(&request);
         let (is_stalled, reason, message) = match &state {
@@ -169,17 +173,15 @@ impl Jobs<'_> {
             State::Pending(message) => (false, "Restoring", message.as_str()),
             State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message.as_str()),
         };
-        if Status::of(&self.status).condition("Ready").is_some() {
-            let others = Status::of(&self.status).conditions().filter(|one| one.kind() != "Ready");
-            self.status["conditions"] = condition::unready(is_stalled, reason, message)
-                .into_iter()
-                .chain(others.map(Condition::to_value))
-                .collect();
-            self.status["phase"] = json!("Restoring");
+        if self.status.condition("Ready").is_some() {
+            let others = self.status.conditions().iter().filter(|one| one.kind() != "Ready").cloned();
+            let conditions = condition::unready(is_stalled, reason, message).into_iter().chain(others).collect();
+            self.status.conditions = Some(conditions);
+            self.status.phase = Some("Restoring".to_owned());
         }
-        self.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
+        self.status.operator_last_successful_version = None;
         // Registries and KafkaAccess resources wait for the addresses. A single record would spoil the restore.
-        self.status.as_object_mut().map(|fields| fields.remove("listeners"));
+        self.status.listeners = None;
         state.condition(RESTORED)
     }
 
@@ -189,7 +191,7 @@ impl Jobs<'_> {
         let key = wanted.key.clone();
         let running = State::Pending(format!("waiting for {key}"));
         let Some(job) = self.pass.inquiry.object(&key).map(Meta::of) else {
-            if self.status[HAS_SERVED].is_null() {
+            if !self.status.has_been_ready() {
                 return State::Pending("waiting for the cluster".to_owned());
             }
             self.steps.actions.push(Action::Apply(wanted));
@@ -216,9 +218,9 @@ impl Jobs<'_> {
             let message = message.map_or_else(|| format!("{key} has completed"), str::to_owned);
             (State::Completed(message), request.every_ms.map(|every| (created / every + 1) * every))
         } else if failure.is_some() || code.is_some() {
-            let why = message.or(failure.and_then(Condition::message)).unwrap_or_default();
+            let why = message.or(failure.and_then(view::Condition::message)).unwrap_or_default();
             let failed_at =
-                failure.and_then(Condition::since).or(time_of(&exit["finishedAt"])).map_or(created, |at| at.0);
+                failure.and_then(view::Condition::since).or(time_of(&exit["finishedAt"])).map_or(created, |at| at.0);
             (State::Failed(format!("{key} has failed and will be repeated: {why}")), Some(failed_at + RETRY_MS))
         } else if created + RETRY_MS <= self.pass.now.0 && pod.is_none_or(|pod| pod.status().phase() == Some("Pending"))
         {
@@ -237,11 +239,11 @@ impl Jobs<'_> {
     }
 
     /// Deletes a Job that is no longer wanted. Its condition stays meanwhile, because Jobs are not listed.
-    fn withdraw(&mut self, task: &str, kind: &str) -> Option<Value> {
+    fn withdraw(&mut self, task: &str, kind: &str) -> Option<Condition> {
         let key = ObjectKind::Job.named(job::name(self.cluster, task));
         let job = self.pass.inquiry.object(&key).map(Meta::of).filter(|job| self.owns(*job))?;
         self.delete(&key, Some(job));
-        Status::of(&self.pass.kafka.status).condition(kind).map(Condition::to_value)
+        self.pass.kafka.status.condition(kind).cloned()
     }
 
     fn delete(&mut self, key: &ObjectKey, body: Option<Meta<'_>>) {
@@ -255,7 +257,7 @@ impl Jobs<'_> {
 }
 
 impl State {
-    fn condition(&self, kind: &str) -> Value {
+    fn condition(&self, kind: &str) -> Condition {
         let (status, reason, message) = match self {
             State::Pending(message) => ("Unknown", "Pending", message),
             State::Stuck(message) => ("False", "NotStarted", message),

@@ -1,6 +1,6 @@
 //! Checks the rendered objects before anything is applied.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::Object;
 use ottla_model::finding::{Findings, Reason, Subject};
 
@@ -39,6 +39,6 @@ pub(crate) fn judge_configuration(kafka: &Kafka, cluster: &Cluster, findings: &m
     }
     for (pool, node) in cluster.nodes.pools.iter().filter_map(|pool| Some((pool, pool.nodes.first()?))) {
         let text = render::properties_of_node(cluster, pool, node);
-        validate::judge(&text, &kafka.spec["kafka"]["config"], findings);
+        validate::judge(&text, kafka.spec.cluster(), findings);
     }
 }

@@ -102,8 +102,8 @@ fn inspect(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) {
         for problem in problems {
             findings.refuse(&Subject::Kafka, &path(key), format!("is refused by brokers: {problem}"));
         }
-        let listeners = Document::new("listeners", &pass.kafka.spec["kafka"]["listeners"]);
-        let declared = validate::declared_listeners(&listeners.place(), &mut Findings::default());
+        let listeners = Document::new("spec", pass.kafka.spec.json()).place().field("kafka").field("listeners");
+        let declared = validate::declared_listeners(&listeners, &mut Findings::default());
         let declared = Vec::from_iter(declared.into_iter().map(|listener| listener.name));
         let named = zones.listener_zones.keys().chain(&zones.address_listeners).map(|name| name.to_lowercase());
         for name in named.filter(|name| !declared.contains(name)) {

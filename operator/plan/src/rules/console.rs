@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, Resource, ResourceType, Rule, host};
 use ottla_config::broker::authorization::{CLASS, STANDARD};
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::console::{JOURNAL, Publication, Publishing, USER};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::{self, PROVIDERS};
@@ -69,7 +69,7 @@ pub(crate) fn read(kafka: &Kafka, spec: &Spec, settings: &Settings, findings: &m
     }
     let class =
         spec.draft.authorization.as_ref().map(|rules| rules.settings.get(CLASS).map_or(STANDARD, String::as_str));
-    let takes_acls = class == Some(STANDARD) || manages_acls(&kafka.spec["kafka"]["authorization"]);
+    let takes_acls = class == Some(STANDARD) || manages_acls(kafka.spec.cluster());
     // The first ACL on all topics would close them to everybody else. A placeholder may stand for `true`.
     let is_open = spec
         .draft

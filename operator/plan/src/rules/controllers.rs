@@ -1,5 +1,7 @@
 //! Tells the controllers of topics and users about the state of their cluster.
 
+use ottla_crds::Part;
+use ottla_crds::kafka::KafkaStatus;
 use ottla_pki::Role;
 use serde_json::Value;
 
@@ -25,6 +27,7 @@ pub(crate) fn decide(
 /// Returns whether topics and users must wait, because the brokers hibernate or are being restored. `status` is the
 /// planned one.
 pub(crate) fn are_dormant(pass: &Pass<'_>, status: &Value) -> bool {
+    let status = &KafkaStatus::decode(status);
     hibernation::is_dormant(pass.kafka.name(), status, pass.world)
         || backup::is_restoring(pass.kafka, status, pass.world)
 }

@@ -9,11 +9,12 @@ mod check;
 
 use std::collections::BTreeMap;
 
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::{Condition, Status};
 use ottla_model::finding::Findings;
-use ottla_model::view::{Condition, Pod, Status};
+use ottla_model::view::Pod;
 use ottla_model::{condition, names};
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 
 use self::check::Covered;
 use crate::model::{Nodes, Spec};
@@ -66,12 +67,13 @@ pub(crate) struct Obstacle {
 
 impl Evictions {
     /// Returns the condition that says why drains wait. A cluster that has never been ready gets none.
-    pub(crate) fn condition(&self, old: &Value, now: Timestamp) -> Option<Value> {
+    pub(crate) fn condition(&self, old: &KafkaStatus, now: Timestamp) -> Option<Condition> {
         let Evictions::Closed(Obstacle { reason, message, .. }) = self else { return None };
-        let is_recent = Status::of(old).since(BLOCKED).is_some_and(|since| now.0 < since.0 + MESSAGE_MS_MIN);
-        let last = Status::of(old).condition(BLOCKED).filter(|last| is_recent && last.reason() == *reason);
+        let last = old.condition(BLOCKED);
+        let is_recent = last.and_then(condition::since).is_some_and(|since| now.0 < since.0 + MESSAGE_MS_MIN);
+        let last = last.filter(|last| is_recent && last.reason() == *reason);
         let message = last.and_then(Condition::message).unwrap_or(message);
-        Status::of(old).has_been_ready().then(|| condition::holding(BLOCKED, reason, message))
+        old.has_been_ready().then(|| condition::holding(BLOCKED, reason, message))
     }
 }
 

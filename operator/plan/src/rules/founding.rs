@@ -14,9 +14,9 @@
 
 use std::collections::BTreeSet;
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::{Claim, ConfigMap, Meta, Pod, Status};
+use ottla_model::view::{Claim, ConfigMap, Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
@@ -197,7 +197,7 @@ fn decide_without_disks(
     let (with_log, without): (Vec<_>, Vec<_>) = pods.iter().partition(|(_, pod)| has_log(*pod));
     let holders: BTreeSet<&str> = with_log.iter().map(|(_, pod)| pod.uid()).collect();
     let count = pods.len();
-    let has_been_ready = Status::of(&kafka.status).has_been_ready();
+    let has_been_ready = kafka.status.has_been_ready();
     // Nodes that replace a pool have not lost the log: they have yet to fetch it.
     let is_minority = departing.is_empty() && !holders.is_empty() && holders.len() * 2 <= count;
     if has_been_ready && is_minority && !without.is_empty() {
@@ -306,7 +306,7 @@ fn controllers_of<'a>(config: ConfigMap<'_>, world: &'a World) -> Vec<(&'a str, 
 fn is_older_than_record(kafka: &Kafka, config: Option<ConfigMap<'_>>, claims: &[Claim<'_>]) -> bool {
     match config {
         None => claims.iter().any(|claim| claim.annotation(names::FOUNDED) != Some("false")),
-        Some(config) => config.entry(names::QUORUM_KEY).is_none() && Status::of(&kafka.status).has_been_ready(),
+        Some(config) => config.entry(names::QUORUM_KEY).is_none() && kafka.status.has_been_ready(),
     }
 }
 

@@ -3,7 +3,7 @@
 //! Clusters that Ottla creates have the newest version, which their status shows as a bare release. An adopted cluster
 //! keeps its own, and a user can change that of any cluster, so the brokers are asked.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
@@ -13,9 +13,6 @@ use crate::adoption;
 use crate::rules::Pass;
 use crate::validate::METADATA_VERSION;
 use crate::world::World;
-
-/// The field of the status.
-pub(crate) const FIELD: &str = "kafkaMetadataVersion";
 
 /// The full name of the version that [`METADATA_VERSION`] stands for.
 const NEWEST: &str = "4.4-IV2";
@@ -39,8 +36,8 @@ pub(crate) fn decide<'a>(pass: &Pass<'a>, is_idle: bool, findings: &mut Findings
     if !has_own_version(kafka, inquiry.world) && reported.is_none_or(|version| version == NEWEST) {
         return Some(METADATA_VERSION);
     }
-    let found = reported.or(kafka.status[FIELD].as_str())?;
-    if let Some(wanted) = kafka.spec["kafka"]["metadataVersion"].as_str()
+    let found = reported.or(kafka.status.kafka_metadata_version.as_deref())?;
+    if let Some(wanted) = &kafka.spec.cluster().metadata_version
         && !covers(wanted, found)
     {
         let message = format!(
@@ -57,7 +54,7 @@ pub(crate) fn decide<'a>(pass: &Pass<'a>, is_idle: bool, findings: &mut Findings
 fn has_own_version(kafka: &Kafka, world: &World) -> bool {
     let mut claims = world.claims();
     claims.any(|(_, claim)| claim.label(names::CLUSTER) == Some(kafka.name()) && adoption::is_from_strimzi(claim))
-        || kafka.status[FIELD].as_str().is_some_and(|shown| shown != METADATA_VERSION)
+        || kafka.status.kafka_metadata_version.as_deref().is_some_and(|shown| shown != METADATA_VERSION)
 }
 
 /// Returns whether `name` is `version` or its release.

@@ -3,7 +3,7 @@
 //! A new pod is ready within seconds, but DNS caches keep its old address for up to 30 s, and load balancers take as long
 //! to accept it. Stopping another node meanwhile would move leaders to a broker that followers and clients cannot find.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_vocabulary::Timestamp;
 

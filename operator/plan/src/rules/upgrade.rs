@@ -8,10 +8,11 @@ pub(crate) mod origin;
 
 use std::collections::BTreeSet;
 
+use ottla_crds::Condition;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Pod, StatefulSet};
 use ottla_model::{Object, ObjectKind, condition, names};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::model::{Cluster, Node};
 use crate::parts;
@@ -32,7 +33,7 @@ pub(crate) struct Upgrading {
     /// The last version that all nodes ran. Local processes have none.
     pub(crate) completed: Option<String>,
     /// The condition [`PENDING`].
-    pub(crate) condition: Option<Value>,
+    pub(crate) condition: Option<Condition>,
     /// The pods that must not be restarted for their template now.
     pub(crate) deferred: BTreeSet<String>,
 }
@@ -201,7 +202,7 @@ fn way_back(pass: &Pass<'_>, record: &Record) -> String {
 }
 
 /// Returns the condition for an upgrade that has not begun.
-fn available(pass: &Pass<'_>, cluster: &Cluster) -> Option<Value> {
+fn available(pass: &Pass<'_>, cluster: &Cluster) -> Option<Condition> {
     let (current, own) = (&cluster.release.wanted, Release::of_operator(pass.settings));
     let (reason, next, how) = match cluster.release.requested.as_ref().filter(|next| *next != current) {
         Some(next) => {

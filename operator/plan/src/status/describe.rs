@@ -1,60 +1,59 @@
 //! The fields of a status that describe a cluster or a pool: listeners, ids and versions.
 
+use ottla_crds::kafka::{KafkaStatus, ListenerAddress, ListenerStatus, Listeners};
+use ottla_crds::node_pool::{KafkaNodePoolStatus, Role};
+use ottla_crds::shared::Reference;
 use ottla_model::names;
 use ottla_pki::Certificate;
-use serde_json::{Map, Value, json};
 
 use super::Report;
 use crate::model::{Cluster, Listener, Pool};
-use crate::rules::{addresses, metadata_version};
+use crate::rules::addresses;
 use crate::validate::KAFKA_VERSION;
 
-pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Value>) {
+pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut KafkaStatus) {
+    let spec = report.kafka.spec.cluster();
     let listener = |listener: &Listener| {
         let texts: Vec<String> = listener.bootstrap.iter().map(addresses::text).collect();
-        let addresses = listener.bootstrap.iter().map(|address| json!({"host": address.host, "port": address.port}));
-        let mut shown = json!({
-            "name": listener.name,
-            "addresses": addresses.collect::<Vec<_>>(),
-            "bootstrapServers": texts.join(","),
-        });
-        // Scripts written for the object form of `listeners` select a listener by this field.
-        if report.kafka.spec["kafka"]["listeners"].is_object() {
-            shown["type"] = json!(listener.name);
+        let addresses = listener
+            .bootstrap
+            .iter()
+            .map(|address| ListenerAddress { host: Some(address.host.clone()), port: Some(address.port.into()) });
+        ListenerStatus {
+            name: Some(listener.name.clone()),
+            // Scripts written for the object form of `listeners` select a listener by this field.
+            type_: matches!(spec.listeners, Some(Listeners::ByKind(_))).then(|| listener.name.clone()),
+            addresses: Some(addresses.collect()),
+            bootstrap_servers: Some(texts.join(",")),
+            certificates: listener.has_tls.then(|| certificates(cluster, listener)),
         }
-        if listener.has_tls {
-            shown["certificates"] = json!(certificates(cluster, listener));
-        }
-        shown
     };
-    status.insert("listeners".to_owned(), cluster.listeners.open.iter().map(listener).collect());
-    status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
-    status.insert("kafkaVersion".to_owned(), json!(KAFKA_VERSION));
+    status.listeners = Some(cluster.listeners.open.iter().map(listener).collect());
+    status.cluster_id = Some(cluster.cluster_id.to_string());
+    status.kafka_version = Some(KAFKA_VERSION.to_owned());
     if let Some(version) = report.upgrading.and_then(|upgrading| upgrading.completed.as_ref()) {
-        status.insert("release".to_owned(), json!(version));
+        status.release = Some(version.clone());
     }
     if let Some(version) = report.metadata_version {
-        status.insert(metadata_version::FIELD.to_owned(), json!(version));
+        status.kafka_metadata_version = Some(version.to_owned());
     }
-    let is_virtual = report.kafka.spec["kafka"]["replicas"].is_number()
-        && cluster.nodes.pools.len() == 1
-        && cluster.nodes.pools[0].name == names::VIRTUAL_POOL;
-    let pools: Vec<Value> = cluster.nodes.pools.iter().map(|pool| json!({"name": pool.name})).collect();
-    match is_virtual {
-        true => drop(status.remove("kafkaNodePools")),
-        false => drop(status.insert("kafkaNodePools".to_owned(), Value::Array(pools))),
-    }
-    let ids: Vec<i32> = report.joined.iter().map(|node| node.0).collect();
-    status.insert("registeredNodeIds".to_owned(), json!(ids));
+    let is_virtual =
+        spec.replicas.is_some() && cluster.nodes.pools.len() == 1 && cluster.nodes.pools[0].name == names::VIRTUAL_POOL;
+    let pools = cluster.nodes.pools.iter().map(|pool| Reference { name: Some(pool.name.clone()) });
+    status.kafka_node_pools = (!is_virtual).then(|| pools.collect());
+    status.registered_node_ids = Some(report.joined.iter().map(|node| i64::from(node.0)).collect());
 }
 
 /// Updates the certificates of the listeners in a status, and nothing else. KafkaAccess resources take them from there.
-pub(crate) fn update_certificates(status: &mut Value, cluster: &Cluster) {
-    for shown in status.get_mut("listeners").and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(listener) =
-            cluster.listeners.open.iter().find(|listener| listener.has_tls && shown["name"] == listener.name)
+pub(crate) fn update_certificates(status: &mut KafkaStatus, cluster: &Cluster) {
+    for shown in status.listeners.iter_mut().flatten() {
+        if let Some(listener) = cluster
+            .listeners
+            .open
+            .iter()
+            .find(|listener| listener.has_tls && shown.name.as_ref() == Some(&listener.name))
         {
-            shown["certificates"] = json!(certificates(cluster, listener));
+            shown.certificates = Some(certificates(cluster, listener));
         }
     }
 }
@@ -67,14 +66,12 @@ fn certificates(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     }
 }
 
-pub(super) fn describe_pool(cluster: &Cluster, pool: &Pool, status: &mut Map<String, Value>) {
-    let ids: Vec<i32> = pool.nodes.iter().map(|node| node.id.0).collect();
-    let roles = [("controller", pool.is_controller), ("broker", pool.is_broker)];
-    let roles: Vec<&str> = roles.into_iter().filter_map(|(role, has)| has.then_some(role)).collect();
-    status.insert("nodeIds".to_owned(), json!(ids));
-    status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
-    status.insert("roles".to_owned(), json!(roles));
-    status.insert("replicas".to_owned(), json!(pool.nodes.len()));
+pub(super) fn describe_pool(cluster: &Cluster, pool: &Pool, status: &mut KafkaNodePoolStatus) {
+    let roles = [pool.is_controller.then_some(Role::Controller), pool.is_broker.then_some(Role::Broker)];
+    status.node_ids = Some(pool.nodes.iter().map(|node| i64::from(node.id.0)).collect());
+    status.cluster_id = Some(cluster.cluster_id.to_string());
+    status.roles = Some(roles.into_iter().flatten().collect());
+    status.replicas = i64::try_from(pool.nodes.len()).ok();
     let selector = names::selector_text(&names::pool_selector(&cluster.name, &pool.name));
-    status.insert("labelSelector".to_owned(), json!(selector));
+    status.label_selector = Some(selector);
 }

@@ -4,6 +4,8 @@
 //! Brokers that a scale-down has cordoned are still emptied. No node is removed, because the refused spec may want it
 //! back.
 
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::{Part, Status};
 use ottla_model::finding::{Findings, Reason};
 
 use super::is_deployed;
@@ -48,7 +50,9 @@ impl Healing {
     /// Adds the facts for the balancer, and the replacement of a lost volume.
     pub(super) fn add_to(self, plan: &mut Plan, pass: &Pass<'_>) {
         plan.append(self.replacing.unless_restarting(&plan.actions));
-        let (status, upkeep) = status::with_upkeep(pass, plan.status.take(), self.upkeep, &plan.waits);
-        (plan.status, plan.upkeep, plan.balancing) = (status, Some(upkeep), self.balancing);
+        let (status, upkeep) = status::with_upkeep(pass, KafkaStatus::decode(&plan.status), self.upkeep, &plan.waits);
+        plan.status = status.encode_over(&plan.status);
+        plan.upkeep = Some(upkeep);
+        plan.balancing = self.balancing;
     }
 }

@@ -1,5 +1,7 @@
 //! Renews the certificates of a refused or hibernating cluster by its [last accepted](crate::accepted) spec.
 
+use ottla_crds::Status;
+use ottla_crds::kafka::{Authority, KafkaStatus};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::time::text_of;
 use ottla_model::{ObjectKind, names};
@@ -29,10 +31,14 @@ pub(crate) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Option<Renewal
     let Pass { kafka, inquiry, .. } = *pass;
     is_deployed(pass).then_some(())?;
     let (accepted, mut spec, mut found) = accepted::revalidate(pass)?;
-    for (authority, field) in [(&mut spec.cluster_ca, "clusterCa"), (&mut spec.clients_ca, "clientsCa")] {
+    let type_of = |section: &Option<Authority>| section.as_ref()?.type_;
+    for (authority, present, before) in [
+        (&mut spec.cluster_ca, &kafka.spec.cluster_ca, &accepted.spec.cluster_ca),
+        (&mut spec.clients_ca, &kafka.spec.clients_ca, &accepted.spec.clients_ca),
+    ] {
         // The user may have stored a CA of their own already, which must not be overwritten.
-        authority.is_kept &= kafka.spec[field]["generateCertificateAuthority"] != false;
-        if authority.cert_manager.is_some() && kafka.spec[field]["type"] != accepted.spec[field]["type"] {
+        authority.is_kept &= present.as_ref().and_then(|present| present.generate_certificate_authority) != Some(false);
+        if authority.cert_manager.is_some() && type_of(present) != type_of(before) {
             return None;
         }
     }
@@ -69,7 +75,7 @@ impl Renewal {
         plan.append(Steps { again_at, ..Steps::of(writes) });
         plan.append(loading);
         plan.issued = certificates.issued;
-        status::update_certificates(&mut plan.status, &cluster);
+        KafkaStatus::edit(&mut plan.status, |planned| status::update_certificates(planned, &cluster));
         plan.console = console::republish(&cluster, pass.inquiry);
     }
 }

@@ -6,7 +6,9 @@ use std::ops::RangeInclusive;
 
 use ottla_config::broker::policy::OPA;
 use ottla_config::{catalogue, key};
-use ottla_crds::{Kafka, Kind, Path};
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::Kafka;
+use ottla_crds::{Kind, Path};
 use ottla_model::document::{Document, Place, plain_text};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::tenancy::TENANTS;
@@ -43,7 +45,7 @@ pub(crate) fn inspect(kafka: &Kafka, spec: &Place<'_>, settings: &Settings, find
 
 /// Reads the grants. The result is usable only if nothing was refused.
 pub(super) fn read(kafka: &Kafka, findings: &mut Findings) -> Vec<Grant> {
-    let field = Document::new("spec", &kafka.spec).place().field("tenants");
+    let field = Document::new("spec", kafka.spec.json()).place().field("tenants");
     let Some(text) = kafka.annotation(TENANTS) else { return read_list(kafka, &field, findings) };
     let why = match ottla_yaml::java_configuration(text) {
         _ if field.is_present() => "cannot be combined with spec.tenants: remove one of them".to_owned(),
@@ -143,28 +145,31 @@ fn check_cluster(kafka: &Kafka, path: &Path, findings: &mut Findings) {
             findings.refuse(&Subject::Kafka, path, format!("needs {what}"));
         }
     };
-    let authorization = &kafka.spec["kafka"]["authorization"];
+    let cluster = kafka.spec.cluster();
+    let authorization = cluster.authorization.as_ref();
     need(
-        manages_acls(authorization) && authorization["authorizerClass"] != OPA,
+        manages_acls(cluster) && authorization.and_then(|section| section.authorizer_class.as_deref()) != Some(OPA),
         "brokers that enforce ACLs: add `authorization: {type: simple}` to spec.kafka",
     );
     // A placeholder may stand for `true`.
-    let open = plain_text(&kafka.spec["kafka"]["config"][ALLOW_EVERYONE]);
+    let open = cluster.config.as_ref().and_then(|config| plain_text(config.get(ALLOW_EVERYONE)?));
     need(
         open.is_none_or(|text| names::is_false(Some(text.trim()))),
         &format!("brokers that deny by default: remove {ALLOW_EVERYONE} from spec.kafka.config"),
     );
-    let mut super_users = authorization["superUsers"].as_array().into_iter().flatten();
+    let mut super_users = authorization.and_then(|section| section.super_users.as_ref()).into_iter().flatten();
     need(
         super_users.all(|user| user != "ANONYMOUS" && user != "User:ANONYMOUS"),
         "super users that log in: remove ANONYMOUS from spec.kafka.authorization.superUsers",
     );
     // The passes for the cluster's own namespace clean up after a withdrawn grant.
-    for controller in ["topicOperator", "userOperator"] {
-        let section = &kafka.spec["entityOperator"][controller];
+    let own = kafka.namespace();
+    let has_topic_operator = kafka.spec.entity_operator.as_ref().is_some_and(|both| both.topic_operator.is_some());
+    for entities in [Entities::Topics, Entities::Users] {
+        let is_standalone = matches!(entities, Entities::Topics) && !has_topic_operator;
         need(
-            section.is_object() && section["watchedNamespace"].as_str().is_none_or(|one| one == kafka.namespace()),
-            &format!("spec.entityOperator.{controller}, without another watchedNamespace"),
+            !is_standalone && kafka.spec.watched_namespace(entities, own) == Some(own),
+            &format!("spec.entityOperator.{}, without another watchedNamespace", entities.section()),
         );
     }
 }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use ottla_crds::Condition;
 use ottla_model::condition;
-use serde_json::Value;
 
 use super::{TopicCommand, path_of};
 use crate::settings::ALTERABLE_SETTINGS;
 
 /// Drops the changes of all other settings. Returns a warning if the resource asks for one of them.
-pub(super) fn restrict(commands: &mut Vec<TopicCommand>, alterable: &BTreeSet<String>) -> Option<Value> {
+pub(super) fn restrict(commands: &mut Vec<TopicCommand>, alterable: &BTreeSet<String>) -> Option<Condition> {
     let mut held = Vec::new();
     commands.retain_mut(|command| {
         let TopicCommand::Configure { set, remove } = command else { return true };

@@ -6,15 +6,14 @@
 use std::collections::BTreeMap;
 
 use ottla_balance::{Mode, Obstacle, Partition, Problem, Progress, ReplicaState, Request, Signals, Step, World};
-use ottla_crds::KafkaTopic;
+use ottla_crds::Status;
+use ottla_crds::raw::KafkaTopic;
+use ottla_crds::topic::{KafkaTopicStatus, ReplicasChange, ReplicasChangeState};
 use ottla_model::tenancy::tenant_of;
 use ottla_vocabulary::{Timestamp, TopicName};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::ObservedTopic;
-
-/// The field of the status.
-const FIELD: &str = "replicasChange";
 
 /// The state of one topic's change.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,39 +70,42 @@ pub fn decide(
 
 /// Writes the state of a change into a status from [`plan_topic`](super::plan_topic).
 pub fn report(status: &mut Value, target: i16, change: &Change) {
-    status[FIELD] = match change {
-        Change::Pending(why) | Change::Impossible(why) => {
-            json!({"targetReplicas": target, "state": "pending", "message": why})
-        }
-        Change::Ongoing => {
-            let session = format!("{}-{target}", status["topicId"].as_str().unwrap_or_default());
-            json!({"targetReplicas": target, "state": "ongoing", "sessionId": session})
-        }
-        Change::Done => return remove(status),
-    };
+    KafkaTopicStatus::edit(status, |status| {
+        status.replicas_change = match change {
+            Change::Pending(why) | Change::Impossible(why) => {
+                Some(ReplicasChange { message: Some(why.clone()), ..pending(target) })
+            }
+            Change::Ongoing => Some(ReplicasChange {
+                state: Some(ReplicasChangeState::Ongoing),
+                session_id: Some(format!("{}-{target}", status.topic_id.as_deref().unwrap_or_default())),
+                ..pending(target)
+            }),
+            Change::Done => None,
+        };
+    });
 }
 
 /// Returns the replication factor that a topic may not have reached. A replica that is being added is listed like any
 /// other, so a reported change stays open until [`decide`] has seen its end.
 pub(super) fn target(resource: &KafkaTopic, observed: &ObservedTopic) -> Option<i16> {
-    let factor = i16::try_from(resource.spec["replicas"].as_i64()?).ok()?;
+    let factor = i16::try_from(resource.spec.replicas?).ok()?;
     let differs = observed.replication_factors.iter().any(|present| *present != factor);
-    (differs || resource.status[FIELD].is_object()).then_some(factor)
+    (differs || resource.status.replicas_change.is_some()).then_some(factor)
 }
 
-/// Reports a new target as pending, and removes the report if there is no target.
-pub(super) fn announce(mut status: Value, target: Option<i16>) -> Value {
-    match target {
-        Some(target) if status[FIELD]["targetReplicas"] == target => {}
-        Some(target) => status[FIELD] = json!({"targetReplicas": target, "state": "pending"}),
-        None => remove(&mut status),
+/// Returns the last report on a target. A new target is pending.
+pub(super) fn announce(resource: &KafkaTopic, target: i16) -> ReplicasChange {
+    match &resource.status.replicas_change {
+        Some(change) if change.target_replicas == Some(i64::from(target)) => change.clone(),
+        _ => pending(target),
     }
-    status
 }
 
-fn remove(status: &mut Value) {
-    if let Some(fields) = status.as_object_mut() {
-        fields.remove(FIELD);
+fn pending(target: i16) -> ReplicasChange {
+    ReplicasChange {
+        target_replicas: Some(i64::from(target)),
+        state: Some(ReplicasChangeState::Pending),
+        ..ReplicasChange::default()
     }
 }
 

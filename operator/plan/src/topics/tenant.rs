@@ -4,14 +4,15 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
+use ottla_model::condition::with_conditions;
 use ottla_model::finding::Reason;
 use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_vocabulary::Timestamp;
 
 use super::{
     Control, ObservedTopic, TopicPlan, keep_restored, name_field, not_ready, path_of, plan_limited_topic, settings,
-    status, topic_name,
+    topic_name,
 };
 use crate::model::TopicController;
 use crate::tenancy::{Grant, Tenants, why_ungranted};
@@ -79,7 +80,7 @@ pub(super) fn refuse(
     message: &str,
     now: Timestamp,
 ) -> TopicPlan {
-    let status = Some(status(resource, not_ready(&[], reason, message), None, now));
+    let status = Some(with_conditions(resource, not_ready(&[], reason, message), now));
     // A resource that fails to adopt a topic must not take it along when it is deleted.
     let control = if matches!(plan.control, Control::Take(_)) { Control::Keep } else { plan.control };
     TopicPlan { topic: plan.topic.clone(), control, status, ..TopicPlan::default() }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
 use ottla_model::finding::Reason;
 use ottla_vocabulary::Timestamp;
 

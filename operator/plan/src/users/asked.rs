@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, Resource, ResourceType, Rule, host};
-use ottla_crds::{KafkaUser, Path};
+use ottla_crds::Path;
+use ottla_crds::raw::KafkaUser;
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::tenancy::login_of;
@@ -60,7 +61,7 @@ pub(super) struct Asked {
 
 /// Reads a resource that has passed its schema check. The result is usable only if nothing was refused.
 pub(super) fn read(resource: &KafkaUser, controller: &UserController, findings: &mut Findings) -> Asked {
-    let document = Document::new("spec", &resource.spec);
+    let document = Document::new("spec", resource.spec.json());
     let spec = document.place();
     let authentication = authentication(resource, &spec.field("authentication").enter(), controller, findings);
     let username = match authentication {

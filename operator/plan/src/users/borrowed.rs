@@ -4,7 +4,8 @@
 //! Unlike Strimzi, the operator does not take the Secret over: it may hold the only copy of something else, and would be
 //! deleted with the KafkaUser. The operator adds `sasl.jaas.config`, and leaves all other entries to their author.
 
-use ottla_crds::{KafkaUser, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaUser;
 use ottla_model::view::Meta;
 use ottla_model::{Object, names};
 use serde_json::{Value, json};

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
-use ottla_crds::{KafkaUser, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaUser;
 use ottla_model::tenancy::{home_of, tenant_of};
 use ottla_model::{Object, ObjectKind, names, window};
 use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secret, Term};

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use ottla_authorization::{Operation, Permission, ResourceType, Rule};
-use ottla_crds::{KafkaUser, Path};
+use ottla_crds::raw::KafkaUser;
+use ottla_crds::{Path, Status};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_model::tenancy::{login_of, tenant_of};
-use ottla_model::view::Status;
 use ottla_vocabulary::Timestamp;
 
 use super::asked::{Asked, Authentication, is_host};
@@ -63,8 +63,7 @@ pub fn reserve(
 
 /// Refuses a tenant's user with too many rules. This comes before they are read, because other tenants wait meanwhile.
 pub(super) fn check_size(resource: &KafkaUser, findings: &mut Findings) {
-    let entries = resource.spec["authorization"]["acls"].as_array().into_iter().flatten();
-    let count: usize = entries.map(|entry| entry["operations"].as_array().map_or(0, Vec::len).max(1)).sum();
+    let count: usize = resource.spec.acls().iter().map(|entry| entry.operations().len().max(1)).sum();
     if RULES_MAX < count && tenant_of(resource).is_some() {
         let why = format!("must have at most {RULES_MAX} operations (got {count}): use patternType: prefix");
         refuse(&field(&["spec", "authorization", "acls"]), &why, findings);
@@ -162,8 +161,8 @@ fn why_excessive(grant: &Grant, rule: &Rule) -> Option<(&'static [&'static str],
 /// Reports a part of a spec that the user does not get. If that very spec was ready, the grant has shrunk, and a refusal
 /// would also stop the renewal of the user's credentials.
 fn report_excess(resource: &KafkaUser, path: &Path, why: &str, findings: &mut Findings) {
-    let was_accepted = resource.status["observedGeneration"].as_i64() == resource.metadata.generation
-        && Status::of(&resource.status).condition("Ready").is_some();
+    let was_accepted = resource.status.observed_generation == resource.metadata.generation
+        && resource.status.condition("Ready").is_some();
     add(path, why, if was_accepted { &mut findings.warnings } else { &mut findings.refusals });
 }
 

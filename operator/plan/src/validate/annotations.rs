@@ -1,6 +1,6 @@
 //! Warns about annotations that Strimzi acts on and this operator does not.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 

@@ -1,6 +1,6 @@
 //! Certificate authorities, and the windows in which their certificates are renewed.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;

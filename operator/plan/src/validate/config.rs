@@ -10,9 +10,9 @@ use ottla_config::broker::shared_quotas;
 use ottla_config::key::Support;
 use ottla_config::providers::Providers;
 use ottla_config::{ConfigError, Properties, catalogue, layers};
+use ottla_crds::kafka::ClusterSpec;
 use ottla_model::document::{Place, setting_text};
 use ottla_model::finding::{Findings, Reason, Subject};
-use serde_json::Value;
 
 use crate::model::Listener;
 use crate::outdated;
@@ -186,13 +186,13 @@ pub(super) fn move_to_listeners(
 
 /// Loads a node's whole configuration as a broker would. Reports all errors, and the warnings about keys that the user
 /// set.
-pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
+pub(crate) fn judge(text: &str, given: &ClusterSpec, findings: &mut Findings) {
     // The user's TLS settings were moved to the listeners.
     let as_given = |key: &str| match layers::listener_key(key) {
         Some((_, base)) if TLS.contains(&base) => base.to_owned(),
         _ => key.to_owned(),
     };
-    let is_given = |key: &str| given.get(as_given(key)).is_some_and(|value| !value.is_null());
+    let is_given = |key: &str| given.setting(&as_given(key)).is_some();
     let path = |key: &str| super::field(&["spec", "kafka", "config"]).field(&as_given(key));
     let mut parsed = Properties::parse(text).expect("the operator escapes what it writes");
     for key in take_placeholders(&mut parsed) {

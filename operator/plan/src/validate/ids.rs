@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Claim, ConfigMap, Meta, StatefulSet};
 use ottla_model::{ObjectKind, names};
@@ -84,7 +84,7 @@ impl Ids {
 
     /// Takes the nodes of a stopped pool from the status that Strimzi has left, if all of them have Strimzi's claims.
     pub(super) fn recall(&mut self, cluster: &str, pool: &KafkaNodePool) {
-        let ids = pool.status["nodeIds"].as_array().into_iter().flatten().filter_map(whole);
+        let ids = pool.status.node_ids.iter().flatten().filter_map(|id| i32::try_from(*id).ok()).filter(|id| 0 <= *id);
         let pods: BTreeSet<String> = ids.map(|id| names::pod(cluster, pool.name(), id)).collect();
         if pods.is_subset(&self.spare) {
             self.listed.extend(pods);
@@ -172,8 +172,8 @@ fn whole(value: &Value) -> Option<i32> {
 }
 
 /// Refuses to adopt Strimzi's claims if a new pool would leave out the data of a node. Claims alone do not tell a gap
-/// from a lost claim, or a node from a removed one. `status` is that of the KafkaNodePool, where Strimzi lists its nodes.
-pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: &World, findings: &mut Findings) {
+/// from a lost claim, or a node from a removed one. `listed` has the ids that Strimzi left in the status of the pool.
+pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, listed: &[i64], world: &World, findings: &mut Findings) {
     let config = world.pool_config(kafka.name(), &pool.name);
     let is_running = !world.pod_sets(kafka.name()).is_empty();
     if kafka.annotation(names::ADOPT_CLAIMS).is_none() || config.is_some() || is_running {
@@ -190,9 +190,7 @@ pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: 
     let is_adopted = |node: &&Node| node.id.0 == node.ordinal && claims.contains_key(&node.ordinal);
     let adopted: BTreeSet<i32> = pool.nodes.iter().filter(is_adopted).map(|node| node.ordinal).collect();
     // An unused claim alone is no mistake: Strimzi keeps the claims of the nodes that it has removed.
-    let is_needed = |id: i32| {
-        adopted.len() < pool.nodes.len() || status["nodeIds"].as_array().is_some_and(|ids| ids.contains(&id.into()))
-    };
+    let is_needed = |id: i32| adopted.len() < pool.nodes.len() || listed.contains(&id.into());
     if let Some((id, claim)) = claims.iter().find(|(id, _)| !adopted.contains(*id) && is_needed(**id)) {
         let message = format!(
             "annotation {}: pool {} would start without node {id} and its claim {claim}; its spec.replicas and \

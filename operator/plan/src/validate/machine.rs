@@ -1,6 +1,7 @@
 //! Warns about Kubernetes-only fields when nodes run as local processes. One warning per resource lists them all.
 
-use ottla_crds::{Kafka, KafkaNodePool, Path};
+use ottla_crds::Path;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
 use serde_json::Value;
 
@@ -13,7 +14,7 @@ const OF_STORAGE: [&str; 6] = ["size", "sizeLimit", "class", "selector", "overri
 
 /// Warns about fields that have no effect.
 pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findings) {
-    let part = &kafka.spec["kafka"];
+    let part = &kafka.spec.json()["kafka"];
     let path = super::field(&["spec", "kafka"]);
     let mut paths = of_nodes(part, &path);
     for (place, listener) in part["listeners"].as_array().into_iter().flatten().enumerate() {
@@ -29,7 +30,7 @@ pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findi
     }
     report_paths(&Subject::Kafka, &paths, findings);
     for pool in pools {
-        let paths = of_nodes(&pool.spec, &super::field(&["spec"]));
+        let paths = of_nodes(pool.spec.json(), &super::field(&["spec"]));
         report_paths(&Subject::Pool(pool.name().to_owned()), &paths, findings);
     }
 }

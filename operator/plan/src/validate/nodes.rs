@@ -4,7 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::node_pool::Role;
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
@@ -37,7 +38,7 @@ pub(crate) fn pools_of<'a>(kafka: &Kafka, pools: &'a [KafkaNodePool]) -> Vec<&'a
 pub(super) fn broker_count(part: &Place<'_>, pools: &[&KafkaNodePool]) -> usize {
     let count = match pools {
         [] => part.field("replicas").peek().and_then(Value::as_i64).unwrap_or(0),
-        pools => total(pools.iter().copied().filter(|pool| has_role(pool, "broker"))),
+        pools => total(pools.iter().copied().filter(|pool| has_role(pool, Role::Broker))),
     };
     usize::try_from(count).unwrap_or(0)
 }
@@ -136,7 +137,7 @@ pub(super) fn read(
     let mut ids = Ids::of_cluster(kafka, world);
     if pools.is_empty() {
         let pool = read_virtual(kafka, part, &mut ids, world, settings, findings);
-        ids::check_adoption(kafka, &pool, &Value::Null, world, findings);
+        ids::check_adoption(kafka, &pool, &[], world, findings);
         return vec![pool];
     }
     let read = pools.iter().map(|pool| read_pool(kafka, pool, part, &mut ids, world, settings, findings)).collect();
@@ -199,7 +200,7 @@ fn read_pool(
 ) -> Pool {
     let name = resource.name();
     let subject = Subject::Pool(name.to_owned());
-    let document = Document::new("spec", &resource.spec);
+    let document = Document::new("spec", resource.spec.json());
     let spec = document.place();
     let roles: Vec<&str> = spec.field("roles").elements().iter().filter_map(Place::text).collect();
     if roles.is_empty() {
@@ -239,7 +240,7 @@ fn read_pool(
         ),
     };
     complete(&mut pool, kafka.name(), world);
-    ids::check_adoption(kafka, &pool, &resource.status, world, findings);
+    ids::check_adoption(kafka, &pool, resource.status.node_ids.as_deref().unwrap_or_default(), world, findings);
     ids::warn_of_removal(resource, &pool, findings);
     keep_roles(&mut pool, kafka.name(), &subject, world, findings);
     storage::warn_of_others(&pool, &spec.field("storage"), &subject, world, findings);
@@ -296,9 +297,9 @@ pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<
 
 /// Checks that each role has a node.
 fn check_roles(pools: &[&KafkaNodePool], findings: &mut Findings) {
-    for role in ["broker", "controller"] {
+    for (role, name) in [(Role::Broker, "broker"), (Role::Controller, "controller")] {
         if !pools.iter().any(|pool| has_role(pool, role) && 0 < replicas_of(pool)) {
-            let message = format!("no KafkaNodePool has a node with the role {role}, by spec.roles and spec.replicas");
+            let message = format!("no KafkaNodePool has a node with the role {name}, by spec.roles and spec.replicas");
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
         }
     }
@@ -311,10 +312,10 @@ fn total<'a>(pools: impl Iterator<Item = &'a KafkaNodePool>) -> i64 {
 
 /// Returns the number of nodes that a pool asks for.
 pub(crate) fn replicas_of(pool: &KafkaNodePool) -> i64 {
-    pool.spec["replicas"].as_i64().unwrap_or(0)
+    pool.spec.replicas.unwrap_or(0)
 }
 
 /// Returns whether a pool lists a role.
-pub(crate) fn has_role(pool: &KafkaNodePool, role: &str) -> bool {
-    pool.spec["roles"].as_array().is_some_and(|roles| roles.iter().any(|name| name == role))
+pub(crate) fn has_role(pool: &KafkaNodePool, role: Role) -> bool {
+    pool.spec.roles.as_ref().is_some_and(|roles| roles.contains(&role))
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{Kafka, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::Kafka;
 use ottla_model::document::{Place, plain_text};
 use ottla_model::finding::{Findings, Reason, Subject};
 
@@ -19,7 +20,7 @@ pub(super) fn read(kafka: &Kafka, spec: &Place<'_>, findings: &mut Findings) -> 
     let mut graces = Graces::default();
     read_graces(kafka.annotation(HEALING_GRACES).unwrap_or_default(), &mut graces, findings);
     let shortest = named(&mut graces).into_iter().map(|(_, grace)| *grace).min().unwrap_or(INTERVAL_MS_MAX);
-    let leaders = plain_text(&kafka.spec["kafka"]["config"]["auto.leader.rebalance.enable"]);
+    let leaders = kafka.spec.cluster().setting("auto.leader.rebalance.enable").and_then(plain_text);
     Upkeep {
         cluster: kafka.name().to_owned(),
         namespace: kafka.namespace().to_owned(),

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use ottla_crds::Kafka;
+use ottla_crds::kafka::{ClusterSpec, Entities};
+use ottla_crds::raw::Kafka;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 use ottla_model::users::{IGNORED_USERS, manages_acls, name_of};
-use serde_json::Value;
 
 use super::entity_variables::Variables;
 use super::{authority, interval_ms, watched_namespace};
@@ -28,8 +28,8 @@ pub(crate) fn read(
     // Errors in `clientsCa` and the maintenance windows are reported where the CAs are read.
     let reported = &mut Findings::default();
     let clients_ca = authority::read(&spec.field("clientsCa"), reported);
-    let authorization = &kafka.spec["kafka"]["authorization"];
-    let namespace = watched_namespace(kafka, &section, "users", settings, findings);
+    let cluster = kafka.spec.cluster();
+    let namespace = watched_namespace(kafka, &section, Entities::Users, settings, findings)?;
     let mut variables = Variables::of(spec, "userOperatorContainer");
     let mut ignored = ignored(&mut variables, settings, findings);
     let password_length = variables.password_length(findings);
@@ -47,9 +47,9 @@ pub(crate) fn read(
         secret_prefix: secret_prefix(&section.field("secretPrefix"), findings),
         password_length,
         ignored,
-        super_users: super_users(authorization),
-        has_authorization: !authorization.is_null(),
-        manages_acls: manages_acls(authorization),
+        super_users: super_users(cluster),
+        has_authorization: spec.field("kafka").field("authorization").is_present(),
+        manages_acls: manages_acls(cluster),
         term: clients_ca.term,
         restored: None,
         trust: BTreeSet::new(),
@@ -91,7 +91,7 @@ fn spare_all(why: String, findings: &mut Findings) -> Option<KeyPattern> {
     KeyPattern::read(".*").expect("it is a regular expression")
 }
 
-fn super_users(authorization: &Value) -> BTreeSet<String> {
-    let named = authorization["superUsers"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    named.filter_map(name_of).map(str::to_owned).collect()
+fn super_users(cluster: &ClusterSpec) -> BTreeSet<String> {
+    let named = cluster.authorization.iter().flat_map(|authorization| authorization.super_users.iter().flatten());
+    named.map(String::as_str).filter_map(name_of).map(str::to_owned).collect()
 }

@@ -1,7 +1,7 @@
 //! Objects that outlive a cluster: claims record whose data they hold, a recreated Kafka resource adopts what was left
 //! behind, and GitOps tools are never led to delete data.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ fn claims_say_whose_data_they_hold_and_a_cluster_made_again_finds_it() {
     namespace.converge(&mut kafka, &mut pools);
     let claim = namespace.world.named(ObjectKind::PersistentVolumeClaim, "data-my-cluster-dual-7").unwrap().clone();
     assert_eq!(claim["metadata"]["annotations"]["ottla.io/node-id"], "7");
-    assert_eq!(claim["metadata"]["annotations"]["ottla.io/cluster-id"], kafka.status["clusterId"]);
+    assert_eq!(claim["metadata"]["annotations"]["ottla.io/cluster-id"], kafka.status.json()["clusterId"]);
     assert_eq!(claim["metadata"]["labels"]["strimzi.io/pool-name"], "dual");
 
     namespace.world = Default::default();
@@ -27,8 +27,8 @@ fn claims_say_whose_data_they_hold_and_a_cluster_made_again_finds_it() {
     pools[0].metadata.annotations = None;
     let mut again = again(&pooled());
     namespace.converge(&mut again, &mut pools);
-    assert_eq!((state(&again.status).as_str(), &pools[0].status["nodeIds"]), ("Ready", &json!([7])));
-    assert_eq!(again.status["clusterId"], kafka.status["clusterId"]);
+    assert_eq!((state(again.status.json()).as_str(), &pools[0].status.json()["nodeIds"]), ("Ready", &json!([7])));
+    assert_eq!(again.status.json()["clusterId"], kafka.status.json()["clusterId"]);
 }
 
 fn with_kind(mut body: Value, kind: &str) -> Value {
@@ -52,8 +52,8 @@ fn what_a_deleted_resource_left_behind_is_taken_over_without_a_restart() {
         let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["metadata"]["uid"].clone();
         let mut again = again(&kafka);
         namespace.converge(&mut again, &mut []);
-        assert_eq!(state(&again.status), "Ready", "{:#}", again.status);
-        assert_eq!(again.status["clusterId"], kafka.status["clusterId"]);
+        assert_eq!(state(again.status.json()), "Ready", "{:#}", again.status.json());
+        assert_eq!(again.status.json()["clusterId"], kafka.status.json()["clusterId"]);
         assert_eq!(namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["metadata"]["uid"], pod);
         let set = namespace.world.named(ObjectKind::StatefulSet, "my-cluster-kafka").unwrap();
         assert!(Meta::of(set).is_owned_by(again.metadata.uid.as_ref().unwrap()));
@@ -114,8 +114,8 @@ fn claims_of_strimzi_are_taken_over_when_an_annotation_asks_for_it() {
     let first_pod = uid(&namespace);
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(uid(&namespace), first_pod, "the first start has written the voters into the log; no second is needed");
-    assert_eq!((state(&kafka.status).as_str(), &kafka.status["clusterId"]), ("Ready", &json!(ID)));
-    assert_eq!(kafka.status["registeredNodeIds"], json!([3]));
+    assert_eq!((state(kafka.status.json()).as_str(), &kafka.status.json()["clusterId"]), ("Ready", &json!(ID)));
+    assert_eq!(kafka.status.json()["registeredNodeIds"], json!([3]));
     let claim = namespace.world.get(&key).unwrap();
     assert_eq!(claim["metadata"]["uid"], "theirs");
     assert_eq!(claim["metadata"]["labels"]["app.kubernetes.io/managed-by"], "ottla-operator");
@@ -153,7 +153,7 @@ fn an_adoption_that_would_leave_out_a_node_of_strimzi_is_refused() {
             namespace.world.insert(ottla_model::Object { key, body });
         }
         let mut pools = [pool("b", 2, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
-        pools[0].status = json!({"nodeIds": listed});
+        pools[0].status = json!({"nodeIds": listed}).into();
         let plan = namespace.plan(&kafka, &pools);
         let expected = if left_out.is_some() { "NotReady InvalidAnnotation" } else { "NotReady Creating" };
         assert_eq!(state(&plan.status), expected, "{brokers:?}: {:#}", plan.status);

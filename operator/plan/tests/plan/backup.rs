@@ -1,8 +1,8 @@
 //! `ottla.io/backup-to` and `ottla.io/restore-from`: their Jobs, and the conditions that report on them.
 
-use ottla_crds::Kafka;
+use ottla_crds::Status;
+use ottla_crds::raw::Kafka;
 use ottla_model::time::text_of;
-use ottla_model::view::{Condition, Status};
 use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
@@ -40,8 +40,10 @@ fn end(namespace: &mut Namespace, name: &str, outcome: &str, message: &str) -> V
 /// Converges, and returns the phase and one condition.
 fn report(namespace: &mut Namespace, kafka: &mut Kafka, kind: &str) -> String {
     namespace.converge(kafka, &mut []);
-    let found = Status::of(&kafka.status).condition(kind).map(Condition::to_value).unwrap_or_default();
-    [&kafka.status["phase"], &found["status"], &found["message"]].map(|text| text.as_str().unwrap_or("-")).join(" ")
+    let found = json!(kafka.status.condition(kind));
+    [&kafka.status.json()["phase"], &found["status"], &found["message"]]
+        .map(|text| text.as_str().unwrap_or("-"))
+        .join(" ")
 }
 
 #[test]
@@ -101,7 +103,7 @@ fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
     assert!(job(namespace, RESTORE).is_null() && admits_clients(namespace));
 
     // A Kafka that is recreated on its claims has no status.
-    kafka.status = Value::Null;
+    kafka.status = Value::Null.into();
     assert_eq!(report(namespace, kafka, "Restored"), "Ready - -");
     assert!(job(namespace, RESTORE).is_null() && admits_clients(namespace));
 }
@@ -109,12 +111,12 @@ fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
 #[test]
 fn a_restore_and_the_other_controllers_do_not_undo_each_other() {
     let (namespace, kafka) = &mut (Namespace::default(), smallest());
-    kafka.spec["kafka"]["config"] = json!({"log.retention.hours": 1000, "message.max.bytes": 5000});
-    kafka.spec["entityOperator"] = json!({"topicOperator": {}, "userOperator": {}});
+    kafka.spec.json_mut()["kafka"]["config"] = json!({"log.retention.hours": 1000, "message.max.bytes": 5000});
+    kafka.spec.json_mut()["entityOperator"] = json!({"topicOperator": {}, "userOperator": {}});
     annotate(kafka, "restore-from", "store");
     annotate(kafka, "restore-topic-config", "retention.ms=-1");
     namespace.converge(kafka, &mut []);
-    assert!(kafka.status["listeners"].is_null());
+    assert!(kafka.status.json()["listeners"].is_null());
     let job = end(namespace, RESTORE, "Complete", "done").to_string();
     assert!(job.contains("log.retention.ms,message.max.bytes,min.insync.replicas"), "{job}");
     namespace.reconcile(kafka, &mut []);
@@ -164,7 +166,7 @@ fn a_job_has_the_identity_of_the_brokers_and_its_own_memory() {
     let machines =
         required(json!({"nodeSelectorTerms": [{"matchExpressions": [{"key": "kafka", "operator": "Exists"}]}]}));
     let apart = required(json!([{"topologyKey": "zone", "labelSelector": {"matchLabels": {"apart": "yes"}}}]));
-    kafka.spec["kafka"]["template"]["pod"] = json!({
+    kafka.spec.json_mut()["kafka"]["template"]["pod"] = json!({
         "metadata": {"labels": {"identity": "yes", "apart": "yes"}, "annotations": {"role": "store"}},
         "affinity": {"nodeAffinity": machines, "podAntiAffinity": apart},
     });
@@ -187,6 +189,7 @@ fn a_cluster_that_has_served_is_not_restored() {
     annotate(kafka, "restore-from", "store");
     assert_eq!(report(namespace, kafka, "Restored"), "Ready - -");
     assert!(
-        job(namespace, RESTORE).is_null() && messages(&kafka.status).join("; ").contains("has been ready; remove it")
+        job(namespace, RESTORE).is_null()
+            && messages(kafka.status.json()).join("; ").contains("has been ready; remove it")
     );
 }

@@ -9,7 +9,7 @@ mod steps;
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::Certificate;
 use ottla_plan::{Action, Plan};
@@ -50,7 +50,7 @@ fn several() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
     let mut pools = [pool("dual", 3, &json!(["controller", "broker"]))];
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     (namespace, kafka, pools)
 }
 
@@ -82,7 +82,7 @@ fn store(namespace: &mut Namespace, name: &str, data: BTreeMap<String, Vec<u8>>)
 /// Asserts that the conditions of a resource contain a text.
 #[track_caller]
 fn check_said(kafka: &Kafka, expected: &str) {
-    assert!(messages(&kafka.status).join("; ").contains(expected), "{expected}: {:#}", kafka.status);
+    assert!(messages(kafka.status.json()).join("; ").contains(expected), "{expected}: {:#}", kafka.status.json());
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn a_key_is_written_before_its_certificate_and_that_before_what_it_signs() {
     );
     namespace.refused.clear();
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
     check_mutual_trust(&namespace);
 }
 
@@ -130,7 +130,7 @@ fn certificates_are_renewed_in_time_and_in_the_window_and_restart_nobody() {
         let issued: Vec<&String> = plans.iter().flat_map(|plan| &plan.issued).collect();
         // Both authorities, the node and the operator.
         assert_eq!(issued.len(), 4 * renewals, "{issued:#?}");
-        assert_eq!((restarts(&plans), state(&kafka.status).as_str()), (0, "Ready"));
+        assert_eq!((restarts(&plans), state(kafka.status.json()).as_str()), (0, "Ready"));
     }
     assert_ne!(namespace.data(CERTIFICATE), before);
     let carried = &namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["metadata"]["annotations"];
@@ -173,9 +173,9 @@ fn a_stuck_key_replacement_is_reported_and_no_certificate_expires() {
         let nodes = plan.issued.iter().filter(|issued| issued.starts_with("a new certificate for my-cluster-dual"));
         assert_eq!((nodes.count(), restarts(&[plan])), (if is_late { 3 } else { 0 }, 0));
         check_mutual_trust(&namespace);
-        let told = messages(&kafka.status).into_iter().find(|message| message.contains("have not taken up yet"));
+        let told = messages(kafka.status.json()).into_iter().find(|message| message.contains("have not taken up yet"));
         let pods = "my-cluster-dual-0, my-cluster-dual-1, my-cluster-dual-2";
-        assert_eq!(told.is_some_and(|told| told.contains(pods)), is_late, "{:#}", kafka.status);
+        assert_eq!(told.is_some_and(|told| told.contains(pods)), is_late, "{:#}", kafka.status.json());
     }
 }
 
@@ -183,7 +183,7 @@ fn a_stuck_key_replacement_is_reported_and_no_certificate_expires() {
 fn a_new_node_gets_a_certificate_and_the_others_keep_theirs() {
     let (mut namespace, mut kafka, mut pools) = several();
     let before = namespace.data("my-cluster-dual-node-certs");
-    pools[0].spec["replicas"] = json!(4);
+    pools[0].spec.json_mut()["replicas"] = json!(4);
     let plans = namespace.converge(&mut kafka, &mut pools);
     assert_eq!(restarts(&plans), 0);
     let after = namespace.data("my-cluster-dual-node-certs");
@@ -226,8 +226,8 @@ fn an_authority_that_the_user_brings_is_read_and_never_written() {
     let mut namespace = Namespace::default();
     let plan = namespace.reconcile(&mut kafka, &mut []);
     assert!(plan.actions.is_empty(), "{plan}");
-    assert_eq!(state(&kafka.status), "NotReady InvalidConfigurationException");
-    let said = &messages(&kafka.status)[0];
+    assert_eq!(state(kafka.status.json()), "NotReady InvalidConfigurationException");
+    let said = &messages(kafka.status.json())[0];
     for part in ["spec.clusterCa.generateCertificateAuthority", CERTIFICATE, "ca.crt", "no certificate found"] {
         assert!(said.contains(part), "{part}: {said}");
     }
@@ -236,7 +236,7 @@ fn an_authority_that_the_user_brings_is_read_and_never_written() {
     bring(&mut namespace, &other, KEY);
     let brought = [CERTIFICATE, KEY].map(|name| namespace.world.get(&secret(name)).cloned());
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     assert_eq!([CERTIFICATE, KEY].map(|name| namespace.world.get(&secret(name)).cloned()), brought);
     check_mutual_trust(&namespace);
 
@@ -245,9 +245,9 @@ fn an_authority_that_the_user_brings_is_read_and_never_written() {
     let loaded = namespace.keystores.clone();
     kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
-    assert_eq!((state(&kafka.status).as_str(), &namespace.keystores), ("Ready", &loaded));
+    assert_eq!((state(kafka.status.json()).as_str(), &namespace.keystores), ("Ready", &loaded));
     let is_said = |said: &String| said.contains("Secret my-cluster-cluster-ca, entry ca.key: no private key found");
-    assert!(messages(&kafka.status).iter().any(is_said), "{:#}", kafka.status);
+    assert!(messages(kafka.status.json()).iter().any(is_said), "{:#}", kafka.status.json());
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn the_authorities_of_strimzi_are_taken_over_unchanged() {
     assert_eq!(state(&namespace.plan(&kafka, &[]).status), "NotReady ForeignObject", "nobody asked for it yet");
     kafka.metadata.annotations = Some([("ottla.io/adopt-claims".to_owned(), "true".to_owned())].into());
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     for name in names {
         let entry = if name.ends_with("-cert") { "ca.crt" } else { "ca.key" };
         assert_eq!(namespace.data(name)[entry], other.data(name)[entry], "{name}");
@@ -323,7 +323,7 @@ fn an_authority_that_was_deleted_by_hand_is_made_anew_and_nobody_is_cut_off() {
             }
             assert!(pass < 30, "{lost:?}: {plan}");
         }
-        assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+        assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
         let [trusted, signing] = [&secret(CERTIFICATE), &secret(KEY)].map(|key| namespace.world.get(key).is_some());
         assert!(trusted && signing);
     }

@@ -2,7 +2,7 @@
 
 use ottla_config::Properties;
 use ottla_config::client_zones::{ADDRESS_LISTENERS, ADDRESS_ZONES, ADDRESS_ZONES_FILE, LISTENER_ZONES};
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::rules::client_zones::{MAP_FILE, MachineNetwork};
@@ -58,9 +58,9 @@ impl Rig {
 
     fn assert_says(&self, words: &str) {
         assert!(
-            messages(&self.kafka.status).join("; ").contains(words),
+            messages(self.kafka.status.json()).join("; ").contains(words),
             "{words}: {:#?}",
-            messages(&self.kafka.status)
+            messages(self.kafka.status.json())
         );
     }
 }
@@ -82,7 +82,7 @@ fn opting_in_restarts_only_brokers_and_only_addresses_need_the_machines() {
     assert_eq!(rig.edit("/kafka/config", json!({ADDRESS_LISTENERS: ["plain"]})), BROKER);
     assert_eq!((rig.setting(ADDRESS_LISTENERS).unwrap().as_str(), lists_machines(&rig)), ("PLAIN-9092", true));
     assert_eq!(rig.files()[rig.setting(ADDRESS_ZONES_FILE).unwrap()], MAP);
-    assert_eq!(messages(&rig.kafka.status), NONE);
+    assert_eq!(messages(rig.kafka.status.json()), NONE);
     assert_eq!(rig.edit("/kafka/config", json!({})), BROKER);
     assert_eq!((rig.files(), lists_machines(&rig)), (&before, false));
 }
@@ -96,7 +96,7 @@ fn the_map_follows_machines_and_subnets_without_a_restart() {
     rig.namespace.networks = Some(machines.map(|(zone, addresses)| machine(zone, addresses)).into());
     let plan = rig.namespace.plan(&rig.kafka, &rig.pools);
     assert!(plan.are_brokers_at_rest() && !plan.is_settled(), "{plan}");
-    assert_eq!(plan.status["conditions"], rig.kafka.status["conditions"]);
+    assert_eq!(plan.status["conditions"], rig.kafka.status.json()["conditions"]);
     assert_eq!(rig.run(), NONE);
     assert_eq!(rig.files()[MAP_FILE], "10.0.0.2=b,10.0.0.3=c");
     assert_eq!(rig.edit("/kafka/config", json!({ADDRESS_LISTENERS: "plain", ADDRESS_ZONES: "10.0.0.2=none"})), NONE);
@@ -116,7 +116,7 @@ fn the_last_map_stays_while_no_new_one_can_be_made() {
         rig.namespace.networks = networks;
         assert_eq!(rig.run(), NONE);
         rig.assert_says(expected);
-        assert_eq!((&rig.files()[MAP_FILE], state(&rig.kafka.status).as_str()), (&json!(MAP), "Ready"));
+        assert_eq!((&rig.files()[MAP_FILE], state(rig.kafka.status.json()).as_str()), (&json!(MAP), "Ready"));
     }
     for field in ["rack", "tieredStorage"] {
         rig.edit(&format!("/kafka/{field}"), Value::Null);
@@ -141,8 +141,8 @@ fn five_thousand_machines_with_both_address_families_fit() {
 fn a_listener_gets_its_zone_once_it_has_addresses() {
     let mut rig = Rig::new(json!({}));
     let outside = json!({"name": "outside", "port": 9094, "type": "loadbalancer", "tls": false});
-    rig.kafka.spec["kafka"]["listeners"].as_array_mut().unwrap().push(outside);
-    rig.kafka.spec["kafka"]["config"] = json!({LISTENER_ZONES: "outside:a,plain:b"});
+    rig.kafka.spec.json_mut()["kafka"]["listeners"].as_array_mut().unwrap().push(outside);
+    rig.kafka.spec.json_mut()["kafka"]["config"] = json!({LISTENER_ZONES: "outside:a,plain:b"});
     rig.namespace.reconcile(&mut rig.kafka, &mut rig.pools);
     assert_eq!(rig.setting(LISTENER_ZONES).unwrap(), "PLAIN-9092:b");
     rig.namespace.has_balancers = true;

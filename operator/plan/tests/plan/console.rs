@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_model::console::{Publication, Publishing};
 use ottla_plan::settings::ConsoleSettings;
@@ -89,7 +89,10 @@ fn the_console_gets_a_listener_of_its_own_and_a_user_that_changes_only_its_journ
         "podSelector": {"matchLabels": {"app.kubernetes.io/name": "ottla-console"}},
     });
     assert_eq!(rule["from"], json!([peer]));
-    assert_eq!((state(&kafka.status), kafka.status["listeners"].as_array().unwrap().len()), ("Ready".to_owned(), 1));
+    assert_eq!(
+        (state(kafka.status.json()), kafka.status.json()["listeners"].as_array().unwrap().len()),
+        ("Ready".to_owned(), 1)
+    );
 }
 
 #[test]
@@ -260,6 +263,6 @@ fn the_console_learns_a_new_key_of_the_ca_while_the_kafka_is_rejected() {
     namespace.converge(&mut kafka, &mut []);
     let trusted = String::from_utf8(namespace.entry(NODES, "ca.crt")).unwrap();
     let old = expected.properties.insert("kafka.ssl.truststore.certificates".to_owned(), trusted.clone());
-    assert!(old != Some(trusted) && kafka.status["phase"] == "Rejected");
+    assert!(old != Some(trusted) && kafka.status.json()["phase"] == "Rejected");
     assert_eq!(published(&namespace, &kafka), expected);
 }

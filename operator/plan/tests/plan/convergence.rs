@@ -1,7 +1,7 @@
 //! Convergence: reconciliation ends, it ends in the same state wherever it is interrupted, and a plan from a stale
 //! world never breaks a newer one.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_plan::Action;
 use ottla_plan::rules::roll::RestartReason;
@@ -85,17 +85,17 @@ fn changes() -> Vec<(&'static str, Kafka, Kafka)> {
 fn every_change_converges_and_is_reported() {
     for (name, before, after) in changes() {
         let (mut namespace, mut kafka) = built(&before);
-        assert_eq!(state(&kafka.status), "Ready", "{name}");
+        assert_eq!(state(kafka.status.json()), "Ready", "{name}");
         write(&mut kafka, &after);
         let plans = namespace.converge(&mut kafka, &mut []);
         let last = plans.last().unwrap();
         assert!(last.is_settled(), "{name}");
         let again = namespace.plan(&kafka, &[]);
         assert!(again.is_settled(), "{name}: {again}");
-        assert_eq!(again.status, kafka.status, "{name}: an unchanged world has an unchanged status");
-        assert_eq!(kafka.status["observedGeneration"], json!(after.metadata.generation), "{name}");
+        assert_eq!(again.status, *kafka.status.json(), "{name}: an unchanged world has an unchanged status");
+        assert_eq!(kafka.status.json()["observedGeneration"], json!(after.metadata.generation), "{name}");
         let expected = if name == "all listeners close" { "NotReady ListenerNotOpened" } else { "Ready" };
-        assert_eq!(state(&kafka.status), expected, "{name}");
+        assert_eq!(state(kafka.status.json()), expected, "{name}");
     }
 }
 
@@ -196,9 +196,17 @@ fn a_wrong_change_leaves_everything_as_it_is() {
         kafka.spec = with(&smallest(), pointer, value).spec;
         namespace.converge(&mut kafka, &mut []);
         assert_eq!(shown(&namespace.world), before, "{path}");
-        assert!(state(&kafka.status).starts_with("NotReady"), "{path}");
-        assert!(messages(&kafka.status).iter().any(|message| message.contains(path)), "{path}: {:#}", kafka.status);
-        assert_eq!(kafka.status["clusterId"], kafka_before.status["clusterId"], "what was known stays known");
+        assert!(state(kafka.status.json()).starts_with("NotReady"), "{path}");
+        assert!(
+            messages(kafka.status.json()).iter().any(|message| message.contains(path)),
+            "{path}: {:#}",
+            kafka.status.json()
+        );
+        assert_eq!(
+            kafka.status.json()["clusterId"],
+            kafka_before.status.json()["clusterId"],
+            "what was known stays known"
+        );
         kafka = kafka_before;
     }
 }
@@ -213,7 +221,7 @@ fn a_paused_resource_is_left_alone() {
     assert_eq!(state(&plan.status), "ReconciliationPaused");
     kafka.metadata.annotations = None;
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
 }
 
 #[test]
@@ -269,7 +277,7 @@ fn our_labels_are_ours_whatever_users_write() {
     // A user who sets the exclusion pattern may not think of these labels.
     namespace.settings.labels_exclusion = ottla_plan::settings::KeyPattern::read("nothing").unwrap();
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
     for (key, body) in namespace.world.iter() {
         assert_eq!(body["metadata"]["labels"][label], "ottla-operator", "{key}");
         // Argo CD would treat a claim with this label as its own.
@@ -283,7 +291,11 @@ fn our_labels_are_ours_whatever_users_write() {
     }
     for part in parts {
         let path = format!("spec.kafka.template.{part}.metadata.labels[\"{label}\"] has no effect");
-        assert!(messages(&kafka.status).iter().any(|message| message.starts_with(&path)), "{path}: {:#}", kafka.status);
+        assert!(
+            messages(kafka.status.json()).iter().any(|message| message.starts_with(&path)),
+            "{path}: {:#}",
+            kafka.status.json()
+        );
     }
 }
 
@@ -299,7 +311,7 @@ fn a_cluster_that_is_left_to_pools_waits_for_the_first() {
         ["the annotation strimzi.io/node-pools is enabled, and the cluster has no KafkaNodePool yet"]
     );
     namespace.converge(&mut kafka, &mut [pool("dual", 1, &json!(["controller", "broker"]))]);
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
     let pods: Vec<&str> = namespace.world.of_kind(ObjectKind::Pod).map(|(name, _)| name).collect();
     assert_eq!(pods, ["my-cluster-dual-0"]);
     let before = shown(&namespace.world);
@@ -340,18 +352,18 @@ fn a_pool_gives_its_nodes_their_names_and_ids() {
     pools[0].metadata.annotations = Some([("strimzi.io/next-node-ids".to_owned(), "[7-9]".to_owned())].into());
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     assert!(namespace.world.named(ObjectKind::Pod, "my-cluster-dual-7").is_some());
     assert!(namespace.world.named(ObjectKind::PersistentVolumeClaim, "data-my-cluster-dual-7").is_some());
-    assert_eq!(pools[0].status["nodeIds"], json!([7]));
-    assert_eq!(pools[1].status["replicas"], json!(0));
-    assert_eq!(kafka.status["kafkaNodePools"], json!([{"name": "dual"}, {"name": "spare"}]));
+    assert_eq!(pools[0].status.json()["nodeIds"], json!([7]));
+    assert_eq!(pools[1].status.json()["replicas"], json!(0));
+    assert_eq!(kafka.status.json()["kafkaNodePools"], json!([{"name": "dual"}, {"name": "spare"}]));
     // The annotation applies to new nodes; existing nodes keep their ids.
     pools[0].metadata.annotations = None;
     let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-dual-7").cloned();
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(namespace.world.named(ObjectKind::Pod, "my-cluster-dual-7"), pod.as_ref());
-    assert_eq!(pools[0].status["nodeIds"], json!([7]));
+    assert_eq!(pools[0].status.json()["nodeIds"], json!([7]));
 }
 
 #[test]
@@ -367,7 +379,7 @@ fn nodes_keep_their_ids_if_the_config_map_or_stateful_set_is_lost() {
     {
         namespace.world.remove(&lost).expect("it was there");
         namespace.converge(&mut kafka, &mut pools);
-        assert_eq!(state(&kafka.status), "Ready", "{lost}: {:#}", kafka.status);
+        assert_eq!(state(kafka.status.json()), "Ready", "{lost}: {:#}", kafka.status.json());
         assert_eq!(shown(&namespace.world), before, "{lost}");
     }
 }
@@ -389,7 +401,7 @@ fn a_stateful_set_that_was_scaled_by_hand_is_scaled_back() {
         let plan = namespace.reconcile(&mut kafka, &mut []);
         assert!(matches!(plan.actions.as_slice(), [Action::Apply(set)] if set.key == key), "{replicas}: {plan}");
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!(state(&kafka.status), "Ready");
+        assert_eq!(state(kafka.status.json()), "Ready");
         let pods: Vec<&str> = namespace.world.of_kind(ObjectKind::Pod).map(|(name, _)| name).collect();
         assert_eq!(pods, ["my-cluster-kafka-0"]);
     }
@@ -410,9 +422,9 @@ fn an_unready_pod_is_named_with_what_kubernetes_says() {
     body["status"] = json!({"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/1 nodes are available: 1 Insufficient memory."}]});
     namespace.world.insert(ottla_model::Object { key, body });
     let plan = namespace.plan(&kafka, &[]);
-    kafka.status = plan.status;
-    assert_eq!(state(&kafka.status), "NotReady Updating");
-    assert!(messages(&kafka.status)[0].ends_with(
+    kafka.status = plan.status.into();
+    assert_eq!(state(kafka.status.json()), "NotReady Updating");
+    assert!(messages(kafka.status.json())[0].ends_with(
         "waiting for pod my-cluster-kafka-0 to become ready: Unschedulable: 0/1 nodes are available: 1 Insufficient memory."
     ));
 }

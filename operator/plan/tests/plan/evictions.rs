@@ -1,6 +1,6 @@
 //! Drains: the disruption budget allows an eviction only when a rolling restart would allow a restart.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_model::view::{Meta, Pod};
 use ottla_plan::question::ObservedPartition;
@@ -32,7 +32,7 @@ impl Cluster {
         for _ in 0..5 {
             self.namespace.reconcile(&mut self.kafka, &mut self.pools);
         }
-        reasons(&self.kafka.status, "EvictionsBlocked").concat()
+        reasons(self.kafka.status.json(), "EvictionsBlocked").concat()
     }
 
     fn set_in_sync(&mut self, ids: &[i32]) {
@@ -149,7 +149,7 @@ fn max_unavailable_applies_as_far_as_the_partitions_can_spare_replicas() {
         assert_eq!(cluster.operate(), "");
         let budget = cluster.namespace.world.named(ObjectKind::PodDisruptionBudget, "my-cluster-kafka").unwrap();
         assert_eq!(budget["spec"]["minAvailable"], least);
-        let said = reasons(&cluster.kafka.status, "Warning").concat();
+        let said = reasons(cluster.kafka.status.json(), "Warning").concat();
         assert_eq!(said.contains("maxUnavailable is 2, but partition orders-0 can spare only 1"), warns, "{said}");
     }
 }

@@ -5,7 +5,7 @@ mod listener_fields;
 
 use std::collections::BTreeSet;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::{Object, ObjectKind};
 use ottla_pki::Certificate;
 use ottla_plan::{Action, Plan, World};
@@ -52,7 +52,7 @@ fn told(namespace: &Namespace, pod: &str) -> String {
 }
 
 fn bootstrap(kafka: &Kafka) -> Vec<&str> {
-    let listeners = kafka.status["listeners"].as_array().unwrap();
+    let listeners = kafka.status.json()["listeners"].as_array().unwrap();
     listeners.iter().map(|listener| listener["bootstrapServers"].as_str().unwrap()).collect()
 }
 
@@ -115,7 +115,12 @@ fn every_broker_advertises_its_address_and_has_a_certificate_for_it() {
     ] {
         let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed(kind, &configuration));
         let restarted = converge(&mut namespace, &mut kafka, &mut pools);
-        assert_eq!((state(&kafka.status).as_str(), restarted.len()), ("Ready", 0), "{kind}: {:#}", kafka.status);
+        assert_eq!(
+            (state(kafka.status.json()).as_str(), restarted.len()),
+            ("Ready", 0),
+            "{kind}: {:#}",
+            kafka.status.json()
+        );
         assert_eq!((told(&namespace, "my-cluster-a-1").as_str(), bootstrap(&kafka)[1]), (of_broker, of_all), "{kind}");
         let shown =
             &Certificate::read_all(&namespace.data("my-cluster-a-node-certs")["my-cluster-a-1.pem"]).unwrap()[0];
@@ -131,7 +136,7 @@ fn every_broker_advertises_its_address_and_has_a_certificate_for_it() {
 fn node_port_listeners_advertise_the_machine_of_each_broker() {
     let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("nodeport", &json!({})));
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     let port = |name: &str| {
         let service = namespace.world.named(ObjectKind::Service, name).unwrap();
         service["spec"]["ports"][0]["nodePort"].as_u64().unwrap()
@@ -169,8 +174,13 @@ fn an_unavailable_address_closes_only_its_listener() {
         // In a partial world the route is looked up, which fails if its kind does not exist.
         namespace.world = World::partial();
         converge(&mut namespace, &mut kafka, &mut pools);
-        assert_eq!((state(&kafka.status).as_str(), bootstrap(&kafka).len()), ("Ready", 1), "{:#}", kafka.status);
-        let said = messages(&kafka.status);
+        assert_eq!(
+            (state(kafka.status.json()).as_str(), bootstrap(&kafka).len()),
+            ("Ready", 1),
+            "{:#}",
+            kafka.status.json()
+        );
+        let said = messages(kafka.status.json());
         assert!(said.iter().any(|said| said.starts_with(expected)), "{said:#?}");
 
         // Once addresses are available, the listener opens at the cost of one restart per broker.
@@ -185,7 +195,7 @@ fn an_unavailable_address_closes_only_its_listener() {
 fn a_new_address_restarts_only_its_broker() {
     let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("loadbalancer", &json!({})));
     converge(&mut namespace, &mut kafka, &mut pools);
-    pools[0].spec["replicas"] = json!(3);
+    pools[0].spec.json_mut()["replicas"] = json!(3);
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0, "a broker is added");
     assert_eq!(told(&namespace, "my-cluster-a-2"), "my-cluster-a-out-2.balancer.example:9100");
 
@@ -194,7 +204,7 @@ fn a_new_address_restarts_only_its_broker() {
     namespace.world.remove(&key).unwrap();
     namespace.has_balancers = false;
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0);
-    assert_eq!((state(&kafka.status).as_str(), bootstrap(&kafka).len()), ("Ready", 2));
+    assert_eq!((state(kafka.status.json()).as_str(), bootstrap(&kafka).len()), ("Ready", 2));
     namespace.set_status(key, json!({"loadBalancer": {"ingress": [{"ip": "203.0.113.5"}]}}));
     assert_eq!(converge(&mut namespace, &mut kafka, &mut pools), ["my-cluster-a-1".to_owned()].into());
     assert_eq!(told(&namespace, "my-cluster-a-1"), "203.0.113.5:9100");
@@ -214,7 +224,7 @@ fn a_rejected_route_gets_a_warning_and_its_host_is_not_advertised() {
         for (verdicts, warns) in [(json!([no]), true), (json!([no, yes]), false)] {
             namespace.set_status(kind.named("my-cluster-a-out-1"), json!({field: verdicts}));
             assert_eq!(converge(&mut namespace, &mut kafka, &mut pools).len(), 0);
-            let said = messages(&kafka.status).join("\n");
+            let said = messages(kafka.status.json()).join("\n");
             assert_eq!(said.contains("my-cluster-a-out-1, which is rejected (Taken: by x)"), warns, "{said}");
         }
     }
@@ -229,7 +239,7 @@ fn brokers_start_although_their_routes_cannot_be_created() {
             namespace.world.remove(&ObjectKind::Route.named(format!("my-cluster-a-out-{id}")));
         }
     }
-    assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 2, "{:#}", kafka.status);
+    assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 2, "{:#}", kafka.status.json());
 }
 
 #[test]
@@ -248,7 +258,7 @@ fn services_and_routes_are_deleted_with_their_listener() {
             all.collect::<Vec<_>>()
         };
         assert_eq!(ways(&namespace).len(), 6, "{:?}", ways(&namespace));
-        let plain = kafka.spec["kafka"]["listeners"][0].clone();
+        let plain = kafka.spec.json()["kafka"]["listeners"][0].clone();
         kafka = with(&kafka, "/kafka/listeners", json!([plain]));
         converge(&mut namespace, &mut kafka, &mut pools);
         assert_eq!(ways(&namespace), [""; 0]);
@@ -286,7 +296,7 @@ fn types_that_need_hosts_or_gateways_say_so() {
         assert!(said.iter().any(|said| said.contains(expected)), "{expected}: {said:#?}");
     }
     let (mut kafka, pools) = exposed("route", &json!({}));
-    kafka.spec["kafka"]["listeners"][1]["tls"] = json!(false);
+    kafka.spec.json_mut()["kafka"]["listeners"][1]["tls"] = json!(false);
     let said = messages(&complete().plan(&kafka, &pools).status);
     assert!(said[0].starts_with("spec.kafka.listeners[1].tls must be true for type route"), "{said:#?}");
 }
@@ -297,7 +307,7 @@ fn a_load_balancer_that_shares_no_address_works_with_a_warning() {
     let mut namespace = complete();
     converge(&mut namespace, &mut kafka, &mut pools);
     assert_eq!(told(&namespace, "my-cluster-a-1"), "my-cluster-a-out-1.balancer.example:9201");
-    assert!(messages(&kafka.status).concat().contains("asks for one address, but the load balancer assigned 3"));
+    assert!(messages(kafka.status.json()).concat().contains("asks for one address, but the load balancer assigned 3"));
 }
 
 #[test]
@@ -326,8 +336,8 @@ fn a_listener_that_is_closed_by_a_mistake_keeps_its_load_balancers() {
 fn a_typo_takes_neither_the_authorizer_nor_a_listener_from_a_running_cluster() {
     let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("internal", &json!({})));
     let custom = |key: &str| json!({"type": "custom", "sasl": true, "listenerConfig": {key: "SCRAM-SHA-512"}});
-    kafka.spec["kafka"]["authorization"] = json!({"type": "simple"});
-    kafka.spec["kafka"]["listeners"][1]["authentication"] = json!({"type": "scram-sha-512"});
+    kafka.spec.json_mut()["kafka"]["authorization"] = json!({"type": "simple"});
+    kafka.spec.json_mut()["kafka"]["listeners"][1]["authentication"] = json!({"type": "scram-sha-512"});
     namespace.converge(&mut kafka, &mut pools);
     for (pointer, value, field) in [
         ("/kafka/authorization", json!({"type": "custom", "authorizerClass": "a.Typo"}), "authorizerClass"),
@@ -343,7 +353,7 @@ fn a_typo_takes_neither_the_authorizer_nor_a_listener_from_a_running_cluster() {
 #[test]
 fn the_source_ranges_for_bootstrapping_do_not_widen_those_of_brokers() {
     let (mut namespace, (mut kafka, mut pools)) = (complete(), exposed("loadbalancer", &json!({})));
-    kafka.spec["kafka"]["template"] = json!({
+    kafka.spec.json_mut()["kafka"]["template"] = json!({
         "externalBootstrapService": {"loadBalancerSourceRanges": ["0.0.0.0/0"]},
         "perPodService": {"loadBalancerSourceRanges": ["10.0.0.0/8"]},
     });
@@ -364,9 +374,12 @@ fn a_leaving_broker_keeps_its_host_after_its_entry_is_removed() {
         converge(&mut namespace, &mut kafka, &mut pools);
         let mut kafka = with(&kafka, "/kafka/listeners/1/configuration/brokers", json!([brokers[0]]));
         assert_eq!(namespace.plan(&kafka, &pools).status["phase"], "Rejected", "a broker that stays needs a host");
-        pools[0].spec["replicas"] = json!(1);
+        pools[0].spec.json_mut()["replicas"] = json!(1);
         let plan = namespace.reconcile(&mut kafka, &mut pools);
-        assert!(state(&kafka.status) == "Ready" && plan.actions.iter().all(|one| one.target().kind != route), "{plan}");
+        assert!(
+            state(kafka.status.json()) == "Ready" && plan.actions.iter().all(|one| one.target().kind != route),
+            "{plan}"
+        );
         assert_eq!(told(&namespace, "my-cluster-a-1"), "b1.example.com:443");
         assert_eq!(converge(&mut namespace, &mut kafka, &mut pools), [].into());
         assert_eq!(namespace.world.of_kind(route).count(), 2);

@@ -15,8 +15,8 @@ fn warnings(racks: &str, place: fn(&mut Namespace)) -> Vec<String> {
     namespace.converge(&mut kafka, &mut pools);
     place(&mut namespace);
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "Ready");
-    let mut said = reasons(&kafka.status, "Warning");
+    assert_eq!(state(kafka.status.json()), "Ready");
+    let mut said = reasons(kafka.status.json(), "Warning");
     said.retain(|warning| warning.contains("stops the cluster"));
     said.iter().map(|warning| warning.split(',').next().unwrap().to_owned()).collect()
 }

@@ -26,17 +26,17 @@ fn a_claim_that_cannot_grow_delays_nothing_else() {
     let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap();
     assert_ne!(pod["metadata"]["uid"], before, "the pod is restarted all the same");
     assert_eq!(pod["spec"]["priorityClassName"], "high");
-    assert_eq!(state(&kafka.status), "Ready");
-    assert_eq!(kafka.status["observedGeneration"], json!(kafka.metadata.generation));
+    assert_eq!(state(kafka.status.json()), "Ready");
+    assert_eq!(kafka.status.json()["observedGeneration"], json!(kafka.metadata.generation));
     let expected = format!("{claim}: the storage class does not support resize");
-    assert_eq!(conditions(&kafka.status, "PvcResizingWarning"), [expected]);
+    assert_eq!(conditions(kafka.status.json(), "PvcResizingWarning"), [expected]);
 
     let told = kafka.status.clone();
     namespace.reconcile(&mut kafka, &mut []);
     assert_eq!(kafka.status, told, "an unchanged failure is told once");
     namespace.refused.clear();
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(conditions(&kafka.status, "PvcResizingWarning"), [""; 0]);
+    assert_eq!(conditions(kafka.status.json(), "PvcResizingWarning"), [""; 0]);
 }
 
 #[test]
@@ -48,14 +48,14 @@ fn an_expansion_that_failed_can_be_reverted() {
     for _ in 0..4 {
         namespace.reconcile(&mut kafka, &mut []);
     }
-    assert_eq!(conditions(&kafka.status, "PvcResizingWarning").len(), 1);
+    assert_eq!(conditions(kafka.status.json(), "PvcResizingWarning").len(), 1);
 
     let mut kafka = with(&kafka, "/kafka/storage/size", json!("10Gi"));
     // Any further attempt to expand the claim would now succeed.
     namespace.refused.clear();
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(Claim::of(namespace.world.get(&claim).unwrap()).request(), Some("10Gi"));
-    assert_eq!(messages(&kafka.status), [""; 0]);
+    assert_eq!(messages(kafka.status.json()), [""; 0]);
 }
 
 #[test]
@@ -66,14 +66,14 @@ fn what_depends_on_a_refused_object_waits_and_is_named_with_it() {
     namespace.reconcile(&mut kafka, &mut []);
     assert!(namespace.world.named(ObjectKind::PodDisruptionBudget, "my-cluster-kafka").is_some(), "others go on");
     assert!(namespace.world.of_kind(ObjectKind::StatefulSet).next().is_none(), "nobody could keep clients out");
-    assert_eq!(state(&kafka.status), "NotReady KubernetesClientException");
+    assert_eq!(state(kafka.status.json()), "NotReady KubernetesClientException");
     let expected =
         "NetworkPolicy my-cluster-network-policy-kafka: denied by a policy; this delays StatefulSet my-cluster-kafka";
     // As `NotReady` and as `Stalled`.
-    assert_eq!(conditions(&kafka.status, "KubernetesClientException"), [expected; 2]);
+    assert_eq!(conditions(kafka.status.json(), "KubernetesClientException"), [expected; 2]);
     namespace.refused.clear();
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
 }
 
 /// Policies and webhooks add to all objects. Reverting their changes would restart the brokers forever.
@@ -102,5 +102,5 @@ fn additions_of_others_are_no_difference() {
     service["spec"]["ports"].as_array_mut().unwrap().push(json!({"name": "more", "port": 8}));
     namespace.world.insert(ottla_model::Object { key, body: service });
     assert!(matches!(namespace.plan(&kafka, &[]).actions.as_slice(), [Action::Apply(_)]));
-    assert!(messages(&kafka.status).is_empty(), "{:#}", kafka.status);
+    assert!(messages(kafka.status.json()).is_empty(), "{:#}", kafka.status.json());
 }

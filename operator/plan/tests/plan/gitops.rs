@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use mlua::{Lua, LuaSerdeExt as _};
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, KafkaAccess, KafkaTopic, KafkaUser, Kind};
+use ottla_crds::raw::{KafkaAccess, KafkaTopic, KafkaUser, RawResource};
+use ottla_crds::{Kind, Marker};
 use ottla_plan::{binding, topics, users};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -47,7 +47,7 @@ fn argo(resource: &Value) -> (String, String) {
     (health.get("status").unwrap(), health.get("message").unwrap())
 }
 
-fn seen<K: Marker>(resource: &CustomResource<K>) -> (&'static str, String) {
+fn seen<K: Marker>(resource: &RawResource<K>) -> (&'static str, String) {
     let resource = json!({"metadata": {"generation": resource.metadata.generation}, "status": resource.status});
     let (status, message) = argo(&resource);
     assert_eq!(status == "Healthy", message.is_empty(), "{message}");
@@ -57,15 +57,15 @@ fn seen<K: Marker>(resource: &CustomResource<K>) -> (&'static str, String) {
 #[test]
 fn flux_and_argo_cd_read_the_health_of_a_cluster() {
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
-    kafka.status = Kind::Kafka.unseen_status();
+    kafka.status = Kind::Kafka.unseen_status().into();
     assert_eq!(seen(&kafka), ("InProgress", "Progressing".to_owned()), "before the operator has seen it");
     namespace.is_without_image = true;
     namespace.reconcile(&mut kafka, &mut []);
     namespace.reconcile(&mut kafka, &mut []);
-    assert_eq!(seen(&kafka), ("InProgress", "Progressing".to_owned()), "{:#}", kafka.status);
+    assert_eq!(seen(&kafka), ("InProgress", "Progressing".to_owned()), "{:#}", kafka.status.json());
 
     let (mut namespace, mut kafka) = crate::support::built(&smallest());
-    assert_eq!(seen(&kafka), ("Current", "Healthy".to_owned()), "{:#}", kafka.status);
+    assert_eq!(seen(&kafka), ("Current", "Healthy".to_owned()), "{:#}", kafka.status.json());
     kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
     assert_eq!(seen(&kafka), ("InProgress", "Progressing".to_owned()), "before the operator has seen the change");
     namespace.converge(&mut kafka, &mut []);
@@ -73,19 +73,20 @@ fn flux_and_argo_cd_read_the_health_of_a_cluster() {
 
     kafka = with(&kafka, "/kafka/replicas", json!("many"));
     namespace.reconcile(&mut kafka, &mut []);
-    assert_eq!(seen(&kafka), ("Failed", "Degraded".to_owned()), "{:#}", kafka.status);
+    assert_eq!(seen(&kafka), ("Failed", "Degraded".to_owned()), "{:#}", kafka.status.json());
     for annotation in ["strimzi.io/pause-reconciliation", "ottla.io/hibernate"] {
         kafka.metadata.annotations = Some([(annotation.to_owned(), "true".to_owned())].into());
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!(seen(&kafka), ("Current", "Suspended".to_owned()), "{:#}", kafka.status);
+        assert_eq!(seen(&kafka), ("Current", "Suspended".to_owned()), "{:#}", kafka.status.json());
     }
 }
 
 /// Returns the verdicts on a new resource with the status that `plan` gives it.
-fn planned<K: Marker>(plan: impl Fn(&CustomResource<K>) -> Value) -> (&'static str, String) {
-    let mut resource = CustomResource::new("n", "a", json!({}));
-    (resource.metadata.generation, resource.status) = (Some(1), K::KIND.unseen_status());
-    resource.status = plan(&resource);
+fn planned<K: Marker>(plan: impl Fn(&RawResource<K>) -> Value) -> (&'static str, String) {
+    let mut resource = RawResource::new("n", "a", json!({}));
+    resource.metadata.generation = Some(1);
+    resource.status = K::KIND.unseen_status().into();
+    resource.status = plan(&resource).into();
     seen(&resource)
 }
 
@@ -114,5 +115,5 @@ fn the_operator_finds_the_typos_that_the_api_server_leaves_to_it() {
     let exporter = json!({"template": {"pod": {"afinity": {}}}});
     let (_, kafka) = crate::support::built(&with(&smallest(), "/kafkaExporter", exporter));
     let message = "spec.kafkaExporter.template.pod.afinity is not a field of Kafka: did you mean affinity?";
-    assert!(kafka.status.to_string().contains(message), "{:#}", kafka.status);
+    assert!(kafka.status.json().to_string().contains(message), "{:#}", kafka.status.json());
 }

@@ -1,6 +1,6 @@
 //! Clusters that get more nodes: which quorum the new nodes join, and what must not be lost on the way.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
@@ -38,23 +38,23 @@ fn a_node_of_an_operator_before_tls_is_restarted_before_others_join_it() {
         // Advance towards the cluster's turn to restart.
         namespace.clock += 60_000;
     }
-    assert_eq!((state(&kafka.status).as_str(), &kafka.status["readyBrokers"]), ("Ready", &json!("3/3")));
+    assert_eq!((state(kafka.status.json()).as_str(), &kafka.status.json()["readyBrokers"]), ("Ready", &json!("3/3")));
 }
 
 #[test]
 fn a_pool_that_is_added_later_founds_no_second_cluster() {
     for storage in [json!({"type": "ephemeral"}), json!({"type": "persistent-claim", "size": "1Gi"})] {
         let mut first = pool("b", 1, &json!(["controller", "broker"]));
-        first.spec["storage"] = storage.clone();
+        first.spec.json_mut()["storage"] = storage.clone();
         let (mut namespace, mut kafka) = built_of(&mut [first.clone()]);
         let mut second = pool("a", 2, &json!(["controller"]));
-        second.spec["storage"] = storage;
+        second.spec.json_mut()["storage"] = storage;
         let mut pools = [second, first];
         for _ in 0..10 {
             namespace.reconcile(&mut kafka, &mut pools);
             assert_eq!(quorum(&namespace, "a"), "--no-initial-controllers");
         }
-        assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+        assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     }
 }
 
@@ -62,7 +62,7 @@ fn a_pool_that_is_added_later_founds_no_second_cluster() {
 fn dual(name: &str, replicas: i64, is_ephemeral: bool) -> KafkaNodePool {
     let mut pool = pool(name, replicas, &json!(["controller", "broker"]));
     if is_ephemeral {
-        pool.spec["storage"] = json!({"type": "ephemeral"});
+        pool.spec.json_mut()["storage"] = json!({"type": "ephemeral"});
     }
     pool
 }
@@ -78,8 +78,8 @@ fn a_pool_that_replaces_an_ephemeral_one_founds_no_second_cluster() {
             assert_eq!(quorum(&namespace, "new"), "--no-initial-controllers", "{what}");
         }
         namespace.converge(&mut kafka, &mut pools);
-        assert_eq!((state(&kafka.status).as_str(), namespace.voters.len()), ("Ready", after as usize), "{what}");
-        assert!(!messages(&kafka.status).concat().contains("metadata"), "{what}: {:#}", kafka.status);
+        assert_eq!((state(kafka.status.json()).as_str(), namespace.voters.len()), ("Ready", after as usize), "{what}");
+        assert!(!messages(kafka.status.json()).concat().contains("metadata"), "{what}: {:#}", kafka.status.json());
     }
 }
 
@@ -107,13 +107,13 @@ fn a_single_ephemeral_controller_may_not_found_again_once_another_pool_joins_it(
 #[test]
 fn ephemeral_brokers_are_replaced_only_when_the_metadata_log_is_lost() {
     let mut pools = [dual("a", 1, true), dual("b", 1, true)];
-    pools[1].spec["roles"] = json!(["broker"]);
+    pools[1].spec.json_mut()["roles"] = json!(["broker"]);
     let (mut namespace, mut kafka) = built_of(&mut pools);
     let pod = ObjectKind::Pod.named("my-cluster-b-1");
     let broker = |namespace: &Namespace| namespace.world.get(&pod).unwrap()["metadata"]["uid"].clone();
     for (controllers, lost, is_replaced) in [(1, 1, true), (3, 1, false), (3, 3, true), (1, 0, false)] {
         let before = broker(&namespace);
-        pools[0].spec["replicas"] = json!(controllers);
+        pools[0].spec.json_mut()["replicas"] = json!(controllers);
         namespace.converge(&mut kafka, &mut pools);
         for ordinal in 0..lost {
             namespace.world.remove(&ObjectKind::Pod.named(format!("my-cluster-a-{ordinal}"))).unwrap();
@@ -134,9 +134,9 @@ fn ephemeral_brokers_are_replaced_only_when_the_metadata_log_is_lost() {
 #[test]
 fn a_scale_up_does_not_hide_the_loss_of_the_only_ephemeral_controller() {
     let mut pools = [dual("a", 1, true), dual("b", 1, true)];
-    pools[1].spec["roles"] = json!(["broker"]);
+    pools[1].spec.json_mut()["roles"] = json!(["broker"]);
     let (start, kafka) = built_of(&mut pools);
-    pools[0].spec["replicas"] = json!(3);
+    pools[0].spec.json_mut()["replicas"] = json!(3);
     let broker = |namespace: &Namespace| {
         namespace.world.named(ObjectKind::Pod, "my-cluster-b-1").unwrap()["metadata"]["uid"].clone()
     };
@@ -148,7 +148,7 @@ fn a_scale_up_does_not_hide_the_loss_of_the_only_ephemeral_controller() {
             namespace.settle();
         }
         namespace.converge(&mut kafka, &mut pools);
-        assert_eq!((broker(&namespace) != broker(&start), state(&kafka.status).as_str()), (is_lost, "Ready"));
+        assert_eq!((broker(&namespace) != broker(&start), state(kafka.status.json()).as_str()), (is_lost, "Ready"));
     }
 }
 
@@ -183,7 +183,7 @@ fn a_scale_up_restarts_no_node() {
 #[test]
 fn ephemeral_controllers_are_refused_with_persistent_brokers() {
     let mut pools = [pool("a", 1, &json!(["controller"])), pool("b", 1, &json!(["broker"]))];
-    pools[0].spec["storage"] = json!({"type": "ephemeral"});
+    pools[0].spec.json_mut()["storage"] = json!({"type": "ephemeral"});
     let plan = Namespace::default().plan(&pooled(), &pools);
     assert_eq!(state(&plan.status), "NotReady InvalidResourceException");
     assert!(messages(&plan.status)[0].contains("every controller"), "{:#}", plan.status);
@@ -204,7 +204,7 @@ fn the_offsets_of_groups_are_not_copied_to_brokers_that_are_leaving() {
         _ => None,
     });
     assert!(!copied.flatten().any(|broker| broker == NodeId(1)));
-    assert_eq!((state(&kafka.status).as_str(), namespace.partitions[0].replicas.len()), ("Ready", 3));
+    assert_eq!((state(kafka.status.json()).as_str(), namespace.partitions[0].replicas.len()), ("Ready", 3));
 }
 
 /// Scales a cluster without pools, and returns all actions on the way.
@@ -262,8 +262,8 @@ fn a_cluster_that_has_grown_without_transactions_stops_asking_for_their_topic() 
 fn too_many_replicas_for_share_groups_are_a_warning() {
     let config = json!({"share.coordinator.state.topic.replication.factor": 3});
     let (_, kafka) = built(&with(&smallest(), "/kafka/config", config));
-    assert_eq!(state(&kafka.status), "Ready");
-    assert!(json!(kafka.status).to_string().contains("is 3, and the cluster has 1 broker(s)"));
+    assert_eq!(state(kafka.status.json()), "Ready");
+    assert!(kafka.status.json().to_string().contains("is 3, and the cluster has 1 broker(s)"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::{ObjectKind, names};
 use ottla_plan::World;
 use proptest::prelude::*;

@@ -1,6 +1,6 @@
 //! Lost volumes are replaced without a person, but never too early, during an outage, or at the cost of the only copy.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::names::MANUAL_ROLLING_UPDATE;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
@@ -95,9 +95,9 @@ impl Cluster {
 
     fn assert_says(&self, words: &str) {
         assert!(
-            messages(&self.kafka.status).iter().any(|text| text.contains(words)),
+            messages(self.kafka.status.json()).iter().any(|text| text.contains(words)),
             "{words}: {:#}",
-            self.kafka.status
+            self.kafka.status.json()
         );
     }
 }
@@ -112,7 +112,7 @@ fn a_lost_claim_is_replaced_after_its_grace_period() {
     let upkeep = cluster.namespace.plan(&cluster.kafka, &cluster.pools).upkeep.unwrap();
     assert!(upkeep.brokers[&NodeId(0)].is_volume_lost && !upkeep.is_rolling);
     assert!(cluster.is_replaced_after(0));
-    assert_eq!(state(&cluster.kafka.status), "Ready");
+    assert_eq!(state(cluster.kafka.status.json()), "Ready");
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_broker_that_is_down_and_has_no_replicas_makes_no_outage() {
     cluster.namespace.partitions.retain(|partition| !partition.replicas.contains(&NodeId(4)));
     cluster.lose_claim(0);
     cluster.unschedule(4);
-    assert!(cluster.is_replaced_after(GRACE_MS), "{:#}", cluster.kafka.status);
+    assert!(cluster.is_replaced_after(GRACE_MS), "{:#}", cluster.kafka.status.json());
 }
 
 #[test]
@@ -164,7 +164,10 @@ fn an_emptied_broker_holds_up_neither_readiness_nor_restarts_nor_evictions() {
     assert!(!cluster.is_restarted());
     cluster.report_emptied(4);
     assert!(cluster.is_restarted());
-    assert_eq!((state(&cluster.kafka.status), budget(&cluster)), ("Ready".to_owned(), json!([4, ["my-cluster-a-4"]])));
+    assert_eq!(
+        (state(cluster.kafka.status.json()), budget(&cluster)),
+        ("Ready".to_owned(), json!([4, ["my-cluster-a-4"]]))
+    );
     cluster.assert_says("pod my-cluster-a-4 is down, and its broker has no replicas");
 
     let ready = json!({"conditions": [{"type": "Ready", "status": "True"}]});
@@ -181,7 +184,7 @@ fn an_emptied_broker_that_votes_allows_only_the_restarts_that_the_quorum_can_spa
         cluster.report_emptied(4);
         cluster.namespace.lagging.extend(lagging.iter().copied().map(NodeId));
         assert_eq!(cluster.is_restarted(), is_restarted);
-        assert_eq!(state(&cluster.kafka.status), "NotReady Updating");
+        assert_eq!(state(cluster.kafka.status.json()), "NotReady Updating");
     }
 }
 
@@ -207,13 +210,13 @@ fn a_refused_cluster_is_healed_by_its_last_accepted_spec_and_a_paused_one_is_not
         ((ottla_model::names::PAUSE, "true"), false),
     ] {
         let mut cluster = Cluster::new(&[1]);
-        cluster.pools[0].spec["replicas"] = json!("many");
+        cluster.pools[0].spec.json_mut()["replicas"] = json!("many");
         cluster.annotate(annotation.0, annotation.1);
         cluster.lose_claim(0);
         assert_eq!(cluster.is_replaced_after(GRACE_MS), is_replaced, "{annotation:?}");
         let brokers = cluster.namespace.plan(&cluster.kafka, &cluster.pools).upkeep.map(|upkeep| upkeep.brokers.len());
         let expected = if annotation.1 == "true" { ("Paused", None) } else { ("Rejected", Some(5)) };
-        assert_eq!((cluster.kafka.status["phase"].as_str().unwrap(), brokers), expected);
+        assert_eq!((cluster.kafka.status.json()["phase"].as_str().unwrap(), brokers), expected);
     }
 }
 
@@ -233,11 +236,12 @@ fn wrong_annotations_are_named_and_the_rest_applies() {
 #[test]
 fn the_status_repeats_what_the_balancer_has_stored() {
     let Cluster { mut namespace, mut kafka, mut pools } = Cluster::new(&[1]);
-    kafka.spec["cruiseControl"] = json!({"autoRebalance": [{"mode": "imbalance", "template": {"name": "slow"}}]});
+    kafka.spec.json_mut()["cruiseControl"] =
+        json!({"autoRebalance": [{"mode": "imbalance", "template": {"name": "slow"}}]});
     let upkeep = namespace.reconcile(&mut kafka, &mut pools).upkeep.unwrap();
     assert_eq!(upkeep.modes, [(Mode::Imbalance, Some("slow".to_owned()))].into());
-    assert_eq!(kafka.status["autoRebalance"]["state"], "Idle");
-    assert!(!kafka.status.to_string().contains("UnsupportedFields"), "{:#}", kafka.status);
+    assert_eq!(kafka.status.json()["autoRebalance"]["state"], "Idle");
+    assert!(!kafka.status.json().to_string().contains("UnsupportedFields"), "{:#}", kafka.status.json());
 
     let labels = json!({"strimzi.io/cluster": "my-cluster", "app.kubernetes.io/managed-by": "ottla-operator"});
     let data =
@@ -245,12 +249,12 @@ fn the_status_repeats_what_the_balancer_has_stored() {
     let body = json!({"metadata": {"uid": "u", "labels": labels, "ownerReferences": [{"uid": UID}]}, "data": data});
     namespace.world.insert(Object { key: ObjectKind::ConfigMap.named("my-cluster-healing"), body });
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(kafka.status["autoRebalance"]["state"], "RebalanceOnImbalance");
-    assert!(messages(&kafka.status).contains(&"it waits".to_owned()));
+    assert_eq!(kafka.status.json()["autoRebalance"]["state"], "RebalanceOnImbalance");
+    assert!(messages(kafka.status.json()).contains(&"it waits".to_owned()));
 
-    kafka.spec["cruiseControl"] = json!({});
+    kafka.spec.json_mut()["cruiseControl"] = json!({});
     namespace.converge(&mut kafka, &mut pools);
-    assert!(kafka.status.get("autoRebalance").is_none());
+    assert!(kafka.status.json().get("autoRebalance").is_none());
 }
 
 #[test]

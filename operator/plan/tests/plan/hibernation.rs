@@ -1,6 +1,6 @@
 //! `ottla.io/hibernate`: a cluster stops without losing anything, and wakes as it was.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::hibernation::HIBERNATE;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
@@ -50,7 +50,7 @@ fn brokers_stop_before_controllers_and_all_wake_as_they_were() {
     ];
     assert_eq!(transcript(&plans), expected);
     assert!(plans.iter().all(|plan| plan.is_dormant && plan.upkeep.is_none()), "nothing is served or healed");
-    assert_eq!((pods(&namespace), state(&pools[0].status).as_str()), (0, "NotReady Hibernated"));
+    assert_eq!((pods(&namespace), state(pools[0].status.json()).as_str()), (0, "NotReady Hibernated"));
 
     annotate(&mut kafka, "false");
     crash_after_any_action("wake", &namespace, &kafka, &pools);
@@ -70,9 +70,9 @@ fn topics_and_users_wait_until_a_broker_is_back() {
     namespace.is_without_image = true;
     for _ in 0..3 {
         assert!(namespace.reconcile(&mut kafka, &mut []).is_dormant);
-        assert_eq!(state(&kafka.status), "NotReady Waking");
+        assert_eq!(state(kafka.status.json()), "NotReady Waking");
     }
-    assert!(messages(&kafka.status).concat().contains("ErrImagePull"));
+    assert!(messages(kafka.status.json()).concat().contains("ErrImagePull"));
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn nodes_that_were_removed_during_hibernation_wake_to_hand_over_their_replicas()
         let mut statuses = plan.pool_statuses.values().chain([&plan.status]);
         assert!(statuses.all(|status| status["observedGeneration"] == 0), "the edits are not applied yet");
         namespace.converge(&mut kafka, &mut pools);
-        assert_eq!((pods(&namespace), state(&kafka.status).as_str()), (2, "Ready"));
+        assert_eq!((pods(&namespace), state(kafka.status.json()).as_str()), (2, "Ready"));
         assert!(namespace.partitions.iter().all(|partition| !partition.replicas.contains(&NodeId(2))));
     }
 }
@@ -104,7 +104,7 @@ fn a_rejected_cluster_hibernates_and_wakes() {
     for (value, count, phase) in [("true", 0, "Hibernated"), ("false", 1, "Rejected")] {
         annotate(&mut kafka, value);
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!((pods(&namespace), kafka.status["phase"].as_str()), (count, Some(phase)));
+        assert_eq!((pods(&namespace), kafka.status.json()["phase"].as_str()), (count, Some(phase)));
     }
 }
 
@@ -114,7 +114,7 @@ fn a_cluster_that_would_lose_data_keeps_running_and_says_why() {
         annotate(&mut kafka, value);
         let plan = namespace.reconcile(&mut kafka, &mut []);
         assert!(!plan.actions.iter().any(|action| matches!(action, Action::Scale { .. })), "{plan}");
-        assert!(messages(&kafka.status).concat().contains(expected), "{plan}");
+        assert!(messages(kafka.status.json()).concat().contains(expected), "{plan}");
     };
     check(built(&smallest()), "yes", r#"must be "true" or "false" (got "yes")"#);
     let (namespace, kafka, _) = running();
@@ -149,7 +149,7 @@ fn nodes_wake_with_valid_certificates_after_the_old_ones_have_expired() {
             let [trusted, own, _] = &namespace.keystores["my-cluster-kafka-0"];
             assert!(namespace.now() < parsed(own)[0].expires && trusts(trusted, own), "{policy} {days:?}");
             namespace.converge(&mut kafka, &mut []);
-            assert_eq!(state(&kafka.status), "Ready");
+            assert_eq!(state(kafka.status.json()), "Ready");
         }
     }
 }

@@ -4,7 +4,7 @@ mod check;
 
 use std::collections::BTreeSet;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_plan::release::{IN_WINDOWS, RELEASE};
 use ottla_plan::rules::upgrade::PENDING;
@@ -95,13 +95,17 @@ impl Rig {
 
     #[track_caller]
     fn assert_says(&self, kind: &str, words: &str) {
-        assert!(reasons(&self.kafka.status, kind).concat().contains(words), "{words}: {:#}", self.kafka.status);
+        assert!(
+            reasons(self.kafka.status.json(), kind).concat().contains(words),
+            "{words}: {:#}",
+            self.kafka.status.json()
+        );
     }
 
     #[track_caller]
     fn assert_runs(&self, version: &str) {
         assert_eq!(self.images(), [format!("broker:{version}")]);
-        assert_eq!([&self.kafka.status["release"], &self.kafka.status["phase"]], [version, "Ready"]);
+        assert_eq!([&self.kafka.status.json()["release"], &self.kafka.status.json()["phase"]], [version, "Ready"]);
     }
 }
 
@@ -173,7 +177,7 @@ fn the_owner_changes_a_held_cluster_like_any_other() {
     assert_eq!(rig.wait(350 * 24 * HOUR_MS), NONE);
     assert_ne!(rig.namespace.keystores, certificates);
 
-    rig.pools[0].spec["replicas"] = json!(4);
+    rig.pools[0].spec.json_mut()["replicas"] = json!(4);
     rig.pools.push(pool("b", 3, &json!(["controller", "broker"])));
     rig.namespace.converge(&mut rig.kafka, &mut rig.pools);
     assert_eq!(rig.namespace.world.pods().count(), 7);
@@ -201,7 +205,7 @@ fn one_annotation_upgrades_a_cluster_and_takes_it_back() {
     let before = rig.template();
     assert_eq!(rig.ask(RELEASE, "1.0.0"), PODS);
     rig.assert_runs("1.0.0");
-    assert_eq!(reasons(&rig.kafka.status, PENDING), NONE);
+    assert_eq!(reasons(rig.kafka.status.json(), PENDING), NONE);
     assert_eq!(rig.template(), Rig::of("1.0.0", Namespace::default()).template());
     assert_eq!(rig.ask(RELEASE, "0.1.0"), PODS);
     rig.assert_runs("0.1.0");
@@ -236,7 +240,10 @@ fn nodes_are_upgraded_only_within_windows_and_go_back_at_any_time() {
     let mut edited = rig.clone();
     for (key, restarts, phase) in [("log.retention.ms", 0, "Ready"), ("num.partitions", 1, "Updating")] {
         assert_eq!(edited.edit("/kafka/config", json!({key: 5000})), PODS[..restarts]);
-        assert_eq!((state(&edited.kafka.status).as_str(), &edited.kafka.status["phase"]), ("Ready", &json!(phase)));
+        assert_eq!(
+            (state(edited.kafka.status.json()).as_str(), &edited.kafka.status.json()["phase"]),
+            ("Ready", &json!(phase))
+        );
     }
     assert_eq!(rig.wait(23 * HOUR_MS), PODS[1..]);
     rig.wait(HOUR_MS);
@@ -247,7 +254,7 @@ fn nodes_are_upgraded_only_within_windows_and_go_back_at_any_time() {
 fn an_upgrade_that_changes_no_template_ends_without_a_restart() {
     let mut rig = Rig::of("1.0.0", Namespace::default());
     "1.0.1".clone_into(&mut rig.namespace.settings.operator_version);
-    assert_eq!((rig.run(), &rig.kafka.status["release"]), (Vec::new(), &json!("1.0.1")));
+    assert_eq!((rig.run(), &rig.kafka.status.json()["release"]), (Vec::new(), &json!("1.0.1")));
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use ottla_config::key::{Key, Support};
 use ottla_config::{Properties, catalogue};
-use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, Kind, Leaf, Path, Step};
+use ottla_crds::raw::{Kafka, KafkaNodePool, KafkaTopic};
+use ottla_crds::{Kind, Leaf, Path, Step};
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::topics::plan_topic;
 use ottla_plan::{Plan, Settings, World, plan_kafka};
@@ -143,7 +144,7 @@ fn no_field_of_a_kafka_is_silently_ignored() {
     let base = smallest();
     // Each form of `listeners` has its own base.
     let mut by_kind = base.clone();
-    by_kind.spec["kafka"]["listeners"] = json!({"plain": {}});
+    by_kind.spec.json_mut()["kafka"]["listeners"] = json!({"plain": {}});
     let worlds = [World::default(), standing(&base, &[])];
     let plans = [&base, &by_kind].map(|kafka| worlds.each_ref().map(|world| plan_in(world, kafka, &[])));
     let later = plan_later(&worlds[1], &base);
@@ -153,7 +154,7 @@ fn no_field_of_a_kafka_is_silently_ignored() {
         let is_of_authority = path.starts_with("spec.clusterCa.") || path.starts_with("spec.clientsCa.");
         leaf.samples.iter().any(|sample| {
             let mut kafka = [&base, &by_kind][form].clone();
-            set(&mut kafka.spec, &leaf.path, sample.clone());
+            set(kafka.spec.json_mut(), &leaf.path, sample.clone());
             let mut views = worlds.iter().zip(&plans[form]);
             views.any(|(world, base)| shows(&plan_in(world, &kafka, &[]), base, leaf))
                 || (is_of_authority && shows(&plan_later(&worlds[1], &kafka), &later, leaf))
@@ -165,7 +166,7 @@ fn no_field_of_a_kafka_is_silently_ignored() {
 #[test]
 fn no_field_of_a_pool_is_silently_ignored() {
     let mut kafka = smallest();
-    let part = kafka.spec["kafka"].as_object_mut().unwrap();
+    let part = kafka.spec.json_mut()["kafka"].as_object_mut().unwrap();
     part.remove("replicas");
     part.remove("storage");
     let spec = json!({"replicas": 1, "roles": ["controller", "broker"], "storage": {"type": "persistent-claim", "size": "1Gi"}});
@@ -177,7 +178,7 @@ fn no_field_of_a_pool_is_silently_ignored() {
     let silent = silent(Kind::KafkaNodePool, |leaf| {
         leaf.samples.iter().any(|sample| {
             let mut pool = base.clone();
-            set(&mut pool.spec, &leaf.path, sample.clone());
+            set(pool.spec.json_mut(), &leaf.path, sample.clone());
             let mut views = worlds.iter().zip(&unchanged);
             views.any(|(world, unchanged)| shows(&plan_in(world, &kafka, std::slice::from_ref(&pool)), unchanged, leaf))
         })
@@ -192,7 +193,7 @@ fn no_field_of_a_topic_is_silently_ignored() {
     let silent = silent(Kind::KafkaTopic, |leaf| {
         leaf.samples.iter().any(|sample| {
             let mut topic = base.clone();
-            set(&mut topic.spec, &leaf.path, sample.clone());
+            set(topic.spec.json_mut(), &leaf.path, sample.clone());
             let plan = plan_topic(&topic, &[], None, NOW);
             plan.commands != unchanged.commands || plan.topic != unchanged.topic
         })
@@ -253,11 +254,12 @@ fn values_and_limits_are_named_only_if_brokers_refuse_them() {
         json!({"log.cleanup.policy": "compact", "max.connections": 5}),
     );
     let mut kafka = kafka;
-    kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"maxConnections": 9, "maxConnectionCreationRate": 7});
+    kafka.spec.json_mut()["kafka"]["listeners"][0]["configuration"] =
+        json!({"maxConnections": 9, "maxConnectionCreationRate": 7});
     let said = messages(&plan(&kafka, &[]).status);
     assert!(!said.iter().any(|message| message.contains("log.cleanup.policy")), "{said:#?}");
     assert!(!said.iter().any(|message| message.contains("maxConnection") || message.contains("max.connections")));
-    kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"maxConnections": -1});
+    kafka.spec.json_mut()["kafka"]["listeners"][0]["configuration"] = json!({"maxConnections": -1});
     let refused = plan(&kafka, &[]);
     assert!(refused.objects.is_empty());
     let path = "spec.kafka.listeners[0].configuration.maxConnections is refused by brokers";
@@ -278,15 +280,16 @@ fn security_fails_closed() {
         assert_eq!(crate::support::state(&plan.status), "NotReady ListenerNotOpened");
     };
     let mut kafka = base.clone();
-    kafka.spec["kafka"]["listeners"][0]["authentication"] =
+    kafka.spec.json_mut()["kafka"]["listeners"][0]["authentication"] =
         json!({"type": "custom", "sasl": false, "listenerConfig": {"unknown": 1}});
     closed(&kafka, "spec.kafka.listeners[0].authentication.listenerConfig.unknown");
     let mut kafka = base.clone();
-    kafka.spec["kafka"]["listeners"] =
+    kafka.spec.json_mut()["kafka"]["listeners"] =
         json!({"tls": {"authentication": {"type": "custom", "sasl": false, "listenerConfig": {"unknown": 1}}}});
     closed(&kafka, "spec.kafka.listeners.tls.authentication.listenerConfig.unknown");
     let mut kafka = base;
-    kafka.spec["kafka"]["authorization"] = json!({"type": "custom", "authorizerClass": "com.example.Authorizer"});
+    kafka.spec.json_mut()["kafka"]["authorization"] =
+        json!({"type": "custom", "authorizerClass": "com.example.Authorizer"});
     closed(&kafka, "spec.kafka.authorization.authorizerClass must be one of");
 }
 
@@ -296,13 +299,13 @@ fn security_fails_closed() {
 fn an_unknown_field_of_a_listener_opens_nothing() {
     let list = |more: &Value| {
         let mut kafka = smallest();
-        let listener = kafka.spec["kafka"]["listeners"][0].as_object_mut().unwrap();
+        let listener = kafka.spec.json_mut()["kafka"]["listeners"][0].as_object_mut().unwrap();
         listener.extend(more.as_object().unwrap().clone());
         kafka
     };
     let by_kind = |more: &Value| {
         let mut kafka = smallest();
-        kafka.spec["kafka"]["listeners"] = json!({"plain": more});
+        kafka.spec.json_mut()["kafka"]["listeners"] = json!({"plain": more});
         kafka
     };
     let peers = |peer: Value| json!({"networkPolicyPeers": [{"podSelector": {}}, peer]});
@@ -348,7 +351,7 @@ fn an_unknown_field_of_a_listener_opens_nothing() {
         }
     }
     let mut kafka = smallest();
-    kafka.spec["kafka"]["authorisation"] = json!({"type": "simple"});
+    kafka.spec.json_mut()["kafka"]["authorisation"] = json!({"type": "simple"});
     let refused = plan(&kafka, &[]);
     assert!(refused.objects.is_empty());
     assert_eq!(

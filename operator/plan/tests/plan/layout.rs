@@ -1,6 +1,6 @@
 //! Pools beside ZooKeeper, pools that are turned off, and the way from there to KRaft.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::{ObjectKind, names};
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
@@ -34,11 +34,14 @@ fn brokers_beside_zookeeper_are_controllers_and_survive_the_move_to_kraft() {
     let (mut namespace, mut kafka) = (Namespace::default(), with_zookeeper(&pooled()));
     annotate(&mut kafka, names::NODE_POOLS, "Enabled");
     let mut pools = vec![brokers("east", 2), brokers("scratch", 1), brokers("west", 1)];
-    pools[1].spec["storage"] = json!({"type": "ephemeral"});
+    pools[1].spec.json_mut()["storage"] = json!({"type": "ephemeral"});
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     assert_eq!(Vec::from_iter(namespace.voters.keys().map(|id| id.0)), [0, 1, 3], "metadata needs a claim");
-    assert_eq!((&pools[0].status["roles"], messages(&pools[0].status)), (&json!(["controller", "broker"]), vec![]));
+    assert_eq!(
+        (&pools[0].status.json()["roles"], messages(pools[0].status.json())),
+        (&json!(["controller", "broker"]), vec![])
+    );
 
     // These are Strimzi's steps.
     pools.push(pool("quorum", 3, &json!(["controller"])));
@@ -47,11 +50,11 @@ fn brokers_beside_zookeeper_are_controllers_and_survive_the_move_to_kraft() {
         annotate(&mut kafka, names::KRAFT, stage);
         plans.extend(namespace.converge(&mut kafka, &mut pools));
     }
-    kafka.spec["zookeeper"].take();
+    kafka.spec.json_mut()["zookeeper"].take();
     plans.extend(namespace.converge(&mut kafka, &mut pools));
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len(), namespace.voters.len()), ("Ready", 7, 6));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace).len(), namespace.voters.len()), ("Ready", 7, 6));
     assert_eq!(restarted(&plans), [""; 0]);
-    assert_says(&pools[0].status, "lacks controller, which its nodes keep");
+    assert_says(pools[0].status.json(), "lacks controller, which its nodes keep");
 }
 
 #[test]
@@ -60,7 +63,7 @@ fn the_controllers_of_a_deleted_pool_beside_zookeeper_have_successors() {
     annotate(&mut kafka, names::NODE_POOLS, "enabled");
     namespace.converge(&mut kafka, &mut [brokers("old", 1)]);
     namespace.converge(&mut kafka, &mut [brokers("new", 1)]);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace)), ("Ready", vec!["new-1"]));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace)), ("Ready", vec!["new-1"]));
     assert_eq!(Vec::from_iter(namespace.voters.keys()), [&NodeId(1)]);
 }
 
@@ -68,19 +71,24 @@ fn the_controllers_of_a_deleted_pool_beside_zookeeper_have_successors() {
 fn a_pool_named_kafka_takes_the_nodes_over_once_it_is_enabled() {
     let (mut namespace, mut kafka) = built(&with_zookeeper(&with(&smallest(), "/kafka/replicas", json!(3))));
     let mut pools = [brokers("kafka", 4)];
-    pools[0].spec["storage"] = kafka.spec["kafka"]["storage"].clone();
+    pools[0].spec.json_mut()["storage"] = kafka.spec.json()["kafka"]["storage"].clone();
     let mut plans = namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 3), "{:#}", kafka.status);
+    assert_eq!(
+        (state(kafka.status.json()).as_str(), pods(&namespace).len()),
+        ("Ready", 3),
+        "{:#}",
+        kafka.status.json()
+    );
     annotate(&mut kafka, names::NODE_POOLS, "enabled");
     plans.extend(namespace.converge(&mut kafka, &mut pools));
-    assert_eq!((state(&kafka.status).as_str(), namespace.voters.len()), ("Ready", 4));
-    assert_eq!((restarted(&plans), messages(&pools[0].status)), (vec![], vec![]));
+    assert_eq!((state(kafka.status.json()).as_str(), namespace.voters.len()), ("Ready", 4));
+    assert_eq!((restarted(&plans), messages(pools[0].status.json())), (vec![], vec![]));
 
     // The way back takes effect when the pool is deleted.
     annotate(&mut kafka, names::NODE_POOLS, "disabled");
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(pods(&namespace).len(), 4);
-    pools[0].status.take();
+    pools[0].status.json_mut().take();
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(pods(&namespace).len(), 4, "a restore loses the status");
     namespace.converge(&mut kafka, &mut []);
@@ -123,9 +131,9 @@ fn a_pool_that_is_turned_off_gets_no_nodes_and_says_why() {
         for (mut namespace, mut kafka) in [(Namespace::default(), kafka), (running, reported)] {
             let mut pools = [dual("spare", 2)];
             namespace.converge(&mut kafka, &mut pools);
-            assert_eq!((state(&kafka.status).as_str(), pods(&namespace)), ("Ready", vec!["kafka-0"]));
+            assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace)), ("Ready", vec!["kafka-0"]));
             assert_says(
-                &pools[0].status,
+                pools[0].status.json(),
                 "KafkaNodePool spare has no nodes, because the annotation strimzi.io/node-pools",
             );
         }
@@ -146,7 +154,7 @@ fn pools_that_have_nodes_keep_them_whatever_the_annotation_says() {
     annotate(&mut kafka, names::NODE_POOLS, "disabled");
     let plans = namespace.converge(&mut kafka, &mut pools);
     assert_eq!((pods(&namespace), restarted(&plans)), (vec!["live-0", "live-1"], vec![]));
-    assert_says(&kafka.status, "has no effect: the pools have nodes with data");
+    assert_says(kafka.status.json(), "has no effect: the pools have nodes with data");
 
     // So does a cluster that is recreated over its claims.
     let mut kept = namespace.clone();

@@ -2,7 +2,7 @@
 
 mod services;
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::{Object, ObjectKind};
 use ottla_pki::{Authority, Certificate, Identity, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_plan::{Action, Plan};
@@ -40,7 +40,12 @@ fn restarts(plans: &[Plan]) -> usize {
 
 /// Returns the names of the listeners in the status.
 fn open(kafka: &Kafka) -> Vec<&str> {
-    kafka.status["listeners"].as_array().unwrap().iter().map(|listener| listener["name"].as_str().unwrap()).collect()
+    kafka.status.json()["listeners"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|listener| listener["name"].as_str().unwrap())
+        .collect()
 }
 
 /// Issues a certificate from an unrelated CA.
@@ -77,7 +82,7 @@ fn a_listener_with_tls_shows_a_certificate_that_has_every_name_of_the_broker() {
         "bootstrap": {"alternativeNames": ["first.example.com", "10.1.2.3"]},
     }});
     let (namespace, kafka) = built(&beside_plain(&tls(&more)));
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     for (key, expected) in [
         ("listener.name.tls-9093.ssl.keystore.location", "/etc/ottla-certificates/my-cluster-kafka-0.pem"),
         ("listener.name.tls-9093.ssl.keystore.type", "PEM"),
@@ -103,8 +108,8 @@ fn a_listener_with_tls_shows_a_certificate_that_has_every_name_of_the_broker() {
         assert!(names.iter().any(|present| present == name), "{name}: {names:?}");
     }
     let trusted = String::from_utf8(namespace.data("my-cluster-cluster-ca-cert")["ca.crt"].clone()).unwrap();
-    assert_eq!(kafka.status["listeners"][1]["certificates"], json!([trusted]));
-    assert_eq!(kafka.status["listeners"][0]["certificates"], Value::Null);
+    assert_eq!(kafka.status.json()["listeners"][1]["certificates"], json!([trusted]));
+    assert_eq!(kafka.status.json()["listeners"][0]["certificates"], Value::Null);
 }
 
 /// Restrictions meant for clients must not disconnect the nodes from each other.
@@ -127,7 +132,9 @@ fn ciphers_and_versions_are_for_clients_and_change_without_a_restart() {
     kafka = with(&kafka, "/kafka/config", json!({"ssl.cipher.suites": "TLS_RSA_WITH_AES_128_CBC_SHA"}));
     let plan = namespace.reconcile(&mut kafka, &mut []);
     assert!(plan.actions.is_empty(), "{plan}");
-    assert!(messages(&kafka.status)[0].starts_with("spec.kafka.config[\"ssl.cipher.suites\"] is refused by brokers"));
+    assert!(
+        messages(kafka.status.json())[0].starts_with("spec.kafka.config[\"ssl.cipher.suites\"] is refused by brokers")
+    );
 }
 
 #[test]
@@ -151,7 +158,7 @@ fn users_are_known_by_certificates_of_the_clients_authority() {
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
     let both = Certificate::read_all(&trusted(&namespace)).unwrap();
     assert!(both.len() == 2 && both[1] == Certificate::read_all(&first).unwrap()[0], "{both:?}");
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
 }
 
 #[test]
@@ -159,8 +166,8 @@ fn without_the_authority_of_users_their_listener_stays_closed_and_the_others_ope
     let listeners = beside_plain(&tls(&json!({"authentication": {"type": "tls"}})));
     let kafka = with(&listeners, "/clientsCa", json!({"generateCertificateAuthority": false}));
     let (_, kafka) = built(&kafka);
-    assert_eq!((state(&kafka.status).as_str(), open(&kafka)), ("Ready", vec!["plain"]));
-    let said = messages(&kafka.status).into_iter().find(|message| message.starts_with("listener tls")).unwrap();
+    assert_eq!((state(kafka.status.json()).as_str(), open(&kafka)), ("Ready", vec!["plain"]));
+    let said = messages(kafka.status.json()).into_iter().find(|message| message.starts_with("listener tls")).unwrap();
     for part in ["spec.kafka.listeners[1].authentication.type is tls", "my-cluster-clients-ca-cert", "ca.crt"] {
         assert!(said.contains(part), "{part}: {said}");
     }
@@ -194,7 +201,7 @@ fn passwords_and_settings_of_users_become_settings_of_the_listener() {
         ),
     ] {
         let (namespace, kafka) = built(&beside_plain(&listener));
-        assert_eq!(open(&kafka), ["plain", "tls"], "{:#}", kafka.status);
+        assert_eq!(open(&kafka), ["plain", "tls"], "{:#}", kafka.status.json());
         assert!(setting(&namespace, "listener.security.protocol.map").unwrap().ends_with(protocol));
         for (key, value) in settings {
             assert_eq!(setting(&namespace, &format!("listener.name.tls-9093.{key}")).as_deref(), Some(value), "{key}");
@@ -206,7 +213,7 @@ fn passwords_and_settings_of_users_become_settings_of_the_listener() {
 fn nodes_and_the_operator_are_added_to_the_super_users() {
     let rules = json!({"type": "simple", "superUsers": ["CN=admin,O=example", "root"]});
     let (namespace, kafka) = built(&with(&smallest(), "/kafka/authorization", rules));
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     assert_eq!(
         setting(&namespace, "authorizer.class.name").as_deref(),
         Some("org.apache.kafka.metadata.authorizer.StandardAuthorizer")
@@ -240,9 +247,9 @@ fn a_provided_certificate_is_copied_and_a_broken_one_is_not() {
     let listener = tls(&json!({"configuration": {"brokerCertChainAndKey": named}}));
     let (mut namespace, mut kafka) = built(&beside_plain(&listener));
     let said = |kafka: &Kafka| {
-        messages(&kafka.status).into_iter().find(|said| said.starts_with("listener tls")).unwrap_or_default()
+        messages(kafka.status.json()).into_iter().find(|said| said.starts_with("listener tls")).unwrap_or_default()
     };
-    assert_eq!((state(&kafka.status).as_str(), open(&kafka)), ("Ready", vec!["plain"]));
+    assert_eq!((state(kafka.status.json()).as_str(), open(&kafka)), ("Ready", vec!["plain"]));
     let path = "spec.kafka.listeners[1].configuration.brokerCertChainAndKey names Secret my-secret";
     assert!(said(&kafka).contains(path) && said(&kafka).contains("missing"), "{}", said(&kafka));
 
@@ -256,7 +263,7 @@ fn a_provided_certificate_is_copied_and_a_broken_one_is_not() {
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(open(&kafka), ["plain", "tls"]);
     let chain: String = first.chain.iter().map(Certificate::pem).collect();
-    assert_eq!(kafka.status["listeners"][1]["certificates"], json!([chain]));
+    assert_eq!(kafka.status.json()["listeners"][1]["certificates"], json!([chain]));
     let copied = |namespace: &Namespace| namespace.data("my-cluster-kafka-node-certs")["tls-9093.pem"].clone();
     assert_eq!(copied(&namespace), first.keystore().into_bytes());
     let keystore = setting(&namespace, "listener.name.tls-9093.ssl.keystore.location").unwrap();
@@ -275,7 +282,7 @@ fn a_provided_certificate_is_copied_and_a_broken_one_is_not() {
             }
         }
         assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0, "{trouble}");
-        assert_eq!((state(&kafka.status).as_str(), open(&kafka)), ("Ready", vec!["plain", "tls"]));
+        assert_eq!((state(kafka.status.json()).as_str(), open(&kafka)), ("Ready", vec!["plain", "tls"]));
         assert!(said(&kafka).contains("keeps the certificate that it has") && said(&kafka).contains(trouble));
         assert_eq!(copied(&namespace), second.keystore().into_bytes());
     }
@@ -302,8 +309,8 @@ fn a_certificate_of_a_user_that_is_misnamed_incomplete_or_unfit_for_the_ciphers_
         let (mut namespace, mut kafka) = (Namespace::default(), kafka.clone());
         store_as(entries, &mut namespace, &own, &own);
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!(state(&kafka.status), "Ready");
-        assert!(messages(&kafka.status).join("; ").contains(expected), "{expected}: {:#}", kafka.status);
+        assert_eq!(state(kafka.status.json()), "Ready");
+        assert!(messages(kafka.status.json()).join("; ").contains(expected), "{expected}: {:#}", kafka.status.json());
     }
 }
 
@@ -317,7 +324,7 @@ fn the_manifest_of_a_large_cluster_becomes_what_it_says() {
     let own = issue_for(crate::support::rsa_key(), "*.apps.example", NOW);
     store_as(["my-certificate.crt", "my-key.key"], &mut namespace, &own, &own);
     let plans = namespace.converge(&mut kafka, &mut []);
-    assert_eq!((state(&kafka.status).as_str(), restarts(&plans)), ("Ready", 0), "{:#}", kafka.status);
+    assert_eq!((state(kafka.status.json()).as_str(), restarts(&plans)), ("Ready", 0), "{:#}", kafka.status.json());
     assert_eq!(open(&kafka), ["plain", "tls", "external"]);
     for (key, expected) in [
         (
@@ -336,10 +343,10 @@ fn the_manifest_of_a_large_cluster_becomes_what_it_says() {
     ] {
         assert_eq!(setting(&namespace, key).as_deref(), Some(expected), "{key}");
     }
-    let external = &kafka.status["listeners"][2];
+    let external = &kafka.status.json()["listeners"][2];
     assert_eq!(external["bootstrapServers"], "my-cluster-kafka-bootstrap.apps.example:443");
     assert_eq!(external["certificates"], json!([own.chain[0].pem()]));
-    let closed = messages(&kafka.status).into_iter().filter(|said| said.contains("listener"));
+    let closed = messages(kafka.status.json()).into_iter().filter(|said| said.contains("listener"));
     assert_eq!(closed.collect::<Vec<_>>(), [""; 0]);
 }
 
@@ -381,8 +388,8 @@ fn wrong_and_unserved_listeners_are_named() {
 
     let closed = |authentication: Value, expected: &str| {
         let (_, kafka) = built(&beside_plain(&tls(&json!({"authentication": authentication}))));
-        assert_eq!((state(&kafka.status).as_str(), open(&kafka)), ("Ready", vec!["plain"]), "{expected}");
-        let said = messages(&kafka.status);
+        assert_eq!((state(kafka.status.json()).as_str(), open(&kafka)), ("Ready", vec!["plain"]), "{expected}");
+        let said = messages(kafka.status.json());
         assert!(
             said.iter().any(|said| said.starts_with("listener tls is not opened") && said.contains(expected)),
             "{said:#?}"
@@ -394,7 +401,7 @@ fn wrong_and_unserved_listeners_are_named() {
     closed(custom("ssl.client.auth", "required"), "ssl.truststore.location");
     let unknown = tls(&json!({"configuration": {"brokers": [{"broker": 7, "advertisedPort": 1}]}}));
     let (_, kafka) = built(&beside_plain(&unknown));
-    let said = messages(&kafka.status);
+    let said = messages(kafka.status.json());
     let expected = "spec.kafka.listeners[1].configuration.brokers[0].broker is 7, and has no effect";
     assert!(said.iter().any(|said| said.starts_with(expected)), "{said:#?}");
 }

@@ -26,7 +26,7 @@ fn levels_reach_the_nodes_without_a_restart() {
     let plans = namespace.converge(&mut kafka, &mut []);
     assert_eq!(settings(&plans[0]), ["ottla.log.levels=warn,kafka.authorizer.logger=info,ottla_controller=debug"]);
     assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
-    assert_eq!(messages(&kafka.status), messages(&plain.status));
+    assert_eq!(messages(kafka.status.json()), messages(plain.status.json()));
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn rules_reach_the_nodes_without_a_restart_and_outlast_a_mistake() {
     let expected = (format!("ottla.metrics.rules.file={RULES_FILE}"), Some(RULES));
     assert_eq!(settings(&plans[0]), expected);
     assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
-    assert_eq!(messages(&kafka.status), messages(&plain.status));
+    assert_eq!(messages(kafka.status.json()), messages(plain.status.json()));
 
     store(&mut namespace, "rules: [{pattern: 'a(', name: b}]");
     let plan = namespace.plan(&kafka, &[]);

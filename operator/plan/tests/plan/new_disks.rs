@@ -1,6 +1,6 @@
 //! `strimzi.io/delete-pod-and-pvc`: a node gets new disks once other nodes have all of its data, and never earlier.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
@@ -42,7 +42,7 @@ fn a_node_gets_new_disks_once_others_have_all_that_it_has() {
     namespace.converge(&mut kafka, &mut pools);
     let after = claims(&namespace);
     assert!(before[0] != after[0] && before[1..] == after[1..], "{before:?} {after:?}");
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
     assert!(!namespace.world.named(ObjectKind::Pod, POD).unwrap().to_string().contains("delete-pod-and-pvc"));
 }
 

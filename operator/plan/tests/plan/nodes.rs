@@ -1,6 +1,6 @@
 //! Clusters with several nodes: node ids, founding, and added volumes.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
@@ -20,9 +20,12 @@ fn pods(namespace: &Namespace) -> Vec<&str> {
 fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
     let mut pools = [pool("a", 3, &json!(["controller", "broker"])), pool("b", 3, &json!(["broker"]))];
     let (mut namespace, mut kafka) = built_of(&mut pools);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
-    assert_eq!((&pools[0].status["nodeIds"], &pools[1].status["nodeIds"]), (&json!([0, 1, 2]), &json!([3, 4, 5])));
-    pools[0].spec["replicas"] = json!(5);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
+    assert_eq!(
+        (&pools[0].status.json()["nodeIds"], &pools[1].status.json()["nodeIds"]),
+        (&json!([0, 1, 2]), &json!([3, 4, 5]))
+    );
+    pools[0].spec.json_mut()["replicas"] = json!(5);
     pools[0].metadata.annotations = Some([("strimzi.io/next-node-ids".to_owned(), "[9]".to_owned())].into());
     let plan = namespace.plan(&kafka, &pools);
     let order: Vec<String> = plan.actions.iter().map(|action| action.target().to_string()).collect();
@@ -39,8 +42,8 @@ fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
         ]
     );
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "Ready");
-    assert_eq!(pools[0].status["nodeIds"], json!([0, 1, 2, 9, 6]));
+    assert_eq!(state(kafka.status.json()), "Ready");
+    assert_eq!(pools[0].status.json()["nodeIds"], json!([0, 1, 2, 9, 6]));
     let text = entry(&namespace, "my-cluster-a-config", "my-cluster-a-4.tls.properties");
     assert!(text.contains("node.id=6\n") && text.contains("log.dirs=/var/lib/kafka/data/kafka-log6\n"), "{text}");
 
@@ -52,8 +55,8 @@ fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
     pools[0].metadata.annotations = None;
     let mut again = pooled();
     namespace.converge(&mut again, &mut pools);
-    assert_eq!(pools[0].status["nodeIds"], json!([0, 1, 2, 9, 6]));
-    assert_eq!(again.status["clusterId"], kafka.status["clusterId"]);
+    assert_eq!(pools[0].status.json()["nodeIds"], json!([0, 1, 2, 9, 6]));
+    assert_eq!(again.status.json()["clusterId"], kafka.status.json()["clusterId"]);
     assert_eq!(entry(&namespace, "my-cluster-a-config", "quorum"), "--no-initial-controllers", "it has been founded");
 }
 
@@ -62,7 +65,7 @@ fn a_pool_without_resources_inherits_those_of_the_kafka() {
     let (inherited, own) = (json!({"limits": {"memory": "2Gi"}}), json!({"requests": {"cpu": "2"}}));
     let kafka = with(&pooled(), "/kafka/resources", inherited.clone());
     let mut pools = [pool("a", 1, &json!(["controller"])), pool("b", 1, &json!(["broker"]))];
-    pools[1].spec["resources"] = own.clone();
+    pools[1].spec.json_mut()["resources"] = own.clone();
     let plan = Namespace::default().plan(&kafka, &pools);
     for (name, expected) in [("my-cluster-a", inherited), ("my-cluster-b", own)] {
         let set = plan.objects.iter().find(|object| object.key == ObjectKind::StatefulSet.named(name)).unwrap();
@@ -78,15 +81,15 @@ fn a_cluster_is_founded_once_and_by_one_controller() {
     let (mut namespace, mut kafka) = (Namespace::default(), pooled());
     let quorum = |namespace: &Namespace| entry(namespace, "my-cluster-a-config", "quorum");
     namespace.reconcile(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "NotReady Creating", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "NotReady Creating", "{:#}", kafka.status.json());
     assert_eq!((quorum(&namespace).as_str(), pods(&namespace)), ("--standalone", vec!["my-cluster-a-0"]));
     assert_eq!(entry(&namespace, "my-cluster-b-config", "quorum"), "--no-initial-controllers");
     // The founder has formatted its disk. No other node starts before that is recorded.
     namespace.reconcile(&mut kafka, &mut pools);
     assert_eq!((quorum(&namespace).as_str(), pods(&namespace).len()), ("--no-initial-controllers", 1));
-    assert!(state(&kafka.status).starts_with("NotReady"), "{:#}", kafka.status);
+    assert!(state(kafka.status.json()).starts_with("NotReady"), "{:#}", kafka.status.json());
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 5));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace).len()), ("Ready", 5));
 
     // Whatever is lost later, no controller may found another cluster, and no running node is stopped.
     for lost in [
@@ -126,19 +129,19 @@ fn the_only_controller_that_lost_its_disk_waits_for_an_annotation() {
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(quorum(&namespace), "--no-initial-controllers");
     let is_told = |kafka: &Kafka, what: &str| {
-        messages(&kafka.status).iter().any(|said| said.contains("ottla.io/found-anew") && said.contains(what))
+        messages(kafka.status.json()).iter().any(|said| said.contains("ottla.io/found-anew") && said.contains(what))
     };
-    assert!(is_told(&kafka, "set the annotation"), "{:#}", kafka.status);
+    assert!(is_told(&kafka, "set the annotation"), "{:#}", kafka.status.json());
     kafka.metadata.annotations = Some([("ottla.io/found-anew".to_owned(), "true".to_owned())].into());
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(quorum(&namespace), "--standalone");
     lose_disk(&mut namespace);
     namespace.converge(&mut kafka, &mut []);
-    assert!(is_told(&kafka, "remove it"), "{:#}", kafka.status);
+    assert!(is_told(&kafka, "remove it"), "{:#}", kafka.status.json());
     kafka.metadata.annotations = None;
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(quorum(&namespace), "--no-initial-controllers");
-    assert!(!is_told(&kafka, ""), "{:#}", kafka.status);
+    assert!(!is_told(&kafka, ""), "{:#}", kafka.status.json());
 }
 
 /// For example, the image cannot be pulled: the claim exists but was never written to.
@@ -163,7 +166,7 @@ fn a_cluster_that_is_made_again_before_its_disk_was_formatted_is_founded() {
     namespace.settle();
     namespace.converge(&mut again, &mut []);
     assert_eq!(entry(&namespace, "my-cluster-kafka-config", "quorum"), "--no-initial-controllers");
-    assert_eq!(state(&again.status), "Ready");
+    assert_eq!(state(again.status.json()), "Ready");
 }
 
 /// Kubernetes deletes the old resource's objects in any order, but a claim only after the pod that uses it.
@@ -196,8 +199,8 @@ fn a_claim_that_goes_with_a_deleted_cluster_says_nothing_about_the_next_one() {
             assert_eq!(quorum, "--standalone", "{gone:?} {passes_before}");
             namespace.converge(&mut again, &mut []);
             assert_eq!(entry(&namespace, "my-cluster-kafka-config", "quorum"), "--no-initial-controllers");
-            let said = messages(&again.status);
-            assert!(state(&again.status) == "Ready" && said.is_empty(), "{gone:?} {passes_before}: {said:?}");
+            let said = messages(again.status.json());
+            assert!(state(again.status.json()) == "Ready" && said.is_empty(), "{gone:?} {passes_before}: {said:?}");
         }
     }
 }
@@ -212,7 +215,7 @@ fn an_ephemeral_controller_that_is_alone_founds_its_cluster_at_each_start() {
 #[test]
 fn controllers_without_disks_found_their_cluster_anew_only_when_all_have_gone_at_once() {
     let mut pools = [pool("a", 3, &json!(["controller", "broker"]))];
-    pools[0].spec["storage"] = json!({"type": "ephemeral"});
+    pools[0].spec.json_mut()["storage"] = json!({"type": "ephemeral"});
     let (mut namespace, mut kafka) = built_of(&mut pools);
     let quorum = |namespace: &Namespace| entry(namespace, "my-cluster-a-config", "quorum");
     let delete = |namespace: &mut Namespace, ordinals: &[usize]| {
@@ -247,7 +250,7 @@ fn a_crash_after_any_action_changes_nothing_for_several_nodes_either() {
     let of = |replicas: [i64; 2], volumes: &[i64]| {
         let mut pools =
             [pool("a", replicas[0], &json!(["controller", "broker"])), pool("b", replicas[1], &json!(["broker"]))];
-        pools.iter_mut().for_each(|pool| pool.spec["storage"] = jbod(volumes));
+        pools.iter_mut().for_each(|pool| pool.spec.json_mut()["storage"] = jbod(volumes));
         pools
     };
     let empty = Namespace::default();
@@ -282,9 +285,9 @@ fn with_volumes(namespace: &Namespace, count: usize) -> Vec<String> {
 #[test]
 fn while_a_volume_is_added_an_evicted_pod_always_comes_back() {
     let mut pools = [pool("a", 4, &json!(["controller", "broker"]))];
-    pools[0].spec["storage"] = jbod(&[0]);
+    pools[0].spec.json_mut()["storage"] = jbod(&[0]);
     let (mut namespace, mut kafka) = built_of(&mut pools);
-    pools[0].spec["storage"] = jbod(&[0, 1]);
+    pools[0].spec.json_mut()["storage"] = jbod(&[0, 1]);
     let mut sweep = Sweep::default();
     for pass in 0.. {
         for evicted in [None, Some(0), Some(1), Some(2), Some(3)] {
@@ -330,9 +333,9 @@ fn groups_depend_on_no_single_broker_once_a_cluster_has_grown() {
     };
     namespace.partitions =
         ["__consumer_offsets-0", "__consumer_offsets-1", "__consumer_offsets-2", "orders-0"].map(partition).into();
-    pools[0].spec["replicas"] = json!(3);
+    pools[0].spec.json_mut()["replicas"] = json!(3);
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     let sorted = |mut ids: Vec<NodeId>| {
         ids.sort();
         ids
@@ -354,7 +357,10 @@ fn a_claim_left_by_manual_scaling_causes_no_duplicate_id() {
     body["metadata"]["name"] = json!("data-my-cluster-a-3");
     body["metadata"]["annotations"] = json!({});
     namespace.world.insert(Object { key: claim("data-my-cluster-a-3"), body });
-    pools[0].spec["replicas"] = json!(4);
+    pools[0].spec.json_mut()["replicas"] = json!(4);
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((&pools[0].status["nodeIds"], &pools[1].status["nodeIds"]), (&json!([0, 1, 2, 6]), &json!([3, 4, 5])));
+    assert_eq!(
+        (&pools[0].status.json()["nodeIds"], &pools[1].status.json()["nodeIds"]),
+        (&json!([0, 1, 2, 6]), &json!([3, 4, 5]))
+    );
 }

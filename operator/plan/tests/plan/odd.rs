@@ -4,7 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, Kind, Path, Step};
+use ottla_crds::raw::{Kafka, KafkaNodePool, KafkaTopic};
+use ottla_crds::{Kind, Path, Step};
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::topics::plan_topic;
 use ottla_plan::{Settings, World, plan_kafka};
@@ -84,12 +85,12 @@ fn everywhere(kind: Kind, check: impl Fn(&Path, Value) + Sync) {
 
 #[test]
 fn no_value_in_a_kafka_stops_the_operator() {
-    let bases = [json!(smallest().spec["kafka"]["listeners"]), json!({"plain": {}})];
+    let bases = [json!(smallest().spec.json()["kafka"]["listeners"]), json!({"plain": {}})];
     everywhere(Kind::Kafka, |path, value| {
         let mut kafka = smallest();
-        kafka.spec["kafka"]["listeners"] =
+        kafka.spec.json_mut()["kafka"]["listeners"] =
             bases[usize::from(path.to_string().starts_with("spec.kafka.listeners."))].clone();
-        set(&mut kafka.spec, path, value);
+        set(kafka.spec.json_mut(), path, value);
         plan_kafka(&kafka, &[], &World::default(), &Settings::default(), NOW);
     });
 }
@@ -98,8 +99,8 @@ fn no_value_in_a_kafka_stops_the_operator() {
 fn no_value_in_a_pool_stops_the_operator() {
     everywhere(Kind::KafkaNodePool, |path, value| {
         let mut pools = [pool("dual", 1, &json!(["controller", "broker"])), pool("more", 1, &json!(["broker"]))];
-        set(&mut pools[0].spec, path, value.clone());
-        set(&mut pools[1].spec, path, value);
+        set(pools[0].spec.json_mut(), path, value.clone());
+        set(pools[1].spec.json_mut(), path, value);
         plan_kafka(&pooled(), &pools, &World::default(), &Settings::default(), NOW);
     });
 }
@@ -110,7 +111,7 @@ fn no_value_in_a_topic_stops_the_operator() {
         for spec in [json!({"partitions": 1}), json!({"partitions": 1, "config": {"retention.ms": value}})] {
             let mut topic = KafkaTopic::new("streams", "my-topic", spec);
             plan_topic(&topic, &[], None, NOW);
-            set(&mut topic.spec, path, value.clone());
+            set(topic.spec.json_mut(), path, value.clone());
             plan_topic(&topic, &[], None, NOW);
         }
     });
@@ -185,7 +186,7 @@ fn an_invalid_port_is_refused_with_its_bounds() {
         (json!(9999), "must be from 9092 to 65535, and neither 9404 nor 9999, and is 9999"),
     ] {
         let mut kafka: Kafka = smallest();
-        kafka.spec["kafka"]["listeners"][0]["port"] = port;
+        kafka.spec.json_mut()["kafka"]["listeners"][0]["port"] = port;
         let plan = plan_kafka(&kafka, &[] as &[KafkaNodePool], &World::default(), &Settings::default(), NOW);
         assert!(plan.actions.is_empty() && plan.objects.is_empty(), "{why}");
         assert_eq!(state(&plan.status), "NotReady InvalidResourceException");
@@ -197,7 +198,7 @@ fn an_invalid_port_is_refused_with_its_bounds() {
 #[test]
 fn a_cluster_with_too_many_nodes_is_refused_without_planning_them() {
     let mut kafka = smallest();
-    kafka.spec["kafka"]["replicas"] = json!(1001);
+    kafka.spec.json_mut()["kafka"]["replicas"] = json!(1001);
     let pools = vec![pool("a", 1, &json!(["controller"])), pool("b", 1000, &json!(["broker"]))];
     for (kafka, pools) in [(kafka, Vec::new()), (pooled(), pools)] {
         let plan = plan_kafka(&kafka, &pools, &World::partial(), &Settings::default(), NOW);

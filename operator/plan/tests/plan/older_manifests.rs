@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{FORCE_RENEW, Secret};
 use ottla_plan::settings::Variables;
@@ -155,7 +155,7 @@ fn broker_settings_of_kafka_3_are_converted_with_a_warning() {
     let ignored = with(&smallest(), "/kafka/config", json!({"log.message.timestamp.difference.max.ms": 9}));
     let (mut namespace, mut kafka) = built(&ignored);
     assert!(!file(&namespace.plan(&kafka, &[])).contains("after.max.ms"));
-    kafka.spec["kafka"]["version"] = json!("3.9.0");
+    kafka.spec.json_mut()["kafka"]["version"] = json!("3.9.0");
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0], "the successors are dynamic");
     assert!(file(&namespace.plan(&kafka, &[])).contains("log.message.timestamp.after.max.ms=9\n"));
 }
@@ -175,8 +175,8 @@ fn harmless_mistakes_that_strimzi_accepts_get_warnings() {
         ("/kafka/authorization", json!({"type": "simple", "superUsers": [""]}), "superUsers[0] has no effect"),
     ] {
         let (_, kafka) = built(&with(&smallest(), pointer, value));
-        assert_eq!(state(&kafka.status), "Ready");
-        assert_says(&kafka.status, part);
+        assert_eq!(state(kafka.status.json()), "Ready");
+        assert_says(kafka.status.json(), part);
     }
 }
 
@@ -195,7 +195,7 @@ fn the_variables_of_the_entity_operator_take_effect_or_get_a_warning() {
     let (namespace, kafka) = built(&with(&smallest(), "/entityOperator", section.clone()));
     let unread = "spec.entityOperator.template.userOperatorContainer.env[1] has no effect: the operator does not read \
                   STRIMZI_PKCS12_KEYSTORE_GENERATION from a manifest";
-    assert_eq!(messages(&kafka.status), [unread]);
+    assert_eq!(messages(kafka.status.json()), [unread]);
 
     let mut cluster = Cluster::asking(&[("entityOperator", section)]);
     cluster.settle(&mut user("ada", scram()));
@@ -221,7 +221,7 @@ fn the_password_of_an_existing_secret_is_used_and_the_secret_stays_its_authors()
             &json!({"ownerReferences": [{"kind": "Vault"}]}),
         );
         cluster.settle(&mut ada);
-        assert_eq!((state(&ada.status).as_str(), cluster.passwords["ada"].as_str()), ("Ready", "chosen"));
+        assert_eq!((state(ada.status.json()).as_str(), cluster.passwords["ada"].as_str()), ("Ready", "chosen"));
         assert!(cluster.entry("ada", "sasl.jaas.config").ends_with("password=\"chosen\";"));
         let body = &cluster.secrets["ada"].body;
         assert_eq!(body["metadata"]["annotations"][names::PASSWORD_CONSENT], "", "it stays in its namespace");
@@ -232,9 +232,9 @@ fn the_password_of_an_existing_secret_is_used_and_the_secret_stays_its_authors()
         assert_eq!(Vec::from_iter(applied.body["data"].as_object().unwrap().keys()), ["sasl.jaas.config"]);
         assert_eq!((cluster.passwords["ada"].as_str(), cluster.entry("ada", "note").as_str()), ("next", "mine"));
 
-        ada.spec = json!({"authentication": {"type": "tls"}});
+        ada.spec = json!({"authentication": {"type": "tls"}}).into();
         assert_eq!(state(&cluster.plan(&ada).status.unwrap()), "NotReady ForeignObject");
-        ada.spec = json!({});
+        ada.spec = json!({}).into();
         assert_eq!(cluster.plan(&ada).secret, None, "it is not deleted");
     }
 }
@@ -268,7 +268,7 @@ fn fields_of_another_type_of_storage_say_so() {
     assert_says(&status, "volumes[0].sizeLimit has no effect: storage of type persistent-claim does not use it");
     assert_says(&status, "volumes[0].overrides has no effect: storage classes of single brokers");
     let mut scratch = pool("scratch", 1, &json!(["controller", "broker"]));
-    scratch.spec["storage"]["type"] = json!("ephemeral");
+    scratch.spec.json_mut()["storage"]["type"] = json!("ephemeral");
     let plan = Namespace::default().plan(&pooled(), &[scratch]);
     assert_says(&plan.pool_statuses["scratch"], "spec.storage.size has no effect: storage of type ephemeral");
 }
@@ -296,7 +296,7 @@ fn the_secrets_of_a_custom_listener_are_mounted_where_strimzi_mounts_them() {
         json!({"name": "own", "port": 9094, "type": "internal", "tls": true, "authentication": authentication});
     let (namespace, kafka) = built(&with(&smallest(), "/kafka/listeners", json!([listener])));
     assert_eq!(
-        (&kafka.status["listeners"][0]["name"], messages(&kafka.status).concat()),
+        (&kafka.status.json()["listeners"][0]["name"], messages(kafka.status.json()).concat()),
         (&json!("own"), String::new())
     );
     let pod = &namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["spec"];

@@ -31,7 +31,7 @@ fn merge(target: &mut Value, fragment: &Value) {
 
 fn complete(kind: &str, fragment: &Value) -> Value {
     let spec = match kind {
-        "Kafka" => smallest().spec,
+        "Kafka" => smallest().spec.into_json(),
         "KafkaNodePool" => json!({"replicas": 1, "roles": ["broker", "controller"], "storage": {"type": "ephemeral"}}),
         "KafkaTopic" | "KafkaUser" => json!({}),
         _ => panic!("there is no minimal {kind}"),
@@ -72,7 +72,7 @@ fn the_resources_in_the_pages_are_valid() {
     let mut checked = 0;
     for block in pages::blocks().unwrap().iter().filter(|block| block.language == "yaml") {
         let place = &block.place;
-        let documents = ottla_crds::manifest::documents(&block.text).unwrap_or_else(|error| panic!("{place}: {error}"));
+        let documents = ottla_yaml::values(&block.text).unwrap_or_else(|error| panic!("{place}: {error}"));
         let part_of = block.text.lines().next().and_then(|line| line.strip_prefix("# Part of a "));
         if part_of.and_then(Kind::from_name).is_some_and(is_of_connect) {
             continue;

@@ -1,6 +1,6 @@
 //! Differences between platforms.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_plan::{Settings, World, plan_kafka};
 use ottla_vocabulary::Timestamp;

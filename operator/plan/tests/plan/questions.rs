@@ -77,7 +77,7 @@ fn partition(in_sync: &[i32]) -> ObservedPartition {
 fn a_broker_is_restarted_only_while_its_partitions_can_do_without_it() {
     let mut pools = [pool("dual", 3, &json!(["controller", "broker"]))];
     let (mut namespace, mut kafka) = built_of(&mut pools);
-    assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     // The budget would follow the partitions too.
     namespace.settings.disruption_budgets = false;
     kafka = with(&kafka, "/kafka/template", json!({"pod": {"priorityClassName": "high"}}));

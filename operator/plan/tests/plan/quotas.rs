@@ -14,9 +14,9 @@ fn the_quotas_of_a_user_follow_its_resource_and_its_name() {
     let mut alice = user("alice", json!({"authentication": {"type": "tls"}, "quotas": quotas}));
     let mut cluster = Cluster::default();
     let mut check = |pointer: &str, value: Value, expected: Value| {
-        *alice.spec.pointer_mut(pointer).unwrap() = value;
+        *alice.spec.json_mut().pointer_mut(pointer).unwrap() = value;
         cluster.settle(&mut alice);
-        assert_eq!((json!(cluster.quotas), messages(&alice.status).concat()), (expected, String::new()));
+        assert_eq!((json!(cluster.quotas), messages(alice.status.json()).concat()), (expected, String::new()));
     };
     check("/quotas", quotas, json!({"CN=alice": {"producer_byte_rate": 1024.0, "controller_mutation_rate": 2.5}}));
     check("/quotas", json!({"requestPercentage": 50}), json!({"CN=alice": {"request_percentage": 50.0}}));
@@ -28,8 +28,8 @@ fn the_quotas_of_a_user_follow_its_resource_and_its_name() {
 fn a_quota_of_zero_is_refused_as_brokers_would_refuse_it() {
     let (mut cluster, mut alice) = (Cluster::default(), user("alice", json!({"quotas": {"consumerByteRate": 0}})));
     cluster.settle(&mut alice);
-    assert_eq!(state(&alice.status), "NotReady InvalidResourceException");
-    assert!(messages(&alice.status)[0].starts_with("spec.quotas.consumerByteRate must be greater than 0"));
+    assert_eq!(state(alice.status.json()), "NotReady InvalidResourceException");
+    assert!(messages(alice.status.json())[0].starts_with("spec.quotas.consumerByteRate must be greater than 0"));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn default_quotas_are_set_repaired_and_removed_without_a_restart() {
     assert!(namespace.default_quotas.is_empty());
     assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
     namespace.silence = Some("nobody should ask".to_owned());
-    assert_eq!(namespace.plan(&kafka, &[]).status, kafka.status);
+    assert_eq!(namespace.plan(&kafka, &[]).status, *kafka.status.json());
 }
 
 #[test]
@@ -78,10 +78,13 @@ fn shared_quotas_reach_the_brokers_with_a_restart() {
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])).len(), 1);
     let warning =
         "spec.kafka.quotas.excludedPrincipals[1] must have the form User:name (got \"carol\"), and excludes nobody";
-    assert_eq!(messages(&kafka.status).into_iter().filter(|one| one.contains("quota")).collect::<Vec<_>>(), [warning]);
+    assert_eq!(
+        messages(kafka.status.json()).into_iter().filter(|one| one.contains("quota")).collect::<Vec<_>>(),
+        [warning]
+    );
     assert!(namespace.default_quotas.is_empty());
 
-    kafka.spec["kafka"]["quotas"]["producerByteRate"] = json!(3000);
+    kafka.spec.json_mut()["kafka"]["quotas"]["producerByteRate"] = json!(3000);
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])).len(), 1);
     let shared = shared_quotas(&namespace.plan(&kafka, &[]));
     assert_eq!((shared.produce_rate, shared.fetch_rate), (Some(3000.0), Some(2000.0)));

@@ -1,6 +1,6 @@
 //! The brokers of a rack restart together, unless a partition or the quorum needs one of them.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::rules::roll::RESTART_BY;
 use ottla_vocabulary::NodeId;
@@ -73,6 +73,6 @@ fn a_cluster_stays_ready_while_a_rack_restarts_and_the_next_rack_waits() {
     annotate(&mut kafka, RESTART_BY, "zone");
     let plan = namespace.reconcile(&mut kafka, &mut pools);
     assert_eq!(plan.upkeep.as_ref().unwrap().restarting, [1, 4, 7].map(NodeId).into());
-    assert_eq!((state(&kafka.status).as_str(), restarted(&[plan]).len()), ("Ready", 0));
-    assert!(reasons(&kafka.status, "Warning").concat().contains("must be node or rack (got \"zone\")"));
+    assert_eq!((state(kafka.status.json()).as_str(), restarted(&[plan]).len()), ("Ready", 0));
+    assert!(reasons(kafka.status.json(), "Warning").concat().contains("must be node or rack (got \"zone\")"));
 }

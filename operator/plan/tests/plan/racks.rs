@@ -27,7 +27,7 @@ fn pods_get_the_label_of_their_machine_and_one_without_it_is_named() {
     }
     let racks = ["my-cluster-a-0", "my-cluster-a-1", "my-cluster-a-2"].map(|pod| rack(&namespace, pod));
     assert_eq!(racks, [json!("r0"), json!("r1"), Value::Null]);
-    let said = messages(&kafka.status);
+    let said = messages(kafka.status.json());
     let expected = "the broker of pod my-cluster-a-2 waits for its rack: spec.kafka.rack.topologyKey is rack, and node machine-2 has \
                     no such label";
     assert!(said.iter().any(|message| message == expected), "{said:#?}");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_plan::Action;
@@ -53,7 +53,7 @@ fn check(before: &Namespace, found: &BTreeMap<String, Contents>) -> Recovery {
     for plan in namespace.converge(&mut kafka, &mut pools) {
         assert!(!plan.to_string().contains(names::STANDALONE), "a second cluster is founded:\n{plan}");
     }
-    assert_eq!((state(&kafka.status).as_str(), nodes(&namespace)), ("Ready", nodes(before)));
+    assert_eq!((state(kafka.status.json()).as_str(), nodes(&namespace)), ("Ready", nodes(before)));
     recovery
 }
 
@@ -72,13 +72,13 @@ fn a_cluster_without_pools_returns_and_removes_no_user() {
 #[test]
 fn nodes_keep_their_ids_and_volumes_even_if_some_are_missing() {
     let mut pools = [pool("a", 1, &json!(["broker"])), pool("b", 3, &json!(["controller"]))];
-    pools[0].spec["storage"] = json!({"type": "jbod", "volumes": [
+    pools[0].spec.json_mut()["storage"] = json!({"type": "jbod", "volumes": [
         {"id": 0, "type": "persistent-claim", "size": "1Gi"},
         {"id": 4, "type": "persistent-claim", "size": "2Gi", "class": "fast", "kraftMetadata": "shared"},
     ]});
     let (mut namespace, mut kafka) = built_of(&mut pools);
     // The new pod has the ordinal 1 and the id 4.
-    pools[0].spec["replicas"] = json!(2);
+    pools[0].spec.json_mut()["replicas"] = json!(2);
     namespace.converge(&mut kafka, &mut pools);
     let mut found = volumes(&namespace, "");
     assert!(check(&namespace, &found).missing.is_empty());
@@ -99,7 +99,7 @@ fn nodes_that_were_still_leaving_return_too() {
     let (mut namespace, mut kafka) = built_of(&mut pools);
     namespace.silence = Some("no answer".to_owned());
     pools.pop();
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     namespace.reconcile(&mut kafka, &mut pools);
     let mut found = volumes(&namespace, "b");
     assert_eq!(check(&namespace, &found).claims.len(), 3);
@@ -190,7 +190,10 @@ fn a_cluster_that_was_being_adopted_returns_with_its_voters_and_its_user() {
         assert_eq!(config.to_string().contains(VOTERS), is_static);
     }
     let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
-    assert_eq!((state(&kafka.status).as_str(), &pod["spec"]["securityContext"]["runAsUser"]), ("Ready", &json!(1001)));
+    assert_eq!(
+        (state(kafka.status.json()).as_str(), &pod["spec"]["securityContext"]["runAsUser"]),
+        ("Ready", &json!(1001))
+    );
 }
 
 #[test]

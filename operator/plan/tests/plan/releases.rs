@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use ottla_config::key::{Support, Update};
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_plan::settings::Variables;
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! Removing nodes: their replicas and votes move first, even if the operator is interrupted or the user reverts the
 //! change. The simulated namespace panics if a pod with a replica or a vote is removed for good.
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
 use ottla_plan::Action;
@@ -37,38 +37,44 @@ fn pods(namespace: &Namespace) -> Vec<&str> {
 #[test]
 fn nodes_are_emptied_lose_their_vote_stop_and_are_forgotten() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     let plans = namespace.converge(&mut kafka, &mut pools);
     let actions: Vec<String> = plans.iter().flat_map(|plan| &plan.actions).map(ToString::to_string).collect();
     let of_nodes = actions.iter().filter(|action| !action.starts_with("update"));
     insta::assert_snapshot!(of_nodes.cloned().collect::<Vec<_>>().join("\n"));
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace)), ("Ready", vec!["my-cluster-a-0"]));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace)), ("Ready", vec!["my-cluster-a-0"]));
     assert_eq!((namespace.brokers.len(), namespace.voters.len()), (1, 1));
-    assert_eq!((&pools[0].status["nodeIds"], &kafka.status["readyBrokers"]), (&json!([0]), &json!("1/1")));
+    assert_eq!(
+        (&pools[0].status.json()["nodeIds"], &kafka.status.json()["readyBrokers"]),
+        (&json!([0]), &json!("1/1"))
+    );
     let claims = namespace.world.of_kind(ObjectKind::PersistentVolumeClaim).count();
     assert_eq!(claims, 3, "a claim outlives its node unless it is told not to");
 
     // The nodes come back with their ids and disks. The cluster stays ready in the meantime.
-    pools[0].spec["replicas"] = json!(3);
+    pools[0].spec.json_mut()["replicas"] = json!(3);
     let (mut growing, mut reported) = (namespace.clone(), kafka.clone());
     growing.is_without_image = true;
     (0..2).for_each(|_| drop(growing.reconcile(&mut reported, &mut pools)));
-    assert_eq!((state(&reported.status).as_str(), &reported.status["phase"]), ("Ready", &json!("Updating")));
-    let scaling = &reported.status["conditions"][1];
+    assert_eq!(
+        (state(reported.status.json()).as_str(), &reported.status.json()["phase"]),
+        ("Ready", &json!("Updating"))
+    );
+    let scaling = &reported.status.json()["conditions"][1];
     assert_eq!((&scaling["type"], &scaling["reason"]), (&json!("Scaling"), &json!("NodesJoining")));
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((state(&kafka.status).as_str(), &pools[0].status["nodeIds"]), ("Ready", &json!([0, 1, 2])));
+    assert_eq!((state(kafka.status.json()).as_str(), &pools[0].status.json()["nodeIds"]), ("Ready", &json!([0, 1, 2])));
 }
 
 #[test]
 fn a_node_stays_while_its_replicas_have_nowhere_to_go() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
     namespace.partitions.push(partition("orders-0", &[0, 1, 2]));
-    pools[0].spec["replicas"] = json!(2);
+    pools[0].spec.json_mut()["replicas"] = json!(2);
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 3));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace).len()), ("Ready", 3));
     assert_eq!(
-        messages(&kafka.status).last().map(String::as_str).unwrap(),
+        messages(kafka.status.json()).last().map(String::as_str).unwrap(),
         "node my-cluster-a-2 is not removed: partition orders-0 has more replicas than brokers would be left (2). Keep the node, \
          or give the topic fewer replicas. The annotation strimzi.io/skip-broker-scaledown-check: \"true\" removes the node at once. \
          Partitions that no other broker has are lost then"
@@ -77,7 +83,7 @@ fn a_node_stays_while_its_replicas_have_nowhere_to_go() {
         Some([("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())].into());
     namespace.may_lose = true;
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 2));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace).len()), ("Ready", 2));
     assert_eq!(namespace.voters.len(), 2, "a vote is handed back whatever becomes of the data");
 }
 
@@ -95,7 +101,7 @@ fn a_pool_leaves_even_without_its_stateful_set() {
     namespace.partitions.push(partition("orders-0", &[3]));
     leave_alone(&mut namespace, "my-cluster-old");
     namespace.converge(&mut kafka, &mut both[..1]);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 3));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace).len()), ("Ready", 3));
     assert_eq!((namespace.brokers.len(), namespace.voters.len()), (3, 3));
 }
 
@@ -105,13 +111,13 @@ fn nodes_keep_the_roles_that_others_rely_on() {
     let before = crate::support::shown(&namespace.world);
     let more = pool("b", 1, &json!(["controller", "broker"]));
     for (left, kept) in [("controller", "broker"), ("broker", "controller")] {
-        pools[0].spec["roles"] = json!([left]);
+        pools[0].spec.json_mut()["roles"] = json!([left]);
         let plan = namespace.plan(&kafka, &[pools[0].clone(), more.clone()]);
         let said = format!("spec.roles of KafkaNodePool a lacks {kept}, which its nodes keep");
         assert!(messages(&plan.pool_statuses["a"])[0].starts_with(&said), "{:#}", plan.pool_statuses["a"]);
         assert_eq!(plan.pool_statuses["a"]["roles"], json!(["controller", "broker"]));
     }
-    pools[0].spec["roles"] = json!(["controller", "broker"]);
+    pools[0].spec.json_mut()["roles"] = json!(["controller", "broker"]);
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(crate::support::shown(&namespace.world), before);
 
@@ -119,10 +125,10 @@ fn nodes_keep_the_roles_that_others_rely_on() {
     for roles in [json!(["broker"]), json!(["controller"])] {
         let (mut namespace, mut kafka) = (namespace.clone(), kafka.clone());
         let mut both = [pools[0].clone(), more.clone()];
-        both[0].spec["roles"] = roles;
+        both[0].spec.json_mut()["roles"] = roles;
         leave_alone(&mut namespace, "my-cluster-a");
         namespace.converge(&mut kafka, &mut both);
-        assert_eq!(both[0].status["roles"], json!(["controller", "broker"]));
+        assert_eq!(both[0].status.json()["roles"], json!(["controller", "broker"]));
         assert_eq!(pods(&namespace).len(), 4);
     }
 }
@@ -132,7 +138,7 @@ fn remove_node_ids_gets_a_warning_that_names_the_leaving_nodes() {
     let (namespace, kafka, mut pools) = mixed(3);
     pools[0].metadata.annotations = Some([("strimzi.io/remove-node-ids".to_owned(), "[0]".to_owned())].into());
     assert!(namespace.plan(&kafka, &pools).is_settled());
-    pools[0].spec["replicas"] = json!(2);
+    pools[0].spec.json_mut()["replicas"] = json!(2);
     let status = &namespace.plan(&kafka, &pools).pool_statuses["a"];
     assert!(messages(status)[0].ends_with("the last nodes of a pool leave first, here 2"), "{status:#}");
 }
@@ -140,7 +146,7 @@ fn remove_node_ids_gets_a_warning_that_names_the_leaving_nodes() {
 #[test]
 fn no_node_is_removed_while_brokers_do_not_answer() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     namespace.silence = Some("they sleep".to_owned());
     for _ in 0..3 {
         let plan = namespace.reconcile(&mut kafka, &mut pools);
@@ -152,7 +158,7 @@ fn no_node_is_removed_while_brokers_do_not_answer() {
 #[test]
 fn a_pod_that_was_stopped_is_not_started_again_because_brokers_are_silent() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     let mut sweep = Sweep::default();
     for passes in 0..8 {
         let (mut silent, mut reported, mut its_pools) = (namespace.clone(), kafka.clone(), pools.clone());
@@ -161,7 +167,7 @@ fn a_pod_that_was_stopped_is_not_started_again_because_brokers_are_silent() {
         assert_eq!(pods(&silent), pods(&namespace), "after {passes} passes");
         silent.silence = None;
         if let Some((end, kafka)) = sweep.finish(&silent, &reported, &its_pools) {
-            assert_eq!((state(&kafka.status).as_str(), pods(&end).len()), ("Ready", 1), "after {passes} passes");
+            assert_eq!((state(kafka.status.json()).as_str(), pods(&end).len()), ("Ready", 1), "after {passes} passes");
         }
         namespace.reconcile(&mut kafka, &mut pools);
     }
@@ -173,7 +179,7 @@ fn the_nodes_of_a_deleted_pool_hand_everything_on() {
     for delete_claim in [false, true] {
         let storage = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": delete_claim});
         let mut old = pool("old", 1, &json!(["controller", "broker"]));
-        old.spec["storage"] = storage;
+        old.spec.json_mut()["storage"] = storage;
         let (mut namespace, mut kafka) = built_of(&mut [old.clone()]);
         namespace.partitions.push(partition("orders-0", &[0]));
         let new = pool("new", 3, &json!(["controller", "broker"]));
@@ -184,7 +190,12 @@ fn the_nodes_of_a_deleted_pool_hand_everything_on() {
         let plans = namespace.converge(&mut kafka, &mut pools);
         let restarts = plans.iter().flat_map(|plan| &plan.actions);
         assert_eq!(restarts.filter(|action| matches!(action, Action::RestartPod { .. })).count(), 0);
-        assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len()), ("Ready", 3), "{:#}", kafka.status);
+        assert_eq!(
+            (state(kafka.status.json()).as_str(), pods(&namespace).len()),
+            ("Ready", 3),
+            "{:#}",
+            kafka.status.json()
+        );
         assert_eq!(namespace.voters.keys().copied().collect::<Vec<_>>(), [1, 2, 3].map(NodeId));
         let of_old =
             namespace.world.iter().map(|(key, _)| key.to_string()).filter(|key| key.contains("my-cluster-old"));
@@ -200,13 +211,13 @@ fn scaling_again_at_any_point_loses_nothing() {
         let (mut namespace, mut kafka, mut pools) = mixed(before);
         let mut sweep = Sweep::default();
         for passes in 0..12 {
-            pools[0].spec["replicas"] = json!(last);
+            pools[0].spec.json_mut()["replicas"] = json!(last);
             if let Some((end, kafka)) = sweep.finish(&namespace, &kafka, &pools) {
                 let what = format!("{before} to {then} to {last} after {passes} passes");
-                assert_eq!((state(&kafka.status).as_str(), pods(&end).len()), ("Ready", last as usize), "{what}");
+                assert_eq!((state(kafka.status.json()).as_str(), pods(&end).len()), ("Ready", last as usize), "{what}");
                 assert_eq!(end.brokers.len(), last as usize, "{what}");
             }
-            pools[0].spec["replicas"] = json!(then);
+            pools[0].spec.json_mut()["replicas"] = json!(then);
             namespace.reconcile(&mut kafka, &mut pools);
         }
     }
@@ -216,7 +227,7 @@ fn scaling_again_at_any_point_loses_nothing() {
 fn a_crash_after_any_action_changes_nothing_for_leaving_nodes() {
     let (shrinking, kafka, pools) = mixed(3);
     let mut fewer = pools.to_vec();
-    fewer[0].spec["replicas"] = json!(1);
+    fewer[0].spec.json_mut()["replicas"] = json!(1);
     let mut both = vec![pools[0].clone(), pool("b", 2, &json!(["broker"]))];
     let (mut standing, mut of_both) = (Namespace::default(), pooled());
     standing.converge(&mut of_both, &mut both);
@@ -231,7 +242,7 @@ fn a_crash_after_any_action_changes_nothing_for_leaving_nodes() {
 #[test]
 fn a_forced_scale_down_keeps_the_quorum() {
     let (mut namespace, mut kafka, mut pools) = mixed(5);
-    pools[0].spec["replicas"] = json!(2);
+    pools[0].spec.json_mut()["replicas"] = json!(2);
     let forced = [("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())];
     kafka.metadata.annotations = Some(forced.into());
     namespace.may_lose = true;
@@ -242,7 +253,7 @@ fn a_forced_scale_down_keeps_the_quorum() {
     assert_eq!((pods(&namespace).len(), namespace.voters.len()), before);
     namespace.silence = None;
     namespace.converge(&mut kafka, &mut pools);
-    assert_eq!((state(&kafka.status).as_str(), pods(&namespace).len(), namespace.voters.len()), ("Ready", 2, 2));
+    assert_eq!((state(kafka.status.json()).as_str(), pods(&namespace).len(), namespace.voters.len()), ("Ready", 2, 2));
 }
 
 #[test]
@@ -263,7 +274,7 @@ fn replicas_that_a_forced_scale_down_left_behind_block_no_restart() {
 fn a_controller_votes_until_its_pod_can_stop() {
     let (mut namespace, mut kafka, mut pools) = mixed(5);
     namespace.partitions.push(partition("orders-0", &[0, 1, 2, 4]));
-    pools[0].spec["replicas"] = json!(3);
+    pools[0].spec.json_mut()["replicas"] = json!(3);
     let plans = namespace.converge(&mut kafka, &mut pools);
     let mut actions = plans.iter().flat_map(|plan| &plan.actions);
     assert!(!actions.any(|action| matches!(action, Action::RemoveVoter { .. })), "node 3 cannot stop before node 4");
@@ -274,12 +285,12 @@ fn a_controller_votes_until_its_pod_can_stop() {
 fn only_the_claims_of_a_node_go_with_it_and_until_then_it_is_remembered() {
     let with_claims = |name: &str| {
         let mut pool = pool(name, 2, &json!(["broker"]));
-        pool.spec["storage"] = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": true});
+        pool.spec.json_mut()["storage"] = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": true});
         pool
     };
     let mut pools = [with_claims("b"), pool("c", 1, &json!(["controller"])), with_claims("my-cluster-b")];
     let (mut namespace, mut kafka) = built_of(&mut pools);
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     let refused = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-b-1");
     namespace.refused.insert(refused, "you may not".to_owned());
     (0..6).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut pools)));
@@ -306,16 +317,16 @@ fn maintenance_spares_the_nodes_of_a_deleted_pool_as_long_as_they_are_needed() {
         let budget = namespace.world.named(ObjectKind::PodDisruptionBudget, "my-cluster-kafka").unwrap();
         budget["spec"]["minAvailable"].clone()
     };
-    assert_eq!((least(&namespace), &kafka.status["readyBrokers"]), (json!(5), &json!("6/6")));
+    assert_eq!((least(&namespace), &kafka.status.json()["readyBrokers"]), (json!(5), &json!("6/6")));
     namespace.converge(&mut kafka, &mut both[..1]);
-    assert_eq!((least(&namespace), &kafka.status["readyBrokers"]), (json!(2), &json!("3/3")));
+    assert_eq!((least(&namespace), &kafka.status.json()["readyBrokers"]), (json!(2), &json!("3/3")));
 }
 
 #[test]
 fn a_forced_scale_down_leaves_no_internal_replica_on_a_removed_broker() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
     namespace.partitions = vec![ObservedPartition { in_sync_min: 2, ..partition("__transaction_state-0", &[0, 1, 2]) }];
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     kafka.metadata.annotations =
         Some([("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())].into());
     namespace.may_lose = true;
@@ -328,7 +339,7 @@ fn a_forced_scale_down_leaves_no_internal_replica_on_a_removed_broker() {
 fn a_node_that_was_forced_out_is_unregistered_only_once_brokers_answer() {
     let mut pools = [pool("b", 2, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
     let (mut namespace, mut kafka) = built_of(&mut pools);
-    pools[0].spec["replicas"] = json!(1);
+    pools[0].spec.json_mut()["replicas"] = json!(1);
     kafka.metadata.annotations =
         Some([("strimzi.io/skip-broker-scaledown-check".to_owned(), "true".to_owned())].into());
     namespace.may_lose = true;
@@ -348,7 +359,7 @@ fn a_broker_is_cordoned_before_it_stops_and_its_id_is_usable_again() {
     let broker = |name: &str, replicas| {
         let mut pool = pool(name, replicas, &json!(["broker"]));
         // A claim that stays would reserve the id.
-        pool.spec["storage"] = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": true});
+        pool.spec.json_mut()["storage"] = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": true});
         pool
     };
     let mut pools = vec![pool("a", 1, &json!(["controller"])), broker("b", 2), broker("c", 1)];

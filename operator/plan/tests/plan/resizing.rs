@@ -1,6 +1,6 @@
 //! Volumes that grow late or not at all. The statuses are those that Kubernetes' resizer and kubelet write.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::time::text_of;
 use ottla_model::view::Claim;
 use ottla_model::{ObjectKey, ObjectKind};
@@ -33,10 +33,10 @@ fn a_volume_that_is_smaller_than_its_claim_gets_a_warning_with_the_error_of_its_
     namespace.converge(&mut kafka, &mut []);
     let expected = "PvcResizingWarning: the claim data-my-cluster-kafka-0 asks for 100Gi, and its volume has 10Gi: the storage \
                     driver reports: quota exceeded";
-    assert_eq!(reasons(&kafka.status, "Warning"), [expected]);
+    assert_eq!(reasons(kafka.status.json(), "Warning"), [expected]);
     namespace.set_status(claim(), json!({"capacity": {"storage": "102400Mi"}}));
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(reasons(&kafka.status, "Warning"), [""; 0]);
+    assert_eq!(reasons(kafka.status.json(), "Warning"), [""; 0]);
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_size_that_was_never_reached_can_be_taken_back_as_far_as_kubernetes_allows()
         let mut kafka = with(&kafka, "/kafka/storage/size", json!(size));
         namespace.converge(&mut kafka, &mut []);
         assert_eq!(Claim::of(namespace.world.get(&claim()).unwrap()).request(), Some(request), "{size}");
-        let said = reasons(&kafka.status, "Warning").concat();
+        let said = reasons(kafka.status.json(), "Warning").concat();
         assert_eq!(said.contains("KafkaStorage"), is_refused, "{size}: {said}");
     }
 }
@@ -67,14 +67,14 @@ fn a_pod_whose_file_system_does_not_grow_online_is_restarted_once() {
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0]);
     namespace.clock = 300_000;
     assert_eq!(restarted(&[namespace.reconcile(&mut kafka, &mut [])]), ["my-cluster-kafka-0"]);
-    assert!(reasons(&kafka.status, "Restarting").concat().starts_with("FileSystemResizeNeeded"));
+    assert!(reasons(kafka.status.json(), "Restarting").concat().starts_with("FileSystemResizeNeeded"));
 
     let created = text_of(namespace.now());
     namespace
         .edit(ObjectKind::Pod.named("my-cluster-kafka-0"), |pod| pod["metadata"]["creationTimestamp"] = json!(created));
     namespace.clock = 900_000;
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0]);
-    assert!(reasons(&kafka.status, "Warning").concat().ends_with("its file system has yet to grow"));
+    assert!(reasons(kafka.status.json(), "Warning").concat().ends_with("its file system has yet to grow"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_plan::{Action, Plan, Settings};
 use ottla_vocabulary::NodeId;
@@ -50,7 +50,7 @@ fn settings_that_change_at_run_time_restart_nothing_and_are_in_force_whatever_ca
             "{config}: {:#?}",
             plans.iter().map(ToString::to_string).collect::<Vec<_>>()
         );
-        assert_eq!(state(&kafka.status), "Ready");
+        assert_eq!(state(kafka.status.json()), "Ready");
         for (key, default) in [
             ("log.retention.ms", None),
             ("compression.zstd.level", Some("3")),
@@ -138,9 +138,12 @@ fn a_webhook_that_changes_our_pods_is_named_and_stops_no_later_change() {
     namespace.converge(&mut kafka, &mut []);
     kafka.spec = with(&kafka, "/kafka/config", json!({"num.partitions": 3})).spec;
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
-    assert_eq!((state(&kafka.status).as_str(), value(&namespace, "num.partitions").as_deref()), ("Ready", Some("3")));
+    assert_eq!(
+        (state(kafka.status.json()).as_str(), value(&namespace, "num.partitions").as_deref()),
+        ("Ready", Some("3"))
+    );
     let field = "spec.template.spec.containers[0].resources.requests.cpu";
-    assert!(messages(&kafka.status).iter().any(|said| said.contains(field)), "{:#}", kafka.status);
+    assert!(messages(kafka.status.json()).iter().any(|said| said.contains(field)), "{:#}", kafka.status.json());
 
     // A manual change is still reverted.
     let key = ObjectKind::StatefulSet.named("my-cluster-kafka");
@@ -169,8 +172,12 @@ fn a_broker_that_does_not_answer_is_asked_again_and_the_setting_is_named() {
     for _ in 0..5 {
         namespace.reconcile(&mut kafka, &mut []);
     }
-    assert_eq!(state(&kafka.status), "Ready");
-    assert!(messages(&kafka.status).iter().any(|said| said.contains("connection refused")), "{:#}", kafka.status);
+    assert_eq!(state(kafka.status.json()), "Ready");
+    assert!(
+        messages(kafka.status.json()).iter().any(|said| said.contains("connection refused")),
+        "{:#}",
+        kafka.status.json()
+    );
     assert!(namespace.plan(&kafka, &[]).again_at.is_some());
     namespace.silence = None;
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
@@ -194,14 +201,14 @@ fn a_planned_restart_has_its_own_condition_and_is_no_outage_unless_it_takes_too_
         if namespace.world.get(&pod).is_some() {
             namespace.settle();
         }
-        assert_eq!(state(&kafka.status), "Ready", "{plan}");
-        told += usize::from(condition(&kafka.status, "Restarting").is_some());
+        assert_eq!(state(kafka.status.json()), "Ready", "{plan}");
+        told += usize::from(condition(kafka.status.json(), "Restarting").is_some());
     }
     assert_eq!(told, 1);
-    let restarting = condition(&kafka.status, "Restarting").unwrap().clone();
+    let restarting = condition(kafka.status.json(), "Restarting").unwrap().clone();
     assert_eq!(restarting["message"], "my-cluster-kafka-0: its configuration has changed");
     assert_eq!(restarting["reason"], "ConfigChangeRequiresRestart");
-    assert_ne!(kafka.status["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
+    assert_ne!(kafka.status.json()["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
 
     // The pod is gone, and the StatefulSet controller is slow to recreate it.
     let waiting = namespace.plan(&kafka, &[]);
@@ -216,7 +223,7 @@ fn a_planned_restart_has_its_own_condition_and_is_no_outage_unless_it_takes_too_
 
     namespace.clock = 1000;
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!((state(&kafka.status).as_str(), condition(&kafka.status, "Restarting")), ("Ready", None));
+    assert_eq!((state(kafka.status.json()).as_str(), condition(kafka.status.json(), "Restarting")), ("Ready", None));
     // This deletion is unplanned.
     namespace.world.remove(&pod).unwrap();
     assert_eq!(state(&namespace.plan(&kafka, &[]).status), "NotReady Updating");
@@ -239,8 +246,8 @@ fn the_upgrade_from_an_operator_that_remembered_less_is_spread_as_well() {
     let plans = namespace.converge(&mut kafka, &mut []);
     let mut actions = plans.iter().flat_map(|plan| &plan.actions);
     assert!(actions.any(|action| matches!(action, Action::Replace { .. })));
-    assert_eq!((restarts(&plans), state(&kafka.status).as_str()), (0, "Ready"));
-    assert!(condition(&kafka.status, "RestartPending").is_some());
+    assert_eq!((restarts(&plans), state(kafka.status.json()).as_str()), (0, "Ready"));
+    assert!(condition(kafka.status.json(), "RestartPending").is_some());
     namespace.clock = 600_000;
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
 }
@@ -263,7 +270,7 @@ fn are_restarted_one_by_one(change: fn(&mut Settings)) {
         let (mut namespace, mut kafka) = built(&kafka);
         change(&mut namespace.settings);
         assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
-        assert_eq!(state(&kafka.status), "Ready");
+        assert_eq!(state(kafka.status.json()), "Ready");
         let plan = namespace.plan(&kafka, &[]);
         let time = plan.again_at.unwrap();
         let delay = time.0 - crate::support::NOW.0;
@@ -345,7 +352,7 @@ fn a_node_whose_volume_was_emptied_gets_a_new_pod_if_others_have_its_data_and_an
         namespace.world.insert(ottla_model::Object { key, body });
         let plan = namespace.reconcile(&mut kafka, &mut []);
         assert_eq!(restarts(&[plan]), expected, "{error}");
-        assert!(expected == 1 || messages(&kafka.status).concat().contains(error), "{}", kafka.status);
+        assert!(expected == 1 || messages(kafka.status.json()).concat().contains(error), "{}", kafka.status.json());
     }
 }
 
@@ -412,7 +419,7 @@ fn providers_are_read_at_the_start_and_java_classes_are_refused() {
         config["config.providers.env.param.allowlist.pattern"] = json!(pattern);
         configure(&mut kafka, config.clone());
         assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
-        assert_eq!(messages(&kafka.status), [""; 0]);
+        assert_eq!(messages(kafka.status.json()), [""; 0]);
     }
     config["num.network.threads"] = json!("${env:THREADS}");
     configure(&mut kafka, config.clone());
@@ -426,8 +433,8 @@ fn providers_are_read_at_the_start_and_java_classes_are_refused() {
         config[key] = json!(value);
         configure(&mut kafka, config);
         namespace.reconcile(&mut kafka, &mut []);
-        let said = messages(&kafka.status);
-        assert!(state(&kafka.status).starts_with("NotReady"), "{key}: {said:?}");
+        let said = messages(kafka.status.json());
+        assert!(state(kafka.status.json()).starts_with("NotReady"), "{key}: {said:?}");
         assert!(said.iter().any(|one| one.contains(&format!("spec.kafka.config[\"{key}\"]"))), "{key}: {said:?}");
     }
 }
@@ -438,9 +445,10 @@ fn a_placeholder_of_strimzi_is_resolved_in_both_containers_or_refused() {
         let jaas = format!("org.apache.kafka.common.security.plain.PlainLoginModule required user_a=\"{password}\";");
         let settings = json!({"sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": jaas});
         let mut kafka = smallest();
-        kafka.spec["kafka"]["listeners"][0]["authentication"] =
+        kafka.spec.json_mut()["kafka"]["listeners"][0]["authentication"] =
             json!({"type": "custom", "sasl": true, "listenerConfig": settings});
-        kafka.spec["kafka"]["template"] = json!({"kafkaContainer": {"env": [{"name": "OF_A", "value": "pencil"}]}});
+        kafka.spec.json_mut()["kafka"]["template"] =
+            json!({"kafkaContainer": {"env": [{"name": "OF_A", "value": "pencil"}]}});
         kafka
     };
     let (namespace, _) = built(&with_password("${strimzienv:OF_A}"));

@@ -21,12 +21,12 @@ fn a_pod_is_restarted_only_when_all_others_have_been_ready_for_the_settling_time
         assert_eq!(plan.again_at, Some(Timestamp(NOW.0 + settling_ms)));
         assert!(plan.upkeep.as_ref().unwrap().is_rolling, "no rebalance starts between two restarts");
         assert_eq!(restarted(&[plan]), [""; 0]);
-        let [pending] = &reasons(&kafka.status, "RestartPending")[..] else { panic!("{}", kafka.status) };
+        let [pending] = &reasons(kafka.status.json(), "RestartPending")[..] else { panic!("{}", kafka.status.json()) };
         assert!(pending.starts_with("Settling: pod my-cluster-a-2 is restarted at 2026-01-01T00:0"), "{pending}");
         assert!(pending.ends_with("have had time to find pod my-cluster-a-1"), "{pending}");
-        assert_eq!(state(&kafka.status), "Ready");
+        assert_eq!(state(kafka.status.json()), "Ready");
         let complaint = "must be a number of seconds from 0 to 3600 (got \"soon\"); 35 applies";
-        assert_eq!(reasons(&kafka.status, "Warning").concat().contains(complaint), annotation == Some("soon"));
+        assert_eq!(reasons(kafka.status.json(), "Warning").concat().contains(complaint), annotation == Some("soon"));
 
         namespace.clock += 1;
         assert_eq!(restarted(&[namespace.reconcile(&mut kafka, &mut pools)]), ["my-cluster-a-2"]);

@@ -1,13 +1,13 @@
 //! The status of a cluster: columns and conditions, without warnings that need no action.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, built_of, messages, pool, smallest, state, with, write};
 
 fn columns(kafka: &Kafka) -> (&str, &str) {
-    (kafka.status["phase"].as_str().unwrap(), kafka.status["readyBrokers"].as_str().unwrap())
+    (kafka.status.json()["phase"].as_str().unwrap(), kafka.status.json()["readyBrokers"].as_str().unwrap())
 }
 
 #[test]
@@ -56,15 +56,18 @@ fn a_cluster_is_ready_again_when_its_pod_is_back_although_a_scale_down_goes_on()
     namespace.reconcile(&mut kafka, &mut []);
     assert_eq!(columns(&kafka), ("Recovering", "2/3"));
     namespace.reconcile(&mut kafka, &mut []);
-    assert_eq!((state(&kafka.status).as_str(), &kafka.status["conditions"][1]["type"]), ("Ready", &json!("Scaling")));
-    assert_ne!(kafka.status["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
+    assert_eq!(
+        (state(kafka.status.json()).as_str(), &kafka.status.json()["conditions"][1]["type"]),
+        ("Ready", &json!("Scaling"))
+    );
+    assert_ne!(kafka.status.json()["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
 }
 
 #[test]
 fn a_scaled_pool_is_ready_at_its_generation_only_when_the_scaling_is_done() {
     let mut pools = [pool("a", 3, &json!(["controller", "broker"]))];
     let (mut namespace, mut kafka) = built_of(&mut pools);
-    pools[0].spec["replicas"] = json!(2);
+    pools[0].spec.json_mut()["replicas"] = json!(2);
     pools[0].metadata.generation = Some(2);
     for plan in namespace.converge(&mut kafka, &mut pools) {
         let status = &plan.pool_statuses["a"];
@@ -100,23 +103,23 @@ fn a_cluster_that_was_paused_is_ready_once_its_changes_are_done() {
 #[test]
 fn each_warning_is_a_condition_and_what_is_not_needed_is_none() {
     let mut kafka = smallest();
-    kafka.spec["kafka"]["jvmOptions"] = json!({"-Xmx": "4g"});
-    kafka.spec["kafka"]["metricsConfig"] = json!({"type": "strimziMetricsReporter"});
-    kafka.spec["kafka"]["config"] = json!({"num.network.threads": 9});
-    kafka.spec["zookeeper"] = json!({"replicas": 3, "storage": {"type": "ephemeral"}});
-    kafka.spec["entityOperator"] = json!({"topicOperator": {"resources": {"limits": {"cpu": 1}}}});
+    kafka.spec.json_mut()["kafka"]["jvmOptions"] = json!({"-Xmx": "4g"});
+    kafka.spec.json_mut()["kafka"]["metricsConfig"] = json!({"type": "strimziMetricsReporter"});
+    kafka.spec.json_mut()["kafka"]["config"] = json!({"num.network.threads": 9});
+    kafka.spec.json_mut()["zookeeper"] = json!({"replicas": 3, "storage": {"type": "ephemeral"}});
+    kafka.spec.json_mut()["entityOperator"] = json!({"topicOperator": {"resources": {"limits": {"cpu": 1}}}});
     let (namespace, kafka) = built(&kafka);
-    assert_eq!(messages(&kafka.status), [""; 0]);
+    assert_eq!(messages(kafka.status.json()), [""; 0]);
     let plan = namespace.plan(&kafka, &[]);
     for path in ["spec.kafka.jvmOptions", "spec.zookeeper", "spec.kafka.config[\"num.network.threads\"]"] {
         assert!(plan.notes.iter().any(|note| note.starts_with(path)), "{path}: {:#?}", plan.notes);
     }
 
     let mut warned = smallest();
-    warned.spec["kafka"]["tieredStorage"] = json!({"type": "custom"});
-    warned.spec["cruiseControl"] = json!({"config": {"a": 1}});
+    warned.spec.json_mut()["kafka"]["tieredStorage"] = json!({"type": "custom"});
+    warned.spec.json_mut()["cruiseControl"] = json!({"config": {"a": 1}});
     let (_, warned) = built(&warned);
-    let conditions = warned.status["conditions"].as_array().unwrap().iter();
+    let conditions = warned.status.json()["conditions"].as_array().unwrap().iter();
     let warnings: Vec<&Value> =
         conditions.filter(|condition| condition["type"] == "Warning").map(|condition| &condition["message"]).collect();
     assert_eq!(
@@ -134,6 +137,6 @@ fn the_metadata_version_follows_a_change_by_hand() {
     for (reported, shown) in [("4.4-IV2", "4.4"), ("4.3-IV0", "4.3-IV0"), ("4.4-IV2", "4.4-IV2")] {
         namespace.metadata_version = Some(reported);
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!(kafka.status["kafkaMetadataVersion"], shown);
+        assert_eq!(kafka.status.json()["kafkaMetadataVersion"], shown);
     }
 }

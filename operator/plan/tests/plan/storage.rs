@@ -1,7 +1,7 @@
 //! Scenarios that could lose data. Nodes keep the storage that they were created with, whatever happens to the objects
 //! that record it, and claims are deleted only with their cluster.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
 use ottla_plan::Action;
@@ -22,11 +22,15 @@ fn storage_that_cannot_be_changed_stays_and_says_so() {
             "removes the volume data with the metadata log",
         ),
     ] {
-        kafka.spec["kafka"]["storage"] = storage;
+        kafka.spec.json_mut()["kafka"]["storage"] = storage;
         namespace.converge(&mut kafka, &mut []);
         assert_eq!(shown(&namespace.world), before, "{why}");
-        assert_eq!(state(&kafka.status), "Ready");
-        assert!(messages(&kafka.status).iter().any(|message| message.contains(why)), "{why}: {:#}", kafka.status);
+        assert_eq!(state(kafka.status.json()), "Ready");
+        assert!(
+            messages(kafka.status.json()).iter().any(|message| message.contains(why)),
+            "{why}: {:#}",
+            kafka.status.json()
+        );
     }
 }
 
@@ -76,14 +80,14 @@ fn a_refused_change_of_storage_is_never_carried_out_later() {
             )
         };
         let before = volumes(&start);
-        kafka.spec["kafka"]["storage"] = refused;
+        kafka.spec.json_mut()["kafka"]["storage"] = refused;
         start.converge(&mut kafka, &mut []);
         let after = |mut state: (Namespace, Kafka), accident: Accident, what: &str| {
             let (namespace, kafka) = &mut state;
             accident(namespace, kafka);
             namespace.converge(kafka, &mut []);
             assert_eq!(volumes(namespace), before, "{what}");
-            let said = messages(&kafka.status);
+            let said = messages(kafka.status.json());
             assert!(said.iter().any(|message| message.contains("cannot be done to nodes that exist")), "{said:#?}");
             state
         };
@@ -154,15 +158,15 @@ fn a_claim_that_was_made_larger_by_hand_stays_and_stops_nothing() {
     let mut claim = namespace.world.get(&key).unwrap().clone();
     claim["spec"]["resources"]["requests"]["storage"] = json!("200Gi");
     namespace.world.insert(ottla_model::Object { key: key.clone(), body: claim });
-    kafka.spec["kafka"]["config"] = json!({"num.partitions": 3});
+    kafka.spec.json_mut()["kafka"]["config"] = json!({"num.partitions": 3});
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(state(&kafka.status), "Ready");
+    assert_eq!(state(kafka.status.json()), "Ready");
     let claim = namespace.world.get(&key).unwrap();
     assert_eq!(claim["spec"]["resources"]["requests"]["storage"], "200Gi");
     let expected = "spec.kafka.storage asks for 10Gi, and the claim data-my-cluster-kafka-0 has 200Gi already: a claim cannot shrink, so it stays";
-    assert!(messages(&kafka.status).contains(&expected.to_owned()), "{:#}", kafka.status);
+    assert!(messages(kafka.status.json()).contains(&expected.to_owned()), "{:#}", kafka.status.json());
     // Once the resource asks for more than that, the claim grows.
-    kafka.spec["kafka"]["storage"]["size"] = json!("0.3Ti");
+    kafka.spec.json_mut()["kafka"]["storage"]["size"] = json!("0.3Ti");
     namespace.converge(&mut kafka, &mut []);
     let claim = namespace.world.get(&key).unwrap();
     assert_eq!(claim["spec"]["resources"]["requests"]["storage"], "329853488333");
@@ -176,9 +180,9 @@ fn claims_that_are_to_be_deleted_belong_to_the_resource_and_to_no_stateful_set()
     let jbod = |deletes: [bool; 2]| json!({"type": "jbod", "volumes": [claim(0, deletes[0]), claim(1, deletes[1])]});
     let (mut namespace, mut kafka) = built(&with(&smallest(), "/kafka/storage", jbod([true, false])));
     for deletes in [[true, false], [false, true], [true, true], [false, false]] {
-        kafka.spec["kafka"]["storage"] = jbod(deletes);
+        kafka.spec.json_mut()["kafka"]["storage"] = jbod(deletes);
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!(state(&kafka.status), "Ready");
+        assert_eq!(state(kafka.status.json()), "Ready");
         for (id, delete) in deletes.into_iter().enumerate() {
             let name = format!("data-{id}-my-cluster-kafka-0");
             let claim = namespace.world.named(ObjectKind::PersistentVolumeClaim, &name).unwrap();
@@ -200,11 +204,11 @@ fn a_cluster_made_again_over_its_claims_finds_its_id() {
         .for_each(|key| drop(namespace.world.remove(key)));
     namespace.dynamic.insert((None, "min.insync.replicas".to_owned()), "1".to_owned());
     let mut again = smallest();
-    again.spec["kafka"]["config"] = json!({"min.insync.replicas": 2});
+    again.spec.json_mut()["kafka"]["config"] = json!({"min.insync.replicas": 2});
     again.metadata.uid = Some("11111111-2222-4333-8444-555555555555".to_owned());
     namespace.converge(&mut again, &mut []);
-    assert_eq!(again.status["clusterId"], kafka.status["clusterId"]);
-    assert_eq!(state(&again.status), "Ready");
+    assert_eq!(again.status.json()["clusterId"], kafka.status.json()["clusterId"]);
+    assert_eq!(state(again.status.json()), "Ready");
     let in_sync_min = namespace.dynamic[&(None, "min.insync.replicas".to_owned())].as_str();
     assert_eq!(in_sync_min, "2", "what its metadata log says from before does not win");
 }
@@ -215,7 +219,7 @@ fn a_cluster_made_again_over_its_claims_needs_all_of_them() {
     let claim = |id: i64| json!({"id": id, "type": "persistent-claim", "size": "1Gi"});
     let jbod = |ids: &[i64]| json!({"type": "jbod", "volumes": ids.iter().map(|id| claim(*id)).collect::<Vec<_>>()});
     let (mut namespace, mut kafka) = built(&with(&smallest(), "/kafka/storage", jbod(&[0, 1, 2])));
-    kafka.spec["kafka"]["storage"] = jbod(&[0, 1]);
+    kafka.spec.json_mut()["kafka"]["storage"] = jbod(&[0, 1]);
     namespace.converge(&mut kafka, &mut []);
     let keys: Vec<_> = namespace.world.iter().map(|(key, _)| key.clone()).collect();
     keys.iter()
@@ -228,5 +232,5 @@ fn a_cluster_made_again_over_its_claims_needs_all_of_them() {
     assert_eq!(messages(&refused.status), [expected]);
     let mut whole = again(&[0, 1]);
     namespace.converge(&mut whole, &mut []);
-    assert_eq!(state(&whole.status), "Ready", "the third was empty when it was removed");
+    assert_eq!(state(whole.status.json()), "Ready", "the third was empty when it was removed");
 }

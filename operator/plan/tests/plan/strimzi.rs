@@ -36,7 +36,7 @@ fn a_return_from_any_step_leaves_no_trace() {
     cluster.annotate(adoption::ADOPT, "true");
     while cluster.step() {
         let mut back = cluster.clone();
-        back.kafka.spec["kafka"]["listeners"] = json!("a return needs no valid spec");
+        back.kafka.spec.json_mut()["kafka"]["listeners"] = json!("a return needs no valid spec");
         back.ask("false");
         assert_same(&shown(&back.namespace.world), &objects, "after the return");
         assert_eq!(back.kafka.metadata, metadata);
@@ -72,7 +72,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
         let claims = cluster.namespace.world.of_kind(ObjectKind::PersistentVolumeClaim);
         let claims = Vec::from_iter(claims.map(|(_, claim)| Meta::of(claim).uid().to_owned()));
         let authorities = ["cluster", "clients"].map(|ca| cluster.namespace.data(&format!("my-cluster-{ca}-ca")));
-        (cluster.kafka.status["clusterId"].clone(), claims, authorities)
+        (cluster.kafka.status.json()["clusterId"].clone(), claims, authorities)
     };
     let before = kept(&cluster);
     assert_eq!(cluster.ask("confirm"), "Confirming: waiting for the controllers to raise kraft.version");
@@ -85,7 +85,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
     cluster.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
     cluster.ask("confirm");
     assert_eq!(Vec::from_iter(cluster.kafka.metadata.annotations.as_ref().unwrap().keys()), [adoption::ADOPT]);
-    assert_eq!((state(&cluster.kafka.status).as_str(), kept(&cluster)), ("Ready", before));
+    assert_eq!((state(cluster.kafka.status.json()).as_str(), kept(&cluster)), ("Ready", before));
     assert!(!configuration(&cluster).contains(VOTERS) && !configuration(&cluster).contains("entity-user-operator"));
     for (key, body) in cluster.namespace.world.iter() {
         assert!(Meta::of(body).has_our_labels("my-cluster") && !Meta::of(body).is_owned_by("pool"), "{key}");
@@ -97,7 +97,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
 fn the_status_follows_the_metadata_version_of_an_adopted_cluster_even_on_openshift() {
     let mut cluster = Strimzi::new();
     cluster.namespace.settings.assigned_users = true;
-    cluster.kafka.spec["kafka"]["metadataVersion"] = json!("4.3-IV0");
+    cluster.kafka.spec.json_mut()["kafka"]["metadataVersion"] = json!("4.3-IV0");
     cluster.namespace.metadata_version = Some("4.3-IV0");
     cluster.ask("confirm");
     cluster.namespace.has_static_quorum = false;
@@ -105,7 +105,7 @@ fn the_status_follows_the_metadata_version_of_an_adopted_cluster_even_on_openshi
     cluster.is_running = false;
     let expect = |cluster: &mut Strimzi, version: &str, has_warning: bool| {
         while cluster.step() {}
-        let status = &cluster.kafka.status;
+        let status = cluster.kafka.status.json();
         assert_eq!(status["kafkaMetadataVersion"], version);
         assert_eq!(status["conditions"].to_string().contains("KafkaMetadataVersion"), has_warning, "{status}");
     };
@@ -113,7 +113,7 @@ fn the_status_follows_the_metadata_version_of_an_adopted_cluster_even_on_openshi
         cluster.kafka.metadata.annotations.as_mut().unwrap().remove(annotation);
     }
     expect(&mut cluster, "4.3-IV0", false);
-    cluster.kafka.spec["kafka"]["metadataVersion"] = json!("4.4");
+    cluster.kafka.spec.json_mut()["kafka"]["metadataVersion"] = json!("4.4");
     expect(&mut cluster, "4.3-IV0", true);
     cluster.namespace.metadata_version = Some("4.4-IV2");
     cluster.namespace.silence = Some("no answer".to_owned());
@@ -247,10 +247,14 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     };
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/tieredStorage", json!({"type": "custom"})), "tiered topic");
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/listeners/0/tls", json!(true)), "would lose PLAIN-9092:PLAINTEXT");
-    refuses(|it| it.pools[1].spec["replicas"] = json!(3), "pod my-cluster-b-5");
-    refuses(|it| it.pools[1].spec["storage"] = json!({"type": "ephemeral"}), "ephemeral storage");
+    refuses(|it| it.pools[1].spec.json_mut()["replicas"] = json!(3), "pod my-cluster-b-5");
+    refuses(|it| it.pools[1].spec.json_mut()["storage"] = json!({"type": "ephemeral"}), "ephemeral storage");
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/image", json!("example.com/kafka")), "holds no Ottla broker");
-    refuses(|it| it.kafka.spec["entityOperator"] = json!({"userOperator": {"watchedNamespace": "x"}}), "namespace x");
+    refuses(
+        |it| it.kafka.spec.json_mut()["entityOperator"] = json!({"userOperator": {"watchedNamespace": "x"}}),
+        "namespace x",
+    );
+    refuses(|it| it.kafka.spec.json_mut()["topicOperator"] = json!({"watchedNamespace": "y"}), "namespace y");
     let own_budget = |it: &mut Strimzi| {
         let key = ObjectKind::PodDisruptionBudget.named("my-cluster-kafka");
         it.namespace.world.insert(ottla_model::Object { key, body: json!({}) });
@@ -262,7 +266,7 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
 #[test]
 fn a_pod_gets_its_rack_at_every_step() {
     let mut cluster = Strimzi::new();
-    cluster.kafka.spec["kafka"]["rack"] = json!({"topologyKey": "rack"});
+    cluster.kafka.spec.json_mut()["kafka"]["rack"] = json!({"topologyKey": "rack"});
     cluster.namespace.machines = (0..3).map(|number| (format!("machine-{number}"), "north".to_owned())).collect();
     cluster.ask("1");
     cluster.annotate(adoption::ADOPT, "confirm");
@@ -290,7 +294,7 @@ fn an_adoption_does_not_begin_without_the_racks_and_addresses_of_the_machines() 
     ] {
         body["spec"]["nodeName"] = json!(machine);
         start.namespace.world.insert(ottla_model::Object { key: key.clone(), body: body.clone() });
-        start.kafka.spec["kafka"]["rack"] = rack;
+        start.kafka.spec.json_mut()["kafka"]["rack"] = rack;
         let progress = start.ask("1");
         assert!(progress.contains(expected), "{progress}");
     }
@@ -307,9 +311,9 @@ fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
     cluster.namespace.world.insert(ottla_model::Object { key, body });
     cluster.finish();
     assert_eq!(cluster.adopted().len(), 5);
-    cluster.pools[1].spec["replicas"] = json!(3);
+    cluster.pools[1].spec.json_mut()["replicas"] = json!(3);
     cluster.namespace.converge(&mut cluster.kafka, &mut cluster.pools);
-    assert_eq!((state(&cluster.kafka.status).as_str(), cluster.adopted().len()), ("Ready", 6));
+    assert_eq!((state(cluster.kafka.status.json()).as_str(), cluster.adopted().len()), ("Ready", 6));
 }
 
 #[test]

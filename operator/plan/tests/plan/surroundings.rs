@@ -1,6 +1,6 @@
 //! Pods in a real cloud: machines of several architectures, proxies, cloud identities, and slow load balancers.
 
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_model::time::text_of;
 use serde_json::{Value, json};
@@ -43,7 +43,7 @@ fn containers_get_the_proxies_of_the_operator_unless_they_have_their_own() {
 fn a_proxy_for_java_gets_a_warning_and_other_options_of_java_do_not() {
     let warnings = |name: &str| {
         let options = json!({"javaSystemProperties": [{"name": name, "value": "proxy"}]});
-        reasons(&built(&with(&smallest(), "/kafka/jvmOptions", options)).1.status, "Warning").concat()
+        reasons(built(&with(&smallest(), "/kafka/jvmOptions", options)).1.status.json(), "Warning").concat()
     };
     assert_eq!(warnings("user.timezone"), "");
     let said = warnings("https.proxyHost");
@@ -102,7 +102,7 @@ fn a_load_balancer_that_takes_minutes_costs_no_restart_and_no_warning() {
     }
     namespace.clock = 240_000;
     let mut plans = Vec::from([(); 3].map(|()| namespace.reconcile(&mut kafka, &mut [])));
-    assert_eq!(reasons(&kafka.status, "Warning"), [""; 0]);
+    assert_eq!(reasons(kafka.status.json(), "Warning"), [""; 0]);
     assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 0);
     namespace.has_balancers = true;
     plans.extend(namespace.converge(&mut kafka, &mut []));

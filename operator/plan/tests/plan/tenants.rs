@@ -1,7 +1,7 @@
 //! The grants of a cluster, and the topics and users that they admit. `tests/kubernetes` has them with a real broker.
 
-use ottla_crds::resource::Marker;
-use ottla_crds::{CustomResource, Kafka, KafkaTopic, KafkaUser};
+use ottla_crds::Marker;
+use ottla_crds::raw::{Kafka, KafkaTopic, KafkaUser, RawResource};
 use ottla_model::tenancy::TENANTS;
 use ottla_model::{ObjectKind, names};
 use ottla_plan::model::TopicController;
@@ -24,8 +24,8 @@ fn yaml(text: &str) -> Value {
 
 fn granting(tenants: &str) -> Kafka {
     let mut kafka = with(&smallest(), "/tenants", yaml(tenants));
-    kafka.spec["kafka"]["authorization"] = yaml("{type: simple, superUsers: [CN=root, CN=shop/boss]}");
-    kafka.spec["entityOperator"] = yaml("{topicOperator: {}, userOperator: {secretPrefix: db-}}");
+    kafka.spec.json_mut()["kafka"]["authorization"] = yaml("{type: simple, superUsers: [CN=root, CN=shop/boss]}");
+    kafka.spec.json_mut()["entityOperator"] = yaml("{topicOperator: {}, userOperator: {secretPrefix: db-}}");
     kafka
 }
 
@@ -38,8 +38,8 @@ fn cluster(tenants: &str) -> Cluster {
     Cluster { controller, ..Cluster::default() }
 }
 
-fn resource<K: Marker>(namespace: &str, name: &str, spec: &str) -> CustomResource<K> {
-    let mut resource = CustomResource::new(namespace, name, yaml(spec));
+fn resource<K: Marker>(namespace: &str, name: &str, spec: &str) -> RawResource<K> {
+    let mut resource = RawResource::new(namespace, name, yaml(spec));
     resource.metadata.generation = Some(1);
     resource.metadata.uid = Some(name.to_owned());
     resource.metadata.labels =
@@ -155,7 +155,7 @@ fn a_topic_stays_within_the_names_and_settings_of_its_namespace() {
         ("streams", "{}", "must not have the prefix of the tenant shop"),
     ] {
         let mut topic: KafkaTopic = resource(namespace, "shop.a", spec);
-        topic.status = json!({"topicId": Uuid([7; 16]).to_string()});
+        topic.status = json!({"topicId": Uuid([7; 16]).to_string()}).into();
         let plan = plan_served_topic(topic, &[], None, &controller, NOW);
         assert_eq!((plan.depends_on_topic, plan.has_changes()), (expected.is_empty(), expected.is_empty()), "{spec}");
         assert!(!matches!(plan.control, Control::Take(_)), "{spec}: the id in the status counts");
@@ -294,7 +294,7 @@ fn a_user_has_its_namespace_in_its_name_and_loses_what_a_narrower_grant_lacks() 
     let spec = format!("{{authentication: {{type: tls}}, {}}}", allowing("topic, name: shop.a", "Read, Create"));
     let mut user = resource("shop", "root", &spec);
     cluster.settle(&mut user);
-    assert_eq!([&user.status["username"], &user.status["secret"]], ["CN=shop/root", "root"]);
+    assert_eq!([&user.status.json()["username"], &user.status.json()["secret"]], ["CN=shop/root", "root"]);
     assert_eq!(json!(cluster.quotas), json!({"CN=shop/root": {"producer_byte_rate": 100.0}}));
 
     let under = |tenants: &Tenants| confine(tenants.get("shop").unwrap(), Some(&cluster.rules), Some(&cluster.quotas));

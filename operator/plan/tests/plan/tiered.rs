@@ -25,7 +25,7 @@ fn tiered_storage_stays_until_no_topic_uses_it() {
     }
     namespace.tiered_topics.clear();
     assert!(!namespace.converge(&mut kafka, &mut [])[0].actions.is_empty());
-    assert_eq!(messages(&kafka.status), [""; 0]);
+    assert_eq!(messages(kafka.status.json()), [""; 0]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff;
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
 use ottla_plan::topics::{
     Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, keep_restored, plan_topic, topic_failed, topic_name,
 };
@@ -67,7 +67,7 @@ fn run(resource: &mut KafkaTopic, siblings: &[KafkaTopic], brokers: &mut Brokers
             said.push(format!("{command:?}"));
             brokers.obey(&name, command);
         }
-        resource.status = plan.status.unwrap_or_else(|| resource.status.clone());
+        resource.status = plan.status.unwrap_or_else(|| resource.status.json().clone()).into();
         if plan.commands.is_empty() {
             return (said, plan.control);
         }
@@ -76,7 +76,7 @@ fn run(resource: &mut KafkaTopic, siblings: &[KafkaTopic], brokers: &mut Brokers
 }
 
 fn condition(topic: &KafkaTopic) -> String {
-    let condition = &topic.status["conditions"][0];
+    let condition = &topic.status.json()["conditions"][0];
     let text = |name: &str| condition[name].as_str().unwrap_or_default();
     [text("type"), text("status"), text("reason")].join(" ").trim_end().to_owned()
 }
@@ -97,9 +97,9 @@ fn a_topic_is_created_becomes_ready_and_is_under_control() {
         ]
     );
     assert_eq!(condition(&topic), "Ready True");
-    assert_eq!(topic.status["topicName"], "my-topic");
-    assert_eq!(topic.status["topicId"], json!(Uuid([7; 16]).to_string()));
-    assert_eq!(topic.status["observedGeneration"], 3);
+    assert_eq!(topic.status.json()["topicName"], "my-topic");
+    assert_eq!(topic.status.json()["topicId"], json!(Uuid([7; 16]).to_string()));
+    assert_eq!(topic.status.json()["observedGeneration"], 3);
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn an_internal_topic_only_gains_settings() {
         let mut topic = resource(name, spec);
         assert_eq!(run(&mut topic, &[], &mut brokers).0, [""; 0], "{words}");
         assert_eq!(condition(&topic), "Ready False NotSupported");
-        assert!(messages(&topic.status)[0].contains(words), "{:#}", topic.status);
+        assert!(messages(topic.status.json())[0].contains(words), "{:#}", topic.status.json());
     }
     let mut topic = resource(name, json!({"partitions": 50, "replicas": 3, "config": {"segment.bytes": 2_000_000}}));
     let (said, _) = run(&mut topic, &[], &mut present);
@@ -159,10 +159,10 @@ fn impossible_changes_are_reported_and_the_others_are_made() {
     let mut topic = resource("my-topic", json!({"partitions": 2, "replicas": 3, "config": {"retention.ms": 5}}));
     let mut brokers = Brokers::with("my-topic", 3, 1, &[]);
     let (said, _) = run(&mut topic, &[], &mut brokers);
-    assert_eq!(topic.status["replicasChange"], json!({"targetReplicas": 3, "state": "pending"}));
+    assert_eq!(topic.status.json()["replicasChange"], json!({"targetReplicas": 3, "state": "pending"}));
     assert_eq!(said[0], "Configure { set: {\"retention.ms\": \"5\"}, remove: {} }");
     assert_eq!(condition(&topic), "Ready False NotSupported");
-    let all = messages(&topic.status).join("\n");
+    let all = messages(topic.status.json()).join("\n");
     assert!(all.contains("spec.partitions is 2 and the topic has 3: decreasing partitions is not supported"), "{all}");
 }
 
@@ -171,7 +171,7 @@ fn a_changed_name_is_refused_and_touches_neither_topic() {
     let mut topic = resource("my-topic", json!({"topicName": "before"}));
     let mut brokers = Brokers::default();
     run(&mut topic, &[], &mut brokers);
-    topic.spec = json!({"topicName": "after"});
+    topic.spec = json!({"topicName": "after"}).into();
     let before = brokers.0.clone();
     assert_eq!(run(&mut topic, &[], &mut brokers), (vec![], Control::Release));
     assert_eq!(condition(&topic), "Ready False NotSupported");
@@ -188,7 +188,7 @@ fn the_older_of_two_resources_controls_the_topic() {
     let mut brokers = Brokers::with("shared", 2, 1, &[]);
     assert_eq!(run(&mut young, &siblings, &mut brokers), (vec![], Control::Release));
     assert_eq!(condition(&young), "Ready False ResourceConflict");
-    assert!(messages(&young.status)[0].contains("streams/old"), "{:#}", young.status);
+    assert!(messages(young.status.json())[0].contains("streams/old"), "{:#}", young.status.json());
     let mut winner = old;
     run(&mut winner, &siblings, &mut brokers);
     assert_eq!(condition(&winner), "Ready True");
@@ -218,7 +218,7 @@ fn a_resource_that_was_replaced_leaves_the_topic_to_its_successor() {
 fn a_resource_that_waits_for_somebodys_finalizer_is_left_alone() {
     let mut topic = resource("my-topic", json!({"partitions": 5}));
     topic.metadata.deletion_timestamp = Some(Time(jiff::Timestamp::UNIX_EPOCH));
-    topic.status = json!({"topicId": Uuid::ONE.to_string()});
+    topic.status = json!({"topicId": Uuid::ONE.to_string()}).into();
     assert_eq!(run(&mut topic, &[], &mut Brokers::default()), (vec![], Control::Take(Uuid::ONE)));
 }
 
@@ -274,7 +274,7 @@ fn unknown_fields_and_throttles_are_warned_of() {
     let mut topic = resource("my-topic", spec);
     run(&mut topic, &[], &mut Brokers::default());
     assert_eq!(condition(&topic), "Ready True");
-    let all = messages(&topic.status).join("\n");
+    let all = messages(topic.status.json()).join("\n");
     assert!(
         all.contains("spec.retention is not a field") && all.contains("spec.config sets leader.replication"),
         "{all}"
@@ -318,10 +318,10 @@ fn a_setting_that_changes_nothing_is_warned_of() {
     let mut topic = resource("my-topic", json!({"config": config}));
     run(&mut topic, &[], &mut Brokers::default());
     assert_eq!(condition(&topic), "Ready True");
-    let said = messages(&topic.status);
+    let said = messages(topic.status.json());
     let [copy] = said.as_slice() else { panic!("{said:#?}") };
     assert!(copy.starts_with("spec.config.preallocate has no effect"), "{copy}");
-    assert_eq!(topic.status["conditions"][1]["reason"], "KafkaConfiguration");
+    assert_eq!(topic.status.json()["conditions"][1]["reason"], "KafkaConfiguration");
 }
 
 #[test]
@@ -348,7 +348,7 @@ fn a_topic_is_made_diskless_and_ordinary_again() {
         let mut topic = resource("t", json!({"config": config}));
         run(&mut topic, &[], &mut brokers);
         assert_eq!(brokers.0["t"].config.get("diskless.enable").map(String::as_str), expected);
-        assert_eq!((condition(&topic).as_str(), messages(&topic.status)), ("Ready True", vec![]));
+        assert_eq!((condition(&topic).as_str(), messages(topic.status.json())), ("Ready True", vec![]));
     }
     let mut topic = resource("t", json!({"config": {"diskless.enable": "yes"}}));
     run(&mut topic, &[], &mut brokers);

@@ -23,7 +23,8 @@ fn a_cluster_of_the_first_release_keeps_its_pod_until_its_turn_and_its_data_for_
         "operatorLastSuccessfulVersion": "0.1.0",
         "observedGeneration": 1,
         "conditions": [{"type": "Ready", "status": "True"}],
-    });
+    })
+    .into();
     let pod = ObjectKind::Pod.named("my-cluster-kafka-0");
     let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
     let uid = |namespace: &Namespace, key| Meta::of(namespace.world.get(key).unwrap()).uid().to_owned();
@@ -34,13 +35,13 @@ fn a_cluster_of_the_first_release_keeps_its_pod_until_its_turn_and_its_data_for_
     assert!(plan.actions.is_empty() && plan.refusals[0].message.contains("(it runs b1fa8c57)"), "{plan}");
 
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!((state(&kafka.status).as_str(), uid(&namespace, &pod)), ("Ready", first_pod.clone()));
+    assert_eq!((state(kafka.status.json()).as_str(), uid(&namespace, &pod)), ("Ready", first_pod.clone()));
 
     namespace.clock = 600_000;
     namespace.converge(&mut kafka, &mut []);
     assert_ne!(uid(&namespace, &pod), first_pod);
-    assert_eq!((state(&kafka.status).as_str(), uid(&namespace, &claim)), ("Ready", first_claim));
-    assert_eq!(kafka.status["clusterId"], "bxwsHnxVTA6dDy9vCjybEQ");
+    assert_eq!((state(kafka.status.json()).as_str(), uid(&namespace, &claim)), ("Ready", first_claim));
+    assert_eq!(kafka.status.json()["clusterId"], "bxwsHnxVTA6dDy9vCjybEQ");
     let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-kafka-config").unwrap();
     assert_eq!(config["data"]["quorum"], "--no-initial-controllers", "it was founded long ago");
 }

@@ -36,8 +36,8 @@ fn a_certificate_names_the_user_and_is_signed_by_the_clients_ca() {
     let authority = ottla_pki::Certificate::read_all(cluster.entry("alice", "ca.crt").as_bytes()).expect("its issuer");
     assert_eq!(certificate.subject, "CN=alice");
     assert!(certificate.is_signed_by(&authority[0]));
-    assert_eq!((state(&alice.status).as_str(), &alice.status["username"]), ("Ready", &json!("CN=alice")));
-    assert_eq!(alice.status["secret"], "alice");
+    assert_eq!((state(alice.status.json()).as_str(), &alice.status.json()["username"]), ("Ready", &json!("CN=alice")));
+    assert_eq!(alice.status.json()["secret"], "alice");
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn a_certificate_outlives_those_of_its_authority_but_not_its_key() {
     assert_eq!(cluster.settle(&mut alice).issued, None, "some brokers do not know the new key yet");
     let mut bob = user("bob", tls());
     assert_eq!(cluster.settle(&mut bob).issued, None);
-    assert!(bob.status.to_string().contains("once all brokers have loaded it"), "{:#}", bob.status);
+    assert!(bob.status.json().to_string().contains("once all brokers have loaded it"), "{:#}", bob.status.json());
     cluster.controller.trust = [trusting(1)].into();
     assert!(cluster.settle(&mut bob).issued.is_some());
     assert!(cluster.settle(&mut alice).issued.is_some_and(|why| why.ends_with("it was signed by another CA")));
@@ -96,13 +96,17 @@ fn an_authority_that_cannot_sign_takes_nothing_away() {
     cluster.settle(&mut alice);
     let key = cluster.secrets.remove("my-cluster-clients-ca").expect("there is one");
     assert_eq!(cluster.settle(&mut alice).secret, None);
-    assert_eq!(state(&alice.status), "Ready");
+    assert_eq!(state(alice.status.json()), "Ready");
     cluster.settle(&mut bob);
-    assert_eq!(state(&bob.status), "NotReady InvalidConfigurationException");
-    assert!(messages(&bob.status)[0].contains("Secret my-cluster-clients-ca, entry ca.key"), "{:#}", bob.status);
+    assert_eq!(state(bob.status.json()), "NotReady InvalidConfigurationException");
+    assert!(
+        messages(bob.status.json())[0].contains("Secret my-cluster-clients-ca, entry ca.key"),
+        "{:#}",
+        bob.status.json()
+    );
     cluster.secrets.insert("my-cluster-clients-ca".to_owned(), key);
     cluster.settle(&mut bob);
-    assert_eq!(state(&bob.status), "Ready");
+    assert_eq!(state(bob.status.json()), "Ready");
 }
 
 #[test]
@@ -113,7 +117,7 @@ fn a_password_is_random_and_stays_until_another_is_asked_for() {
     assert_eq!(cluster.entry("alice", "password"), RANDOM);
     let jaas = "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"alice\" password=\"something-random\";";
     assert_eq!(cluster.entry("alice", "sasl.jaas.config"), jaas);
-    assert_eq!((state(&alice.status).as_str(), &alice.status["username"]), ("Ready", &json!("alice")));
+    assert_eq!((state(alice.status.json()).as_str(), &alice.status.json()["username"]), ("Ready", &json!("alice")));
 
     let stored = &mut cluster.secrets.get_mut("alice").expect("it is there").body;
     stored["data"]["password"] = json!(ByteString(b"an older one".to_vec()));
@@ -132,7 +136,7 @@ fn a_password_of_the_user_s_choice_is_followed() {
         let secret = Secret { data: [(entry.to_owned(), text.as_bytes().to_vec())].into(), ..Secret::named("chosen") };
         cluster.store(&secret, &json!({}));
         cluster.settle(&mut alice);
-        (state(&alice.status), messages(&alice.status).join("\n"))
+        (state(alice.status.json()), messages(alice.status.json()).join("\n"))
     };
     let path = "spec.authentication.password.valueFrom.secretKeyRef";
     for (entry, text, expected, words) in [
@@ -174,14 +178,14 @@ fn nothing_remains_of_another_kind_of_user() {
         (json!({"type": "tls-external"}), "User:CN=alice", false, None),
         (Value::Null, "User:alice", false, None),
     ] {
-        alice.spec = spec(authentication);
+        alice.spec = spec(authentication).into();
         cluster.settle(&mut alice);
         let principals: Vec<&str> = cluster.rules.iter().map(|rule| rule.principal.as_str()).collect();
         assert_eq!((principals, cluster.passwords.contains_key("alice")), (vec![principal], has_password));
         let entries: Vec<String> = cluster.stored("alice").data.into_keys().collect();
         assert_eq!(secret.is_some_and(|entry| entries.iter().any(|name| name == entry)), secret.is_some());
         assert_eq!(entries.is_empty(), secret.is_none(), "{entries:?}");
-        assert_eq!(alice.status["secret"].is_string(), secret.is_some());
+        assert_eq!(alice.status.json()["secret"].is_string(), secret.is_some());
     }
 }
 
@@ -208,10 +212,10 @@ fn rules_are_made_to_match_and_those_of_others_stay() {
             "Allow All TransactionalId * to User:alice from *",
         ]
     );
-    alice.spec = authorization(&json!([rules[0]]));
+    alice.spec = authorization(&json!([rules[0]])).into();
     let plan = cluster.settle(&mut alice);
     assert_eq!((plan.change.create.len(), plan.change.delete.len()), (0, 2));
-    alice.spec = json!({});
+    alice.spec = json!({}).into();
     cluster.settle(&mut alice);
     assert_eq!(cluster.rules, of_bob);
 }
@@ -223,17 +227,17 @@ fn without_authorization_in_the_cluster_the_secret_is_made_and_the_rules_are_not
     let (mut cluster, mut alice) = (Cluster::asking(&[]), user("alice", spec));
     let plan = cluster.settle(&mut alice);
     assert!(matches!(plan.secret, Some(Action::Apply(_))) && plan.change == UserChange::default());
-    assert_eq!(state(&alice.status), "Ready");
-    let said = messages(&alice.status).join("\n");
+    assert_eq!(state(alice.status.json()), "Ready");
+    let said = messages(alice.status.json()).join("\n");
     assert!(said.contains("Kafka my-cluster has no spec.kafka.authorization"), "{said}");
 
     // The brokers enable the authorizer one after the other.
     let mut cluster = Cluster { has_authorizer: false, ..Cluster::default() };
     let plan = cluster.settle(&mut alice);
-    assert!(plan.is_waiting && state(&alice.status) == "NotReady NoAuthorization", "{:#}", alice.status);
+    assert!(plan.is_waiting && state(alice.status.json()) == "NotReady NoAuthorization", "{:#}", alice.status.json());
     cluster.has_authorizer = true;
     cluster.settle(&mut alice);
-    assert_eq!((state(&alice.status).as_str(), cluster.rules.len()), ("Ready", 1));
+    assert_eq!((state(alice.status.json()).as_str(), cluster.rules.len()), ("Ready", 1));
 }
 
 #[test]
@@ -265,8 +269,8 @@ fn a_wrong_resource_names_the_field_and_changes_nothing() {
         let (mut cluster, mut wrong) = (Cluster::default(), user(name, spec));
         let plan = cluster.settle(&mut wrong);
         assert!(plan.secret.is_none() && plan.change == UserChange::default(), "{words}");
-        assert_eq!(state(&wrong.status), "NotReady InvalidResourceException", "{words}");
-        assert!(messages(&wrong.status)[0].contains(words), "{:#}", wrong.status);
+        assert_eq!(state(wrong.status.json()), "NotReady InvalidResourceException", "{words}");
+        assert!(messages(wrong.status.json())[0].contains(words), "{:#}", wrong.status.json());
     }
 }
 
@@ -290,8 +294,8 @@ fn what_has_no_effect_is_warned_of() {
     ] {
         let (mut cluster, mut alice) = (Cluster::default(), user("alice", spec));
         cluster.settle(&mut alice);
-        let said = messages(&alice.status);
-        assert!(state(&alice.status) == "Ready" && said.len() == 1 && said[0].starts_with(words), "{said:#?}");
+        let said = messages(alice.status.json());
+        assert!(state(alice.status.json()) == "Ready" && said.len() == 1 && said[0].starts_with(words), "{said:#?}");
     }
 }
 
@@ -300,7 +304,7 @@ fn a_user_that_is_paused_or_about_to_go_is_left_alone() {
     let (mut cluster, mut alice) = (Cluster::default(), user("alice", tls()));
     alice.metadata.annotations = Some(names::keys([(names::PAUSE, "true")]));
     assert_eq!(cluster.settle(&mut alice).secret, None);
-    assert_eq!(state(&alice.status), "ReconciliationPaused");
+    assert_eq!(state(alice.status.json()), "ReconciliationPaused");
     let mut bob = user("bob", tls());
     bob.metadata.deletion_timestamp = Some(k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default()));
     assert_eq!(cluster.settle(&mut bob).status, None);
@@ -313,8 +317,8 @@ fn a_secret_of_somebody_else_is_not_touched_and_strimzi_s_is_taken_over() {
     let other = Secret { data: [("token".to_owned(), b"mine".to_vec())].into(), ..Secret::named("alice") };
     cluster.store(&other, &json!({"labels": {"app": "mine"}}));
     cluster.settle(&mut alice);
-    assert_eq!(state(&alice.status), "NotReady ForeignObject");
-    assert!(messages(&alice.status)[0].starts_with("Secret alice exists and was not made for this KafkaUser"));
+    assert_eq!(state(alice.status.json()), "NotReady ForeignObject");
+    assert!(messages(alice.status.json())[0].starts_with("Secret alice exists and was not made for this KafkaUser"));
     assert_eq!((cluster.stored("alice"), cluster.passwords.len()), (other, 0));
 
     let labels = json!({"strimzi.io/kind": "KafkaUser", "strimzi.io/cluster": "my-cluster"});
@@ -322,7 +326,7 @@ fn a_secret_of_somebody_else_is_not_touched_and_strimzi_s_is_taken_over() {
     // The brokers may have been given another password since.
     cluster.passwords.insert("alice".to_owned(), "after".to_owned());
     cluster.settle(&mut alice);
-    assert_eq!((state(&alice.status).as_str(), cluster.passwords["alice"].as_str()), ("Ready", "before"));
+    assert_eq!((state(alice.status.json()).as_str(), cluster.passwords["alice"].as_str()), ("Ready", "before"));
     assert_eq!(cluster.entry("alice", "password"), "before");
 }
 
@@ -337,7 +341,7 @@ fn secrets_have_the_prefix_of_the_cluster_and_what_the_template_adds() {
     cluster.settle(&mut alice);
     let found = &cluster.secrets["kafka-alice"].body["metadata"];
     assert_eq!((&found["labels"]["team"], &found["labels"]["tier"]), (&json!("a"), &json!("gold")));
-    assert_eq!((&found["annotations"]["note"], &alice.status["secret"]), (&json!("b"), &json!("kafka-alice")));
+    assert_eq!((&found["annotations"]["note"], &alice.status.json()["secret"]), (&json!("b"), &json!("kafka-alice")));
 }
 
 #[test]
@@ -389,7 +393,7 @@ fn with_password_from(name: &str, key: &str) -> Value {
 fn the_key_of_a_ca_is_not_copied_as_a_password() {
     let mut mallory = user("mallory", with_password_from("my-cluster-clients-ca", "ca.key"));
     assert_eq!(Cluster::default().settle(&mut mallory).secret, None);
-    assert!(messages(&mallory.status)[0].contains("holds a private key"), "{:#}", mallory.status);
+    assert!(messages(mallory.status.json())[0].contains("holds a private key"), "{:#}", mallory.status.json());
 }
 
 #[test]
@@ -399,9 +403,9 @@ fn rights_are_revoked_while_the_source_of_the_password_is_missing() {
     let (mut cluster, mut alice) = (Cluster::default(), user("alice", spec));
     cluster.settle(&mut alice);
     assert_eq!(cluster.rules.len(), 1);
-    alice.spec = with_password_from("missing", "password");
+    alice.spec = with_password_from("missing", "password").into();
     cluster.settle(&mut alice);
-    assert_eq!((state(&alice.status).as_str(), cluster.rules.len()), ("NotReady InvalidResourceException", 0));
+    assert_eq!((state(alice.status.json()).as_str(), cluster.rules.len()), ("NotReady InvalidResourceException", 0));
 }
 
 #[test]
@@ -421,7 +425,7 @@ fn a_copied_password_carries_the_consent_of_its_source_until_it_is_replaced() {
         cluster.settle(&mut alice);
         assert_eq!(consent(&cluster).as_deref(), Some(expected));
     }
-    alice.spec = scram();
+    alice.spec = scram().into();
     cluster.settle(&mut alice);
     assert_eq!((cluster.passwords["alice"].as_str(), consent(&cluster).as_deref()), ("chosen", Some("")));
     cluster.secrets.get_mut("alice").unwrap().body["metadata"]["annotations"][FORCE_RENEW] = json!("true");
@@ -435,16 +439,22 @@ fn a_password_is_set_again_when_a_change_that_failed_halfway_is_taken_back() {
     cluster.settle(&mut alice);
     // The brokers accepted a new password, and the API server rejected its Secret.
     cluster.passwords.insert("alice".to_owned(), "never written".to_owned());
-    alice.status =
-        ottla_model::condition::not_ready(&alice.status, &alice.status, ottla_plan::REFUSED, "immutable", cluster.now);
+    alice.status = ottla_model::condition::not_ready(
+        alice.status.json(),
+        alice.status.json(),
+        ottla_plan::REFUSED,
+        "immutable",
+        cluster.now,
+    )
+    .into();
     cluster.settle(&mut alice);
-    assert_eq!((cluster.passwords["alice"].as_str(), state(&alice.status).as_str()), (RANDOM, "Ready"));
+    assert_eq!((cluster.passwords["alice"].as_str(), state(alice.status.json()).as_str()), (RANDOM, "Ready"));
 }
 
 #[test]
 fn a_prefix_that_no_secret_can_have_is_refused() {
     let mut kafka = crate::support::smallest();
-    kafka.spec["entityOperator"] = json!({"userOperator": {"secretPrefix": "Team/"}});
+    kafka.spec.json_mut()["entityOperator"] = json!({"userOperator": {"secretPrefix": "Team/"}});
     let status = crate::support::Namespace::default().plan(&kafka, &[]).status;
     assert!(status.to_string().contains("secretPrefix must be the start of a valid Secret name"), "{status:#}");
 }

@@ -8,7 +8,8 @@ use std::sync::atomic::Ordering;
 use futures::{StreamExt, future};
 use kube::runtime::reflector::{Store, store::Writer};
 use kube::runtime::watcher;
-use ottla_crds::{KafkaRebalance, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_model::names;
 use tokio::sync::{Notify, watch};
 

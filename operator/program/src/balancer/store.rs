@@ -10,7 +10,8 @@ use kube::runtime::events::EventType;
 use ottla_administration::balancer::{Store, Write};
 use ottla_balancing::automatic::FINALIZER;
 use ottla_balancing::{Cluster, Event};
-use ottla_crds::{KafkaRebalance, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaRebalance;
 use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 

@@ -11,7 +11,8 @@ use futures::future::join;
 use kube::runtime::events::EventType;
 use ottla_administration::connectors::{RestApi, reconcile_connector};
 use ottla_connect_plan::connector::{Outcome, Unserved, references, unserved};
-use ottla_crds::{KafkaConnector, Kind};
+use ottla_crds::Kind;
+use ottla_crds::raw::KafkaConnector;
 use ottla_model::names;
 
 use super::Connect;

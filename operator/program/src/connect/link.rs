@@ -6,9 +6,9 @@ use ottla_administration::connectors::RestApi;
 use ottla_connect_plan::connector::{self, SECRETS_DELAY, Sources, Unserved};
 use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::{WorkersPlan, adoption};
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{CommonStatus, Condition, Kind, Part, Status};
 use ottla_model::finding::Reason;
-use ottla_model::view::{Condition, Status};
 use ottla_model::{Object, condition};
 
 use crate::compact::CompactAny;
@@ -59,10 +59,11 @@ impl Link {
         is_strimzis: bool,
         earlier: Option<&Link>,
     ) -> Link {
-        let unready = Status::of(&plan.plan.status).condition("NotReady");
+        let status = CommonStatus::decode(&plan.plan.status);
+        let unready = status.condition("NotReady");
         let is_unready_for = |reason: Reason| unready.is_some_and(|unready| unready.reason() == reason.name());
         let why = unready.and_then(Condition::message).unwrap_or("its pods are starting");
-        let is_paused = Status::of(&plan.plan.status).condition(condition::PAUSED).is_some();
+        let is_paused = status.condition(condition::PAUSED).is_some();
         let is_conflicting = plan.is_conflicting();
         let service = match &plan.api {
             _ if is_paused || is_strimzis || is_unready_for(Reason::ForeignObject) => Service::Suspended,

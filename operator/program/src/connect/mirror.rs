@@ -6,7 +6,9 @@
 use std::time::Duration;
 
 use ottla_connect_plan::connector::{merge_mirror_status, mirror_references};
-use ottla_crds::WorkerResource;
+use ottla_crds::mirror_maker2::MirrorStatus;
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::{Part as _, Status};
 use serde_json::Value;
 
 use super::Connect;
@@ -14,7 +16,6 @@ use crate::context::now;
 use crate::error::Error;
 use crate::owner::Reference;
 use crate::queue::Part;
-use crate::report;
 
 /// The status of a mirror's connectors.
 #[derive(Clone, PartialEq)]
@@ -33,21 +34,18 @@ pub(super) fn status(
     mirrored: Option<&Mirrored>,
 ) -> Value {
     let (old, current) = (&resource.status, version(resource));
-    if planned["replicas"] == 0 {
+    let workers = MirrorStatus::decode(planned);
+    if workers.replicas == Some(0) {
         return merge_mirror_status(planned, &Value::Null, old, now());
     }
     // While workers are restarted for a new spec, the status still describes the previous generation.
-    let is_updating = planned["observedGeneration"].as_i64() != current.1;
+    let is_updating = workers.observed_generation != current.1;
     let is_current = |mirrored: &Mirrored| mirrored.version == current && (is_held || !mirrored.is_held);
+    let has_current_connectors = |old: &MirrorStatus| old.observed_generation == current.1 && old.connectors.is_some();
     match mirrored.filter(|mirrored| is_current(mirrored) || (is_updating && mirrored.version.0 == current.0)) {
         Some(mirrored) => merge_mirror_status(planned, &mirrored.status, old, now()),
         // After a restart of the operator, the old status is the best knowledge until the connectors have been asked.
-        None if report::is_ready(planned)
-            && old["observedGeneration"].as_i64() == current.1
-            && old["connectors"].is_array() =>
-        {
-            old.clone()
-        }
+        None if workers.holds("Ready") && has_current_connectors(&MirrorStatus::decode(old)) => old.clone(),
         None => merge_mirror_status(planned, &Value::Null, old, now()),
     }
 }

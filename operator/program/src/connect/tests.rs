@@ -4,7 +4,7 @@
 use kube::runtime::watcher::Event;
 use ottla_administration::connectors::RestApi;
 use ottla_connect_plan::connector::{Sources, Unserved};
-use ottla_crds::WorkerResource;
+use ottla_crds::raw::WorkerResource;
 use serde_json::json;
 
 use super::link::Service;
@@ -156,5 +156,8 @@ fn a_mirror_is_not_ready_before_its_connectors_have_run_with_the_current_spec() 
     resource.metadata.generation = Some(1);
     assert_eq!(mirror::status(&resource, (&planned, false), None), resource.status, "the operator has restarted");
     resource.metadata.generation = Some(2);
-    assert!(!crate::report::is_ready(&mirror::status(&resource, (&planned, false), None)));
+    let status = mirror::status(&resource, (&planned, false), None);
+    assert!(
+        !status["conditions"].as_array().unwrap().iter().any(|one| one["type"] == "Ready" && one["status"] == "True")
+    );
 }

@@ -7,9 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_connect_plan::{Inputs, WorkersPlan, adoption, plan_workers};
-use ottla_crds::{Kind, WorkerResource};
+use ottla_crds::raw::WorkerResource;
+use ottla_crds::shared::{ConnectorPlugin, WorkerStatus};
+use ottla_crds::{Kind, Status};
 use ottla_plan::World;
 use ottla_plan::question::ROUNDS_MAX;
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::link::{Link, Service};
@@ -131,9 +134,13 @@ impl Connect<'_> {
             let mirrored = cluster.and_then(|cluster| cluster.mirrored.as_ref());
             return mirror::status(resource, (&status, plan.held.is_some()), mirrored);
         }
-        if let Some(plugins) = cluster.and_then(|cluster| cluster.plugins.clone()).filter(|_| status["url"].is_string())
-        {
-            status["connectorPlugins"] = plugins.into();
+        if let Some(listed) = cluster.and_then(|cluster| cluster.plugins.as_ref()) {
+            let plugins = listed.iter().filter_map(|plugin| ConnectorPlugin::deserialize(plugin).ok());
+            WorkerStatus::edit(&mut status, |status| {
+                if status.url.is_some() {
+                    status.connector_plugins = Some(plugins.collect());
+                }
+            });
         }
         status
     }

@@ -1,21 +1,20 @@
 //! Tests of which resources are due, without a real watch or clock.
 
 use kube::runtime::watcher::Event;
-use ottla_crds::resource::OfKafkaTopic;
 use ottla_plan::Access;
 use serde_json::{Value, json};
 
 use super::*;
 
-type Topics = Members<OfKafkaTopic, ()>;
+type Topics = Members<ottla_crds::KafkaTopic, ()>;
 
-fn topic(name: &str, cluster: &str, spec: &Value) -> CompactResource<OfKafkaTopic> {
+fn topic(name: &str, cluster: &str, spec: &Value) -> CompactResource<ottla_crds::KafkaTopic> {
     let metadata = json!({"name": name, "namespace": "a", "uid": name, "labels": {"strimzi.io/cluster": cluster}});
     serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
 }
 
 /// Returns the members after an initial list of `topics`.
-fn listed(topics: Vec<CompactResource<OfKafkaTopic>>, now: Instant) -> Topics {
+fn listed(topics: Vec<CompactResource<ottla_crds::KafkaTopic>>, now: Instant) -> Topics {
     let mut members = Topics::default();
     members.on_event(Event::Init, now);
     for topic in topics {
@@ -82,7 +81,7 @@ fn whoever_claims_the_same_topic_is_known_and_woken() {
     members.on_event(Event::Apply(topic("z", "one", &shared)), now);
     let batch = members.take(now).unwrap();
     let siblings =
-        |member: &Member<OfKafkaTopic>| member.siblings.iter().map(|other| other.name().to_owned()).collect();
+        |member: &Member<ottla_crds::KafkaTopic>| member.siblings.iter().map(|other| other.name().to_owned()).collect();
     let seen: Vec<(&str, Vec<String>)> =
         batch.members.iter().map(|member| (member.compact.name(), siblings(member))).collect();
     assert_eq!(seen, [("x", vec!["z".to_owned()]), ("z", vec!["x".to_owned()])]);

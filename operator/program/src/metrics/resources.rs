@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::Kind;
-use ottla_crds::resource::Marker;
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::{CommonStatus, Condition, Kind, Marker, Part};
 use ottla_metrics::Page;
 use ottla_model::hibernation::HIBERNATED;
 use ottla_model::{names, tenancy};
 use ottla_plan::rules::backup::{BACKED_UP, BACKUP_TO};
-use serde::Deserialize;
+use serde_json::Value;
 
 use crate::compact::CompactResource;
 
@@ -27,30 +27,19 @@ pub(crate) struct Present {
     /// True for the topics and users of a tenant.
     is_tenants: bool,
     wants_backups: bool,
-    /// True if it has a phase, which Strimzi does not write.
+    /// True for a Kafka with a phase, which Strimzi does not write.
     is_ours: bool,
-    conditions: Vec<Condition>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Status {
-    phase: Option<String>,
-    conditions: Vec<Condition>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Condition {
-    r#type: String,
-    status: String,
-    reason: String,
+    /// Its conditions, without their messages and times.
+    conditions: Box<[Condition]>,
 }
 
 impl Present {
     /// Reads the state of a resource.
     pub(crate) fn of<K: Marker>(resource: &CompactResource<K>) -> Present {
-        let status = resource.status_text().and_then(|text| serde_json::from_str::<Status>(text).ok());
+        let text = resource.status_text().unwrap_or("{}");
+        // Each scrape reads thousands of statuses, so this builds no `Value` and skips all other fields.
+        let status: CommonStatus = serde_json::from_str(text).unwrap_or_default();
+        let shorten = |condition: Condition| Condition { message: None, last_transition_time: None, ..condition };
         Present {
             namespace: resource.namespace().to_owned(),
             name: resource.name().to_owned(),
@@ -58,14 +47,15 @@ impl Present {
             is_template: names::is_true(resource.annotation(TEMPLATE)),
             is_tenants: resource.cluster().is_some_and(|cluster| tenancy::split(cluster).0.is_some()),
             wants_backups: resource.annotation(BACKUP_TO).is_some(),
-            is_ours: status.as_ref().is_some_and(|status| status.phase.is_some()),
-            conditions: status.unwrap_or_default().conditions,
+            is_ours: K::KIND == Kind::Kafka
+                && text.parse::<Value>().is_ok_and(|json| KafkaStatus::decode(&json).phase.is_some()),
+            conditions: status.conditions.unwrap_or_default().into_iter().map(shorten).collect(),
         }
     }
 
     /// Returns the status of a condition; empty if the resource lacks it.
     fn status(&self, wanted: &str) -> &str {
-        self.conditions.iter().find(|condition| condition.r#type == wanted).map_or("", |condition| &condition.status)
+        self.conditions.iter().find(|condition| condition.kind() == wanted).map_or("", Condition::status)
     }
 }
 
@@ -106,8 +96,8 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
 
 fn render_conditions(page: &mut Page, kafka: &Present) {
     // Several warnings may have the same reason, and a series must appear only once.
-    let holding = kafka.conditions.iter().filter(|condition| condition.status == "True");
-    let distinct: BTreeSet<(&str, &str)> = holding.map(|condition| (&*condition.r#type, &*condition.reason)).collect();
+    let holding = kafka.conditions.iter().filter(|condition| condition.is_true());
+    let distinct: BTreeSet<(&str, &str)> = holding.map(|condition| (condition.kind(), condition.reason())).collect();
     for (kind, reason) in distinct {
         page.add("ottla_cluster_condition", &[&kafka.namespace, &kafka.name, kind, reason], 1);
     }
@@ -126,8 +116,8 @@ fn render_info(page: &mut Page, kind: Kind, resource: &Present) {
         Kind::KafkaRebalance => "strimzi_kafka_rebalance_resource_info",
         _ => return,
     };
-    let deprecated = resource.conditions.iter().find(|condition| condition.reason == "DeprecatedFields");
-    let deprecated = deprecated.map_or("", |condition| &condition.r#type);
+    let deprecated = resource.conditions.iter().find(|condition| condition.reason() == "DeprecatedFields");
+    let deprecated = deprecated.map_or("", Condition::kind);
     let mut labels =
         vec![&*resource.name, &resource.namespace, resource.status("Ready"), resource.status("Warning"), deprecated];
     if kind == Kind::KafkaRebalance {

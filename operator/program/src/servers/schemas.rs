@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use kube::api::ListParams;
 use ottla_administration::schemas;
-use ottla_crds::{Kind, SchemaResource};
+use ottla_crds::Kind;
+use ottla_crds::raw::SchemaResource;
 use ottla_http_plan::schema;
 use ottla_model::{Object, ObjectKey, names};
 use ottla_plan::World;
@@ -72,9 +73,10 @@ impl Servers<'_> {
         // The cache may lack the last status, which records the level that was set.
         let listed = kubernetes::of_kind(client, Some(namespace), Kind::Schema).list(&ListParams::default()).await;
         let listed = listed.attempt(|| format!("list the Schemas in {namespace}"))?;
-        let all: Vec<SchemaResource> = listed.items.iter().map(CompactAny::typed).collect();
-        let mut own: Vec<&SchemaResource> = all.iter().filter(|one| schema::registry_of(one) == name).collect();
-        own.retain(|one| one.metadata.deletion_timestamp.is_none());
+        let all: Vec<SchemaResource> =
+            listed.items.into_iter().filter(|one| registry_of(one) == *id).map(|one| one.typed()).collect();
+        let mut own: Vec<&SchemaResource> =
+            all.iter().filter(|one| one.metadata.deletion_timestamp.is_none()).collect();
         own.sort_by_key(|one| one.metadata.creation_timestamp.as_ref().map(|time| time.0));
         let named: BTreeSet<ObjectKey> = own.iter().copied().filter_map(schema::config_map_of).collect();
         let (mut seen, mut world) = (self.read_all(namespace, &named).await?, World::default());

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use kube::Resource;
 use kube::api::{Api, ListParams, WatchEvent, WatchParams};
-use ottla_crds::KafkaTopic;
+use ottla_crds::raw::KafkaTopic;
 use ottla_model::{names, tenancy};
 use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::{deletes_topic, topic_name};

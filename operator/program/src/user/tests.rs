@@ -6,7 +6,7 @@ mod broker;
 use std::collections::BTreeSet;
 
 use ottla_administration::users::REMOVALS_MAX;
-use ottla_crds::Kafka;
+use ottla_crds::raw::Kafka;
 use ottla_plan::{Action, Plan, Question, World, plan_kafka};
 use ottla_wire::ApiKey;
 use serde_json::json;

@@ -51,7 +51,7 @@ fn the_page_is_fresh() {
 
 #[test]
 fn the_table_has_exactly_the_types_and_reasons_of_the_sources() {
-    let mut found = sources::find(&["operator/*.rs"], "\"", r#""([A-Z][a-z]+[A-Za-z]*)""#);
+    let mut found = sources::find(&["crds/src/definition.rs", "operator/*.rs"], "\"", r#""([A-Z][a-z]+[A-Za-z]*)""#);
     // A rebalance that waits takes its reason from the label of a metric.
     let waits = sources::find(&["lib/core/balance/*.rs"], "Wait::", r#"Wait::\S+ => "([a-z_]+)""#);
     let capitalized = |word: &str| word[..1].to_uppercase() + &word[1..];

@@ -1,10 +1,10 @@
-//! Generates docs/reference/resources from `crds/schema`: an index, a page for each kind, and a page for the
+//! Generates docs/reference/resources from `crds/src`: an index, a page for each kind, and a page for the
 //! shapes that several kinds use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::Kind;
-use ottla_crds::notation::{Definitions, Entry};
+use ottla_crds::schema::{Bounds, Field, Object};
+use ottla_crds::{Kind, Schema};
 use ottla_harness::pages;
 
 use crate::markdown::{self, anchor, codes, escaped};
@@ -49,101 +49,116 @@ fn file(kind: Kind) -> String {
     format!("{}.md", kind.name().to_lowercase())
 }
 
-/// The schema, with the page on which each shape is described.
-struct Reference<'a> {
-    definitions: &'a Definitions,
-    homes: BTreeMap<&'a str, String>,
+/// Returns the structs that a value consists of.
+fn objects(schema: &Schema) -> Vec<&Object> {
+    match schema {
+        Schema::Object(object) => vec![object],
+        Schema::List(item) => objects(item),
+        Schema::Loose(shapes) => shapes.iter().flat_map(objects).collect(),
+        _ => Vec::new(),
+    }
 }
 
-impl<'a> Reference<'a> {
-    fn new(definitions: &'a Definitions) -> Reference<'a> {
-        let mut reference = Reference { definitions, homes: BTreeMap::new() };
+fn fields(schema: &Schema) -> Vec<&Field> {
+    objects(schema).into_iter().flat_map(|object| &object.fields).collect()
+}
+
+fn description(field: &Field) -> &str {
+    field.description.as_deref().unwrap_or_default()
+}
+
+fn has_effect(field: &Field) -> bool {
+    !description(field).starts_with("no effect")
+}
+
+/// Returns the type of a field in words. `link` gives the text for a struct.
+fn type_of(schema: &Schema, link: &dyn Fn(&Object) -> String) -> String {
+    let bounded = |name: &str, bounds: &Bounds| match (bounds.least, bounds.greatest) {
+        (Some(least), Some(greatest)) => format!("{name}, {least} to {greatest}"),
+        (Some(least), None) => format!("{name}, at least {least}"),
+        (None, _) => format!("{name}{bounds}"),
+    };
+    match schema {
+        Schema::Text => "string".to_owned(),
+        Schema::Pattern(pattern) => format!("string that matches `{pattern}`"),
+        Schema::Word(words) => codes(words.iter().map(String::as_str)),
+        Schema::Whole(bounds) => bounded("integer", bounds),
+        Schema::Number(bounds) => bounded("number", bounds),
+        Schema::Flag => "boolean".to_owned(),
+        Schema::PlainMap => "map".to_owned(),
+        Schema::Free => "any object".to_owned(),
+        Schema::Any => "any".to_owned(),
+        Schema::Loose(shapes) => Vec::from_iter(shapes.iter().map(|shape| type_of(shape, link))).join(", or "),
+        Schema::List(item) => format!("list of {}", type_of(item, link)),
+        Schema::Object(object) => link(object),
+    }
+}
+
+/// A struct, and where it is used.
+struct Shape {
+    object: &'static Object,
+    /// The page that describes it.
+    home: String,
+    /// The fields that have this type.
+    users: BTreeSet<String>,
+    is_loose: bool,
+}
+
+/// The shapes that have a section of their own, by name. Other structs are described where they are used.
+#[derive(Default)]
+struct Reference {
+    shapes: BTreeMap<&'static str, Shape>,
+}
+
+impl Reference {
+    fn new() -> Reference {
+        let mut reference = Reference::default();
         for kind in Kind::ALL {
-            let mut linked = BTreeSet::new();
-            for part in &definitions.kinds[kind.name()] {
-                reference.find_linked(&reference.fields(part), &mut linked);
-            }
-            for shape in linked {
-                reference.homes.entry(shape).and_modify(|home| *home = SHARED.to_owned()).or_insert_with(|| file(kind));
-            }
+            reference.visit(&file(kind), kind.name(), objects(kind.schema())[0]);
         }
+        reference.shapes.retain(|_, shape| shape.is_loose || 1 < shape.users.len());
         reference
     }
 
-    /// Collects the shapes that these fields link to, and those that the shapes link to.
-    fn find_linked(&self, fields: &[&'a Entry], linked: &mut BTreeSet<&'a str>) {
-        for field in fields.iter().copied().filter(|field| self.has_effect(field)) {
-            if field.below.is_empty() {
-                linked.extend(self.shapes(field));
+    fn visit(&mut self, page: &str, path: &str, parent: &'static Object) {
+        for field in parent.fields.iter().filter(|field| has_effect(field)) {
+            let user = format!("{path}.{}", field.name);
+            let is_loose = matches!(field.schema, Schema::Loose(_));
+            for object in objects(&field.schema) {
+                self.visit(page, object.name.as_deref().unwrap_or(&user), object);
+                let Some(name) = &object.name else { continue };
+                let new = || Shape { object, home: page.to_owned(), users: BTreeSet::new(), is_loose };
+                let shape = self.shapes.entry(name).or_insert_with(new);
+                shape.users.insert(user.clone());
+                if shape.home != page {
+                    shape.home = SHARED.to_owned();
+                }
             }
-            self.find_linked(&self.fields(field), linked);
         }
     }
 
-    /// Returns the shapes that a field's type names.
-    fn shapes(&self, field: &'a Entry) -> Vec<&'a str> {
-        let is_shape = |word: &&str| !field.form.contains(" | ") && self.definitions.shapes.contains_key(*word);
-        field.form.split([' ', '[', ']']).filter(is_shape).collect()
-    }
-
-    /// Returns the fields of a field's shapes, and those below it.
-    fn fields(&self, field: &'a Entry) -> Vec<&'a Entry> {
-        let definitions = self.definitions;
-        self.shapes(field).into_iter().flat_map(|shape| &definitions.shapes[shape].1).chain(&field.below).collect()
-    }
-
-    fn description(&self, field: &'a Entry) -> String {
-        let of_shape = || self.definitions.shapes[*self.shapes(field).first()?].0.clone();
-        field.description.clone().or_else(of_shape).unwrap_or_default()
-    }
-
-    fn has_effect(&self, field: &'a Entry) -> bool {
-        !self.description(field).starts_with("no effect")
-    }
-
-    /// Returns the type of a field in words. `object` gives the text for a shape, or for an object without one.
-    fn type_of(form: &str, object: &dyn Fn(&str) -> String) -> String {
-        if let Some(item) = form.strip_prefix('[').and_then(|form| form.strip_suffix(']')) {
-            return format!("list of {}", Self::type_of(item, object));
-        }
-        if let Some(pattern) = form.strip_prefix('/').and_then(|form| form.strip_suffix('/')) {
-            return format!("string that matches `{}`", pattern.replace("\\/", "/"));
-        }
-        let (name, rest) = form.split_once(' ').unwrap_or((form, ""));
-        let bounds = match rest.split_once("..") {
-            Some((least, "")) => format!(", at least {least}"),
-            Some((least, greatest)) => format!(", {least} to {greatest}"),
-            None => String::new(),
-        };
-        match name {
-            _ if form.contains(" | ") => codes(form.split(" | ")),
-            "shallow" => Self::type_of(rest, object),
-            "loose" => rest.split(' ').map(|form| Self::type_of(form, object)).collect::<Vec<_>>().join(", or "),
-            "int" => format!("integer{bounds}"),
-            "number" | "string" | "map" | "any" => format!("{name}{bounds}"),
-            "bool" => "boolean".to_owned(),
-            "free" => "any object".to_owned(),
-            _ if name == "object" || name.starts_with(char::is_uppercase) => object(name),
-            word => codes([word]),
-        }
+    fn link(&self, object: &Object) -> Option<String> {
+        let name = object.name.as_deref()?;
+        Some(format!("[{name}]({}#{})", self.shapes.get(name)?.home, anchor(name)))
     }
 
     /// Returns the rows for the fields of the object at `path`, whose names get `prefix`, and the sections of large objects.
-    fn rows(&self, path: &str, prefix: &str, fields: &[&'a Entry]) -> (Vec<Vec<String>>, String) {
+    fn rows(&self, path: &str, prefix: &str, all: &[&Field]) -> (Vec<Vec<String>>, String) {
         let (mut rows, mut sections) = (Vec::new(), String::new());
-        for field in fields.iter().copied() {
-            let (name, has_effect) = (format!("{prefix}{}", field.name), self.has_effect(field));
+        for field in all {
+            let name = format!("{prefix}{}", field.name);
             let full = format!("{path}.{name}");
-            let inner = if has_effect && !field.below.is_empty() { self.fields(field) } else { Vec::new() };
+            let is_linked = objects(&field.schema).iter().any(|object| self.link(object).is_some());
+            let inner = if has_effect(field) && !is_linked { fields(&field.schema) } else { Vec::new() };
             let (nested, below) = self.rows(path, &format!("{name}."), &inner);
             let is_large = NESTED_ROWS_MAX < nested.len() || !below.is_empty();
-            let object = |shape: &str| match self.homes.get(shape) {
+            let link = |object: &Object| match self.link(object) {
                 _ if is_large => format!("[object](#{})", anchor(&full)),
-                Some(home) if has_effect && inner.is_empty() => format!("[{shape}]({home}#{})", anchor(shape)),
+                Some(link) if has_effect(field) => link,
                 _ => "object".to_owned(),
             };
             let label = format!("`{name}`{}", if field.required { " (required)" } else { "" });
-            rows.push(vec![label, Self::type_of(&field.form, &object), escaped(&self.description(field))]);
+            rows.push(vec![label, type_of(&field.schema, &link), escaped(description(field))]);
             if is_large {
                 sections += &self.section("###", &full, &inner);
             } else {
@@ -153,20 +168,19 @@ impl<'a> Reference<'a> {
         (rows, sections)
     }
 
-    fn section(&self, level: &str, path: &str, fields: &[&'a Entry]) -> String {
+    fn section(&self, level: &str, path: &str, fields: &[&Field]) -> String {
         let (rows, sections) = self.rows(path, "", fields);
         format!("\n{level} {path}\n{}{sections}", markdown::table(&["field", "type", "description"], &rows))
     }
 
     /// Returns the sections of the shapes that are described on a page.
     fn shapes_on(&self, page: &str) -> String {
-        let definitions = self.definitions;
-        let shapes = self.homes.iter().filter(|(_, home)| *home == page).map(|(shape, _)| *shape);
-        shapes.map(|shape| self.section("##", shape, &Vec::from_iter(&definitions.shapes[shape].1))).collect()
+        let shapes = self.shapes.iter().filter(|(_, shape)| shape.home == page);
+        shapes.map(|(name, shape)| self.section("##", name, &Vec::from_iter(&shape.object.fields))).collect()
     }
 
     fn page(&self, kind: Kind) -> String {
-        let ((about, guide), definitions) = (about(kind), self.definitions);
+        let (about, guide) = about(kind);
         let (keys, types) = (Table::read(annotations::TABLE), Table::read(conditions::TABLE));
         let facts = [
             ("`apiVersion`", codes([kind.api_version()])),
@@ -179,22 +193,20 @@ impl<'a> Reference<'a> {
         let facts: Vec<String> = facts.map(|(name, value)| format!("- {name}: {value}")).collect();
         let links = format!("See its [guide](../../{guide}), and [how to read this page](README.md)");
         let mut page = head(kind.name(), &format!("{about}. {links}.\n\n{}", facts.join("\n")));
-        for part in &definitions.kinds[kind.name()] {
-            page += &self.section("##", &part.name, &self.fields(part));
+        for part in fields(kind.schema()) {
+            page += &self.section("##", &part.name, &fields(&part.schema));
         }
         page + &self.shapes_on(&file(kind))
     }
 }
 
 fn head(title: &str, introduction: &str) -> String {
-    markdown::head(title, "resources", "crds/schema", introduction)
+    markdown::head(title, "resources", "crds/src", introduction)
 }
 
 #[test]
 fn the_pages_are_fresh() {
-    let schemas = pages::files(&["crds/schema/*.schema"]).unwrap();
-    let definitions = Definitions::parse(&Vec::from_iter(schemas.iter().map(|(_, text)| text.as_str()))).unwrap();
-    let reference = Reference::new(&definitions);
+    let reference = Reference::new();
 
     let row = |kind: Kind| vec![format!("[{}]({})", kind.name(), file(kind)), about(kind).0.to_owned()];
     let index = head("Resources", INTRODUCTION) + &markdown::table(&["kind", "what it is"], &Kind::ALL.map(row));

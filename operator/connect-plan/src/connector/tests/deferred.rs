@@ -12,7 +12,7 @@ fn a_refused_configuration_is_sent_less_and_less_often() {
     assert_eq!(bench.worker.refused, 9);
     bench.worker.errors.clear();
     bench.run_until(76);
-    assert_eq!((bench.conditions().as_str(), &bench.resource.status["deferred"]), ("Ready", &Value::Null));
+    assert_eq!((bench.conditions().as_str(), &bench.resource.status.json()["deferred"]), ("Ready", &Value::Null));
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn an_automatic_restart_that_fails_backs_off_unless_the_workers_only_rebalance()
         bench.worker.is_task_failed = true;
         bench.worker.errors.insert("restart the failed instances", error);
         bench.run_until(10);
-        assert_eq!(bench.resource.status["autoRestart"]["count"], expected);
+        assert_eq!(bench.resource.status.json()["autoRestart"]["count"], expected);
     }
 }
 

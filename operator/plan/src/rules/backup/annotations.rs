@@ -1,12 +1,12 @@
 //! The annotations of a Kafka resource that ask for backups or for a restore.
 
 use k8s_openapi::jiff;
-use ottla_crds::Kafka;
+use ottla_crds::Status;
+use ottla_crds::raw::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::Status;
 use ottla_model::{names, quantity};
 
-use super::{HAS_SERVED, RESTORED};
+use super::RESTORED;
 use crate::rules::Pass;
 
 const BACKUP_PREFIX: &str = "ottla.io/backup-";
@@ -47,7 +47,7 @@ pub(crate) fn inspect(pass: &Pass<'_>, findings: &mut Findings) {
         }
         return;
     }
-    if kafka.status[HAS_SERVED].is_null() {
+    if !kafka.status.has_been_ready() {
         if let Err(why) = restore(kafka) {
             findings.refuse_as(&Subject::Kafka, Reason::InvalidAnnotation, why);
         }
@@ -57,7 +57,7 @@ pub(crate) fn inspect(pass: &Pass<'_>, findings: &mut Findings) {
              settings may apply"
         ));
     } else if let Some(key) = keys(kafka, RESTORE_PREFIX).next()
-        && Status::of(&kafka.status).condition(RESTORED).is_none()
+        && kafka.status.condition(RESTORED).is_none()
     {
         warn(format!("annotation {key} has no effect on a cluster that has been ready; remove it"));
     }

@@ -36,7 +36,7 @@ fn an_unusable_authority_of_the_user_is_named_and_changes_nothing() {
             store(&mut namespace, name, [(entry.to_owned(), value.clone())].into());
             namespace.clock = day * DAY_MS;
             assert_eq!(
-                (restarts(&namespace.converge(&mut kafka, &mut [])), state(&kafka.status).as_str()),
+                (restarts(&namespace.converge(&mut kafka, &mut [])), state(kafka.status.json()).as_str()),
                 (0, "Ready")
             );
             check_said(

@@ -76,11 +76,11 @@ fn settle(namespace: &mut Namespace, kafka: &mut Kafka, pools: &mut [KafkaNodePo
         namespace.load_certificates(pod);
         check_mutual_trust(namespace);
         if plan.is_settled() {
-            return assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+            return assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
         }
         assert_eq!(restarts(&[plan]), 0);
     }
-    panic!("it never ends: {:#}", kafka.status);
+    panic!("it never ends: {:#}", kafka.status.json());
 }
 
 #[test]
@@ -106,7 +106,10 @@ fn a_new_cluster_waits_for_its_certificates_and_has_no_key_of_the_ca() {
 
     for _first_and_renewed in 0..2 {
         issuer.issue(&mut namespace);
-        assert_eq!((restarts(&namespace.converge(&mut kafka, &mut [])), state(&kafka.status).as_str()), (0, "Ready"));
+        assert_eq!(
+            (restarts(&namespace.converge(&mut kafka, &mut [])), state(kafka.status.json()).as_str()),
+            (0, "Ready")
+        );
         assert!(
             namespace.keystores["my-cluster-kafka-0"][1].ends_with(&namespace.data("my-cluster-kafka-0-cm")["tls.crt"])
         );
@@ -127,7 +130,7 @@ fn a_new_cluster_waits_for_its_certificates_and_has_no_key_of_the_ca() {
         issuer.issue_with(&mut namespace, at, change);
         namespace.converge(&mut kafka, &mut []);
         check_said(&kafka, &format!("Secret my-cluster-kafka-0-cm, entry tls.crt: {expected}"));
-        assert_eq!((state(&kafka.status).as_str(), &namespace.data(NODES)), ("Ready", &held));
+        assert_eq!((state(kafka.status.json()).as_str(), &namespace.data(NODES)), ("Ready", &held));
     }
 }
 
@@ -145,7 +148,7 @@ fn running(issuers: &[&Issuer]) -> (Namespace, Kafka) {
 fn a_ca_that_expires_soon_gets_a_warning_if_it_has_signed() {
     let (lasting, expiring) = (Issuer::with_days_left(31), Issuer::with_days_left(29));
     check_said(&running(&[&expiring, &lasting]).1, "Certificate my-cluster-kafka-0 becomes unusable when the CA");
-    assert!(!running(&[&lasting, &expiring]).1.status.to_string().contains("becomes unusable"));
+    assert!(!running(&[&lasting, &expiring]).1.status.json().to_string().contains("becomes unusable"));
 }
 
 #[test]
@@ -156,7 +159,7 @@ fn an_issuance_is_awaited_and_only_its_failure_gets_a_warning() {
         let conditions = json!([{"type": "Issuing", "status": status, "reason": reason, "message": "details"}]);
         namespace.set_status(ObjectKind::Certificate.named("my-cluster-kafka-0"), json!({"conditions": conditions}));
         namespace.reconcile(&mut kafka, &mut []);
-        ["is not up to date", "waiting for cert-manager"].map(|text| kafka.status.to_string().contains(text))
+        ["is not up to date", "waiting for cert-manager"].map(|text| kafka.status.json().to_string().contains(text))
     };
     assert_eq!(said(&mut namespace, "False", "Failed"), [true, false]);
     assert_eq!(said(&mut namespace, "False", "Issued"), [false, false]);
@@ -182,7 +185,7 @@ fn an_issuance_gets_a_warning_once_it_is_overdue() {
         namespace.set_status(ObjectKind::Certificate.named("my-cluster-kafka-0"), status.clone());
         namespace.reconcile(&mut kafka, &mut []);
         let said = ["is not up to date", "its issuance has been due since 2025-12-31T22:59:00Z"];
-        assert_eq!(said.map(|text| kafka.status.to_string().contains(text)), [is_overdue; 2], "{status}");
+        assert_eq!(said.map(|text| kafka.status.json().to_string().contains(text)), [is_overdue; 2], "{status}");
     }
 }
 
@@ -228,7 +231,11 @@ fn brokers_trust_an_issuer_of_users_and_the_operator_says_that_it_requests_nothi
     check_said(&kafka, "spec.clientsCa.certManager.issuerRef is not used yet");
     let mut alice = user("alice", json!({"authentication": {"type": "tls"}}));
     assert_eq!(Cluster::asking(&[("clientsCa", settings())]).settle(&mut alice).secret, None);
-    assert!(alice.status.to_string().contains("set spec.authentication.type to tls-external"), "{:#}", alice.status);
+    assert!(
+        alice.status.json().to_string().contains("set spec.authentication.type to tls-external"),
+        "{:#}",
+        alice.status.json()
+    );
 }
 
 #[test]
@@ -251,7 +258,7 @@ fn a_refused_move_to_a_provided_ca_leaves_its_certificate_alone() {
     publish(&mut namespace, &[&issuer]);
     settle(&mut namespace, &mut kafka, &mut pools);
     store(&mut namespace, CERTIFICATE, [("ca.crt".to_owned(), Issuer::new().0.truststore().into_bytes())].into());
-    kafka.spec["clusterCa"] = json!({"generateCertificateAuthority": false});
-    kafka.spec["kafka"]["listeners"] = json!("many");
+    kafka.spec.json_mut()["clusterCa"] = json!({"generateCertificateAuthority": false});
+    kafka.spec.json_mut()["kafka"]["listeners"] = json!("many");
     assert_eq!(namespace.plan(&kafka, &pools).actions, []);
 }

@@ -18,7 +18,8 @@ fn certificates_are_renewed_and_nothing_else_changes() {
     for policy in ["renew-certificate", "replace-key"] {
         let mut pools = [pool("dual", 2, &json!(["controller", "broker"]))];
         let mut right = with(&pooled(), "/clusterCa", json!({"certificateExpirationPolicy": policy}));
-        right.spec["kafka"]["listeners"] = json!([{"name": "outer", "port": 9094, "type": "nodeport", "tls": true}]);
+        right.spec.json_mut()["kafka"]["listeners"] =
+            json!([{"name": "outer", "port": 9094, "type": "nodeport", "tls": true}]);
         let mut namespace = Namespace::default();
         namespace.converge(&mut right, &mut pools);
         let mut kafka = refused(&right);
@@ -29,7 +30,7 @@ fn certificates_are_renewed_and_nothing_else_changes() {
             let is_renewal = |action: &Action| {
                 action.target().kind == ObjectKind::Secret || matches!(action, Action::Relabel { .. })
             };
-            assert!(plan.actions.iter().all(is_renewal) && kafka.status["phase"] == "Rejected", "{plan}");
+            assert!(plan.actions.iter().all(is_renewal) && kafka.status.json()["phase"] == "Rejected", "{plan}");
             check_mutual_trust(&namespace);
         }
         assert!(namespace.plan(&kafka, &[]).is_settled());
@@ -37,7 +38,7 @@ fn certificates_are_renewed_and_nothing_else_changes() {
             assert_eq!(Certificate::read_all(file).unwrap()[0].expires.0, namespace.now().0 + 365 * DAY_MS);
         }
         let trusted = String::from_utf8(namespace.data(CERTIFICATE)["ca.crt"].clone()).unwrap();
-        assert_eq!(kafka.status["listeners"][0]["certificates"], json!([trusted]));
+        assert_eq!(kafka.status.json()["listeners"][0]["certificates"], json!([trusted]));
         let plans = namespace.converge(&mut right, &mut pools);
         assert!(restarts(&plans) == 0 && plans.iter().all(|plan| plan.issued.is_empty()));
     }

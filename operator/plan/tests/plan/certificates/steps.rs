@@ -16,7 +16,7 @@ fn cluster() -> (Namespace, Kafka, [KafkaNodePool; 2]) {
     let listener =
         json!({"name": "tls", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "tls"}});
     let mut kafka = with(&pooled(), "/kafka/listeners", json!([listener]));
-    kafka.spec["entityOperator"] = json!({"userOperator": {}});
+    kafka.spec.json_mut()["entityOperator"] = json!({"userOperator": {}});
     let mut pools = [pool("brokers", 2, &json!(["broker"])), pool("voters", 1, &json!(["controller"]))];
     let mut namespace = Namespace::default();
     // The steps of the budget would only multiply the states.
@@ -238,7 +238,8 @@ fn a_new_key_of_a_provided_cluster_ca_replaces_no_certificate_before_all_trust_i
         store(&mut namespace, name, data);
         namespace.act(&Action::Annotate { key: secret(name), annotation, value: Some("1".to_owned()) });
     }
-    kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"bootstrap": {"alternativeNames": ["new.example"]}});
+    kafka.spec.json_mut()["kafka"]["listeners"][0]["configuration"] =
+        json!({"bootstrap": {"alternativeNames": ["new.example"]}});
     for pod in namespace.stale.clone() {
         namespace.reconcile(&mut kafka, &mut pools);
         namespace.stale.remove(&pod);

@@ -10,7 +10,7 @@ use crate::support::{messages, pool, pooled, state, with};
 
 /// Returns the cases. Each lists, by object, the text fragments that the object must contain.
 fn cases() -> Vec<Value> {
-    ottla_crds::manifest::documents(include_str!("cases.yaml")).unwrap()
+    ottla_yaml::values(include_str!("cases.yaml")).unwrap()
 }
 
 #[test]
@@ -19,17 +19,17 @@ fn every_field_takes_effect() {
         let mut kafka = with(&pooled(), "/kafka/listeners", case["listeners"].clone());
         let mut namespace = super::complete();
         namespace.converge(&mut kafka, &mut [pool("a", 2, &json!(["controller", "broker"]))]);
-        assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+        assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
         // `laws.rs` checks which limits brokers enforce.
         let is_complaint = |message: &String| message.contains("listener") && !message.contains("maxConnection");
-        assert_eq!(messages(&kafka.status).into_iter().find(is_complaint), None);
+        assert_eq!(messages(kafka.status.json()).into_iter().find(is_complaint), None);
 
         let objects =
             namespace.world.iter().map(|(key, body)| (key.to_string().replace("my-cluster-", ""), body.to_string()));
         let mut texts: BTreeMap<String, String> = objects.collect();
         let chain = Certificate::read_all(&namespace.data("my-cluster-a-node-certs")["my-cluster-a-1.pem"]).unwrap();
         texts.insert("certificate".to_owned(), format!("{:?}", chain[0].names));
-        texts.insert("status".to_owned(), kafka.status["listeners"].to_string());
+        texts.insert("status".to_owned(), kafka.status.json()["listeners"].to_string());
         for (object, pieces) in case["expected"].as_object().unwrap() {
             let text = texts
                 .get(object)

@@ -40,7 +40,7 @@ fn each_new_fault_stops_the_upgrade_until_it_is_gone() {
             PENDING,
             &format!("CheckFailed: the upgrade to 1.0.0 has stopped after 1 of 3 nodes, because {why}"),
         );
-        assert_eq!(rig.kafka.status["release"], "0.1.0");
+        assert_eq!(rig.kafka.status.json()["release"], "0.1.0");
         rig.namespace = begun.namespace.clone();
         assert_eq!(rig.run(), PODS[1..]);
     }

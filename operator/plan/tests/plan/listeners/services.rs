@@ -48,7 +48,7 @@ fn fields_reach_both_mechanisms_and_cannot_add_options() {
         assert_eq!(oauth.rules.issuer.as_deref(), Some(issuer));
         assert!(oauth.rules.check.as_ref().unwrap().accepts(&json!({"aud": ["kafka"], "a": "7"})));
     }
-    assert_says(&kafka.status, "spec.kafka.listeners[1].authentication.groupsClaim has no effect");
+    assert_says(kafka.status.json(), "spec.kafka.listeners[1].authentication.groupsClaim has no effect");
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn secrets_are_copied_follow_changes_without_restarts_and_outlast_their_source()
     })));
     assert_eq!(open(&kafka), ["plain"]);
     assert_says(
-        &kafka.status,
+        kafka.status.json(),
         "authentication.clientSecret names Secret my-secret, which is missing or has no entry \"my.key\"",
     );
     for (name, expected_restarts) in [("first.example.com", 1), ("second.example.com", 0)] {
@@ -77,7 +77,7 @@ fn secrets_are_copied_follow_changes_without_restarts_and_outlast_their_source()
     let identity = issue("third.example.com", NOW);
     store_as(["other", "key.crt"], &mut namespace, &identity, &identity);
     assert_eq!((restarts(&namespace.converge(&mut kafka, &mut [])), open(&kafka)), (0, vec!["plain", "tls"]));
-    assert_says(&kafka.status, "whose entry key.crt must hold certificates in PEM form");
+    assert_says(kafka.status.json(), "whose entry key.crt must hold certificates in PEM form");
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn policies_get_their_settings_and_nothing_opens_without_their_trust_store() {
     let (_, kafka) = built(&authorized(json!({"type": "opa", "url": "https://a", "tlsTrustedCertificates": trusted})));
     assert!(open(&kafka).is_empty());
     assert_says(
-        &kafka.status,
+        kafka.status.json(),
         "no listener is opened: spec.kafka.authorization.tlsTrustedCertificates names Secret my-secret",
     );
 }

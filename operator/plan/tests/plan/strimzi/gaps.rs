@@ -30,7 +30,10 @@ fn converge(cluster: &mut Strimzi) -> Vec<Plan> {
 /// Asserts that the cluster is ready, and that the brokers have these ids, in pods that are named after them.
 #[track_caller]
 fn assert_brokers(cluster: &Strimzi, ids: &[i32]) {
-    assert_eq!((state(&cluster.kafka.status).as_str(), &cluster.pools[1].status["nodeIds"]), ("Ready", &json!(ids)));
+    assert_eq!(
+        (state(cluster.kafka.status.json()).as_str(), &cluster.pools[1].status.json()["nodeIds"]),
+        ("Ready", &json!(ids))
+    );
     assert_eq!(cluster.adopted()[3..], Vec::from_iter(ids.iter().map(|id| format!("my-cluster-b-{id}"))));
 }
 
@@ -66,7 +69,7 @@ fn it_is_adopted_with_the_permission_returned_and_confirmed_on_its_claims() {
 #[test]
 fn it_rolls_and_gets_new_disks() {
     let mut cluster = ADOPTED.clone();
-    cluster.pools[1].spec["resources"] = json!({"requests": {"memory": "1Gi"}});
+    cluster.pools[1].spec.json_mut()["resources"] = json!({"requests": {"memory": "1Gi"}});
     crash_after_any_action("a roll", &cluster.namespace, &cluster.kafka, &cluster.pools);
     assert_eq!(restarted(&converge(&mut cluster)), ["my-cluster-b-3", DETACHED]);
 
@@ -83,7 +86,7 @@ fn it_rolls_and_gets_new_disks() {
 fn it_grows_after_its_last_node_and_loses_its_gap_by_shrinking() {
     let mut cluster = ADOPTED.clone();
     for ids in [&[3, 5, 6][..], &[3, 5], &[3], &[3, 4]] {
-        cluster.pools[1].spec["replicas"] = json!(ids.len());
+        cluster.pools[1].spec.json_mut()["replicas"] = json!(ids.len());
         assert_eq!(restarted(&converge(&mut cluster)), [""; 0]);
         assert_brokers(&cluster, ids);
         assert!(cluster.namespace.brokers.keys().map(|id| &id.0).eq(ids));
@@ -119,7 +122,7 @@ fn it_is_drained_before_another_pool_replaces_it() {
 #[test]
 fn an_evicted_pod_comes_back_while_the_resource_is_paused_or_refused() {
     let suspensions: [fn(&mut Strimzi); 2] =
-        [|it| it.annotate(PAUSE, "true"), |it| it.kafka.spec["kafka"]["listeners"] = json!("none")];
+        [|it| it.annotate(PAUSE, "true"), |it| it.kafka.spec.json_mut()["kafka"]["listeners"] = json!("none")];
     for suspend in suspensions {
         let mut cluster = ADOPTED.clone();
         suspend(&mut cluster);
@@ -157,7 +160,7 @@ fn a_cluster_that_is_created_again_tells_its_claims_from_those_of_removed_nodes(
 fn no_pod_is_restarted_once_the_permission_is_lost() {
     let mut cluster = ADOPTED.clone();
     cluster.namespace.may_create_pods = false;
-    cluster.pools[1].spec["resources"] = json!({"requests": {"memory": "1Gi"}});
+    cluster.pools[1].spec.json_mut()["resources"] = json!({"requests": {"memory": "1Gi"}});
     assert_eq!(restarted(&converge(&mut cluster)), [""; 0]);
-    assert!(cluster.kafka.status.to_string().contains("set rbac.createPods"), "{}", cluster.kafka.status);
+    assert!(cluster.kafka.status.json().to_string().contains("set rbac.createPods"), "{}", cluster.kafka.status.json());
 }

@@ -25,7 +25,7 @@ const SHAPES: [(Release, &str); 7] = [
 
 /// Rewrites the objects of a cluster as a release has them.
 fn shaped(mut cluster: Strimzi, release: Release, kafka: &str) -> Strimzi {
-    cluster.kafka.spec["kafka"]["version"] = json!(kafka);
+    cluster.kafka.spec.json_mut()["kafka"]["version"] = json!(kafka);
     if release < (0, 48) {
         [names::NODE_POOLS, names::KRAFT].into_iter().for_each(|key| cluster.annotate(key, "enabled"));
     }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path as FilePath;
 
 use k8s_openapi::ByteString;
-use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, KafkaUser, Step};
+use ottla_crds::raw::{Kafka, KafkaNodePool, KafkaTopic, KafkaUser};
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::plan::Scope;
@@ -347,11 +347,11 @@ pub fn report(kafka: &mut Kafka, pools: &mut [KafkaNodePool], plan: &Plan) {
         annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));
     }
     if !adoption.leaves_status {
-        kafka.status = plan.status.clone();
+        kafka.status = plan.status.clone().into();
     }
     for pool in pools {
         if let Some(status) = plan.pool_statuses.get(pool.name()) {
-            pool.status = status.clone();
+            pool.status = status.clone().into();
         }
     }
 }

@@ -71,7 +71,7 @@ pub fn smallest() -> Kafka {
 pub fn with(kafka: &Kafka, pointer: &str, value: Value) -> Kafka {
     let mut kafka = kafka.clone();
     let (parent, name) = pointer.rsplit_once('/').expect("a pointer into the spec");
-    let place = kafka.spec.pointer_mut(parent).expect("the parent is there");
+    let place = kafka.spec.json_mut().pointer_mut(parent).expect("the parent is there");
     place[name] = value;
     kafka.metadata.generation = kafka.metadata.generation.map(|generation| generation + 1);
     kafka
@@ -89,7 +89,7 @@ pub fn pool(name: &str, replicas: i64, roles: &Value) -> KafkaNodePool {
 /// Returns the smallest cluster that uses node pools.
 pub fn pooled() -> Kafka {
     let mut kafka = smallest();
-    let part = kafka.spec["kafka"].as_object_mut().expect("it is an object");
+    let part = kafka.spec.json_mut()["kafka"].as_object_mut().expect("it is an object");
     part.remove("replicas");
     part.remove("storage");
     kafka
@@ -97,35 +97,16 @@ pub fn pooled() -> Kafka {
 
 /// Sets a value at a path in the spec, creating missing parents.
 pub fn set(spec: &mut Value, path: &ottla_crds::Path, value: Value) {
-    let mut place = spec;
-    for step in &path.steps()[1..] {
-        place = match step {
-            Step::Field(name) => {
-                if !place.is_object() {
-                    *place = json!({});
-                }
-                &mut place[name.as_str()]
-            }
-            Step::Element(index) => {
-                if !place.is_array() {
-                    *place = json!([]);
-                }
-                let elements = place.as_array_mut().expect("it is a list by now");
-                while elements.len() <= *index {
-                    elements.push(Value::Null);
-                }
-                &mut elements[*index]
-            }
-        };
-    }
-    *place = value;
+    let mut resource = Value::from_iter([("spec", spec.take())]);
+    path.set(&mut resource, value);
+    *spec = resource["spec"].take();
 }
 
 /// Returns the resource as it is after being deleted and applied again.
 pub fn again(kafka: &Kafka) -> Kafka {
     let mut again = kafka.clone();
     again.metadata.uid = Some("11111111-2222-4333-8444-555555555555".to_owned());
-    again.status = Value::Null;
+    again.status = Value::Null.into();
     again
 }
 

@@ -32,7 +32,7 @@ impl Strimzi {
     /// Returns a cluster that had the brokers 3 to 5, of which Strimzi has removed one and kept its claim.
     pub fn without_broker(id: i32) -> Strimzi {
         let (mut cluster, pod) = (Strimzi::build("cluster-ip", 3), format!("my-cluster-b-{id}"));
-        cluster.pools[1].spec["replicas"] = json!(2);
+        cluster.pools[1].spec.json_mut()["replicas"] = json!(2);
         let namespace = &mut cluster.namespace;
         namespace.edit(ObjectKind::StrimziPodSet.named("my-cluster-b"), |set| {
             set["spec"]["pods"].as_array_mut().unwrap().retain(|entry| entry["metadata"]["name"] != pod);
@@ -52,7 +52,7 @@ impl Strimzi {
         let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", brokers, &json!(["broker"]))];
         let mut kafka = with(&pooled(), "/kafka/authorization", json!({"type": "simple"}));
         let outer = json!({"name": "outer", "port": 9095, "type": kind, "tls": true});
-        kafka.spec["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
+        kafka.spec.json_mut()["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
         let mut namespace = Namespace::default();
         namespace.converge(&mut kafka, &mut pools);
         let ours = std::mem::take(&mut namespace.world);
@@ -111,10 +111,11 @@ impl Strimzi {
     fn operate(&mut self) {
         let condition = if self.kafka.annotation(PAUSE) == Some("true") { "ReconciliationPaused" } else { "Ready" };
         self.kafka.status = json!({
-            "clusterId": self.kafka.status["clusterId"],
+            "clusterId": self.kafka.status.json()["clusterId"],
             "observedGeneration": self.kafka.metadata.generation,
             "conditions": [{"type": condition, "status": "True"}],
-        });
+        })
+        .into();
         for (name, set) in self.namespace.world.clone().of_kind(ObjectKind::StrimziPodSet) {
             for entry in set["spec"]["pods"].as_array().unwrap() {
                 let key = ObjectKind::Pod.named(entry["metadata"]["name"].as_str().unwrap());
@@ -176,7 +177,7 @@ impl Strimzi {
         assert!(progress.starts_with("Confirmed"), "{progress}");
         self.is_running = false;
         self.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
-        assert_eq!((self.ask("confirm").as_str(), state(&self.kafka.status).as_str()), ("", "Ready"));
+        assert_eq!((self.ask("confirm").as_str(), state(self.kafka.status.json()).as_str()), ("", "Ready"));
     }
 
     /// Returns the pods that run Ottla.

@@ -65,7 +65,7 @@ fn fingerprint(namespace: &Namespace, kafka: &Kafka, pools: &[KafkaNodePool]) ->
 
 /// Asserts that the cluster becomes ready, and that a crash of the operator after any action leads to the same end.
 pub fn crash_after_any_action(name: &str, start: &Namespace, kafka: &Kafka, pools: &[KafkaNodePool]) {
-    assert_eq!(state(&converge_with_crashes(name, start, kafka, pools).status), "Ready", "{name}");
+    assert_eq!(state(converge_with_crashes(name, start, kafka, pools).status.json()), "Ready", "{name}");
 }
 
 /// Asserts that a crash of the operator after any action of any plan leads to the same end. Returns the final resource.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_authorization::{PatternType, Rule};
-use ottla_crds::KafkaUser;
+use ottla_crds::raw::KafkaUser;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, RenewalSettings, Role, Secret, Term};
 use ottla_plan::model::UserController;
@@ -43,11 +43,11 @@ impl Cluster {
     /// Returns the cluster of a Kafka resource with these fields set.
     pub fn asking(fields: &[(&str, Value)]) -> Cluster {
         let mut kafka = smallest();
-        kafka.spec["entityOperator"] = json!({"userOperator": {}});
+        kafka.spec.json_mut()["entityOperator"] = json!({"userOperator": {}});
         for (field, value) in fields {
             let path = ["spec"].into_iter().chain(field.split('.'));
             let path = path.fold(ottla_crds::Path::root(), |path, name| path.field(name));
-            set(&mut kafka.spec, &path, value.clone());
+            set(kafka.spec.json_mut(), &path, value.clone());
         }
         let controller = Namespace::default().plan(&kafka, &[]).users.expect("it manages users");
         let mut cluster = Cluster {
@@ -143,7 +143,7 @@ impl Cluster {
         self.act(user, &second);
         let UserPlan { change, secret, issued, status, .. } = self.plan(user);
         assert_eq!((change, secret, issued), Default::default());
-        assert_eq!(status.unwrap_or_default(), user.status, "nothing new is to be said");
+        assert_eq!(status.unwrap_or_default(), *user.status.json(), "nothing new is to be said");
         first
     }
 
@@ -183,7 +183,7 @@ impl Cluster {
             Some(other) => panic!("{other}"),
             None => {}
         }
-        user.status = plan.status.clone().unwrap_or_else(|| user.status.clone());
+        user.status = plan.status.clone().unwrap_or_else(|| user.status.json().clone()).into();
     }
 }
 

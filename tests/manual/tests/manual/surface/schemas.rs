@@ -51,10 +51,10 @@ fn add_defaults(list: &mut List, path: &str, value: &Value) {
 /// Converts a schema to JSON, including the parts that only the operator validates.
 fn complete(schema: &Schema) -> Value {
     match schema {
-        Schema::Object(fields) => json!({
+        Schema::Object(object) => json!({
             "type": "object",
-            "required": Vec::from_iter(fields.iter().filter(|field| field.required).map(|field| &field.name)),
-            "properties": Map::from_iter(fields.iter().map(|field| (field.name.clone(), complete(&field.schema)))),
+            "required": Vec::from_iter(object.fields.iter().filter(|field| field.required).map(|field| &field.name)),
+            "properties": Map::from_iter(object.fields.iter().map(|field| (field.name.clone(), complete(&field.schema)))),
         }),
         Schema::List(item) => json!({"type": "array", "items": complete(item)}),
         Schema::Loose(choices) => json!({"anyOf": Vec::from_iter(choices.iter().map(complete))}),

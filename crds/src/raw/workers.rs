@@ -1,5 +1,5 @@
 //! One type for the resources of all kinds that [run clients](Kind::runs_clients), so that the code that plans and runs
-//! their pods is not generic.
+//! their pods is not generic. A reader [decodes](crate::Part::decode) the spec or status as the type that its kinds share.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::de::Error as _;
