@@ -102,7 +102,13 @@ fn read_fields(spec: &Place<'_>, defaults: &Balancing, is_generated: bool, findi
     if request.strategies.is_empty() {
         request.strategies.clone_from(&defaults.strategies);
     }
-    let excluded = match spec.field("excludedTopics").text().filter(|text| !text.is_empty()) {
+    let pattern = spec.field("excludedTopics").text().filter(|text| !text.is_empty());
+    // A generated resource copies its template, which may serve other modes too.
+    if pattern.is_some() && !is_generated && matches!(request.mode, Mode::RemoveBrokers(_) | Mode::RemoveDisks(_)) {
+        let message = "spec.excludedTopics has no effect: emptying a broker or a volume moves all of its topics";
+        findings.warn(SUBJECT, Reason::UnsupportedFields, message.to_owned());
+    }
+    let excluded = match pattern {
         None => defaults.excluded.clone(),
         Some(text) => KeyPattern::read(text).unwrap_or_else(|error| {
             refuse(findings, format!("spec.excludedTopics: must be a regular expression (got \"{text}\"): {error}"));

@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod emptied;
+mod leaves;
 mod rig;
 
 use ottla_balance::ReplicaState;

@@ -50,6 +50,7 @@ fn a_field_without_effect_gets_a_warning_and_the_rest_continues() {
         (json!({"concurrentLeaderMovements": 0}), "must be at least 1 (got 0); 1000 is used"),
         (json!({"brokers": [1]}), "spec.brokers has no effect: only the modes"),
         (json!({"mode": "add-brokers", "brokers": [1], "rebalanceDisk": true}), "spec.rebalanceDisk has no effect"),
+        (json!({"mode": "remove-brokers", "brokers": [0], "excludedTopics": "f.*"}), "excludedTopics has no effect"),
         (json!({"goals": ["PotentialNwOutGoal"], "skipHardGoalCheck": true}), "PotentialNwOutGoal is not supported"),
     ] {
         let mut rig = Rig::skewed();
