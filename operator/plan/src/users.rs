@@ -301,6 +301,7 @@ fn credentials(
         Authentication::ForeignCertificate | Authentication::Other => None,
     };
     let Some(contents) = contents else {
+        asked.ignore_template("only users of the types tls and scram-sha-512 have a Secret", findings);
         let uid =
             present.filter(|secret| is_own && !Meta::of(secret).is_terminating()).map(|body| Meta::of(body).uid());
         let delete = uid.map(|uid| Action::Delete { key, uid: uid.to_owned() });
@@ -323,6 +324,9 @@ fn credentials(
     if let Some(problem) = &contents.complaint {
         let message = format!("the certificate in {key} is due, and cannot be renewed: {problem}");
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
+    }
+    if is_borrowed {
+        asked.ignore_template(&format!("{key} was not made by the operator; set its metadata there"), findings);
     }
     let wanted = secret::render(resource, &asked.template, &contents, &stored, around);
     let wanted = if is_borrowed { borrowed::reduce(&wanted, resource) } else { wanted };

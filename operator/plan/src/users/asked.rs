@@ -59,6 +59,15 @@ pub(super) struct Asked {
     pub(super) template: Metadata,
 }
 
+impl Asked {
+    /// Warns that the template is not applied, if there is one.
+    pub(super) fn ignore_template(&self, why: &str, findings: &mut Findings) {
+        if self.template != Metadata::default() {
+            warn(&validate::field(&["spec", "template", "secret"]), &format!("has no effect: {why}"), findings);
+        }
+    }
+}
+
 /// Reads a resource that has passed its schema check. The result is usable only if nothing was refused.
 pub(super) fn read(resource: &KafkaUser, controller: &UserController, findings: &mut Findings) -> Asked {
     let document = Document::new("spec", resource.spec.json());

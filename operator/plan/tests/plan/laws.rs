@@ -2,15 +2,18 @@
 
 use ottla_config::key::{Key, Support};
 use ottla_config::{Properties, catalogue};
-use ottla_crds::raw::{Kafka, KafkaNodePool, KafkaTopic};
+use ottla_crds::raw::{Kafka, KafkaAccess, KafkaNodePool, KafkaTopic, KafkaUser};
 use ottla_crds::{Kind, Leaf, Path, Step};
 use ottla_model::{Object, ObjectKind};
+use ottla_pki::Secret;
+use ottla_plan::binding::{Binding, ObservedBinding};
 use ottla_plan::topics::plan_topic;
 use ottla_plan::{Plan, Settings, World, plan_kafka};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use crate::support::{NOW, Namespace, messages, set, smallest};
+use crate::support::users::{Cluster, user};
+use crate::support::{NOW, Namespace, messages, set, smallest, state};
 
 /// Returns the prefixes of a leaf's path that are specific enough for a message: all but `spec` and `spec.kafka`.
 fn narrow_paths(leaf: &Leaf) -> Vec<String> {
@@ -35,6 +38,12 @@ fn names(message: &str, path: &str) -> bool {
         let after = message[start + path.len()..].chars().next();
         before && after.is_none_or(|letter| letter.is_whitespace() || matches!(letter, ':' | ',' | '[' | '.'))
     })
+}
+
+/// Returns whether a new message names the leaf or one of its sections.
+fn reports(said: &[String], before: &[String], leaf: &Leaf) -> bool {
+    let paths = narrow_paths(leaf);
+    said.iter().any(|message| !before.contains(message) && paths.iter().any(|path| names(message, path)))
 }
 
 fn all_messages(plan: &Plan) -> Vec<String> {
@@ -82,11 +91,8 @@ fn effective(plan: &Plan) -> Vec<Object> {
 
 /// Returns whether a plan differs from the base in effect, or reports the leaf.
 fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
-    let before = all_messages(base);
-    let mut new = all_messages(plan).into_iter().filter(|message| !before.contains(message));
-    let paths = narrow_paths(leaf);
     // The cheap checks come first.
-    new.any(|message| paths.iter().any(|path| names(&message, path)))
+    reports(&all_messages(plan), &all_messages(base), leaf)
         || (!plan.objects.is_empty()
             && (plan.topics != base.topics
                 || plan.users != base.users
@@ -98,14 +104,20 @@ fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
                 || effective(plan) != effective(base)))
 }
 
-/// Leaves that cannot change the base, whose only volume holds the metadata log anyway.
-const HOLDS_ANYWAY: [&str; 2] = ["spec.kafka.storage.kraftMetadata", "spec.storage.kraftMetadata"];
+/// Leaves that cannot change the base, whose only volume holds the metadata log anyway, or that have only one value.
+const HOLDS_ANYWAY: [&str; 3] =
+    ["spec.kafka.storage.kraftMetadata", "spec.storage.kraftMetadata", "spec.authorization.type"];
 
 /// Returns the leaves of a kind's spec for which `is_shown` is false. Uses all cores.
 fn silent(kind: Kind, is_shown: impl Fn(&Leaf) -> bool + Sync) -> Vec<String> {
     let is_of_spec = |leaf: &Leaf| leaf.path.steps()[0] == Step::Field("spec".to_owned());
     let leaves: Vec<Leaf> = kind.schema().leaves().into_iter().filter(is_of_spec).collect();
-    let least = if kind == Kind::KafkaTopic { 4 } else { 70 };
+    let least = match kind {
+        Kind::KafkaTopic => 4,
+        Kind::KafkaAccess => 10,
+        Kind::KafkaUser => 20,
+        _ => 70,
+    };
     assert!(least <= leaves.len(), "{} leaves are no whole schema", leaves.len());
     let check = |leaves: &[Leaf]| -> Vec<String> {
         let paths = leaves.iter().filter(|leaf| !is_shown(leaf)).map(|leaf| leaf.path.to_string());
@@ -201,6 +213,80 @@ fn no_field_of_a_topic_is_silently_ignored() {
     assert!(silent.is_empty(), "{} are ignored in silence:\n{}", silent.len(), silent.join("\n"));
 }
 
+#[test]
+fn no_field_of_a_user_is_silently_ignored() {
+    let password = json!({"valueFrom": {"secretKeyRef": {"name": "bob", "key": "password"}}});
+    for (name, authentication) in [
+        ("alice", json!({"type": "tls", "validityDays": 100, "renewalDays": 30})),
+        ("alice", json!({"type": "tls-external"})),
+        ("alice", json!({"type": "scram-sha-512", "password": password})),
+        // This user borrows the Secret of its name.
+        ("bob", json!({"type": "scram-sha-512"})),
+    ] {
+        let rule = json!({"resource": {"type": "topic", "name": "orders"}, "operations": ["Read"]});
+        let authorization = json!({"type": "simple", "acls": [rule]});
+        let mut base = user(name, json!({"authentication": authentication, "authorization": authorization}));
+        let mut cluster = Cluster::default();
+        let source = Secret { data: [("password".to_owned(), b"chosen".to_vec())].into(), ..Secret::named("bob") };
+        cluster.store(&source, &json!({}));
+        cluster.settle(&mut base);
+        assert_eq!(state(base.status.json()), "Ready");
+        // Each new certificate is different, so the plans are compared by whether they write the Secret.
+        let outcome = |cluster: &Cluster, user: &KafkaUser| {
+            let plan = cluster.plan(user);
+            ((plan.change, plan.secret.is_some()), messages(&plan.status.unwrap()))
+        };
+        let silent_in = |cluster: &Cluster| {
+            let (unchanged, before) = outcome(cluster, &base);
+            silent(Kind::KafkaUser, |leaf| {
+                leaf.samples.iter().any(|sample| {
+                    let mut user = base.clone();
+                    set(user.spec.json_mut(), &leaf.path, sample.clone());
+                    let (effect, said) = outcome(cluster, &user);
+                    effect != unchanged || reports(&said, &before, leaf)
+                })
+            })
+        };
+        let mut silent = silent_in(&cluster);
+        // The renewal period takes effect only when the certificate is about to expire.
+        cluster.pass(80);
+        let later = silent_in(&cluster);
+        silent.retain(|path| later.contains(path));
+        assert!(silent.is_empty(), "ignored in silence with {authentication}:\n{}", silent.join("\n"));
+    }
+}
+
+#[test]
+fn no_field_of_an_access_is_silently_ignored() {
+    let listener =
+        json!({"name": "tls", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "tls"}});
+    let mut kafka = crate::support::with(&smallest(), "/kafka/listeners", json!([listener]));
+    kafka.status = json!({"listeners": [{"name": "tls", "bootstrapServers": "a:9093", "certificates": ["ca"]}]}).into();
+    let alice = user("alice", json!({"authentication": {"type": "tls-external"}}));
+    let observed = ObservedBinding { kafka: Some(kafka), user: Some(alice), ..ObservedBinding::default() };
+    let outcome = |access: &KafkaAccess| match Binding::read(access, NOW) {
+        Ok(binding) => {
+            let plan = binding.plan(access, &observed, NOW);
+            // The references decide what is observed.
+            ((!plan.actions.is_empty()).then_some((binding.kafka, binding.user, plan.actions)), messages(&plan.status))
+        }
+        Err(status) => (None, messages(&status)),
+    };
+    let reference = json!({"kind": "KafkaUser", "apiGroup": "kafka.strimzi.io", "name": "alice"});
+    let base = KafkaAccess::new("streams", "app", json!({"kafka": {"name": "my-cluster"}, "user": reference}));
+    let (unchanged, before) = outcome(&base);
+    assert!(unchanged.is_some(), "{before:?}");
+    let silent = silent(Kind::KafkaAccess, |leaf| {
+        leaf.samples.iter().any(|sample| {
+            let mut access = base.clone();
+            set(access.spec.json_mut(), &leaf.path, sample.clone());
+            let (effect, said) = outcome(&access);
+            (effect.is_some() && effect != unchanged) || reports(&said, &before, leaf)
+        })
+    });
+    assert!(silent.is_empty(), "{} are ignored in silence:\n{}", silent.len(), silent.join("\n"));
+}
+
 /// Every topic and broker setting either has an effect in our brokers or is reported by a condition.
 #[test]
 fn every_setting_without_effect_is_reported() {
@@ -277,7 +363,7 @@ fn security_fails_closed() {
         let listeners = text.lines().find(|line| line.starts_with("listeners=")).unwrap().to_owned();
         assert_eq!(listeners, "listeners=CONTROLPLANE-9090://0.0.0.0:9090,REPLICATION-9091://0.0.0.0:9091", "{path}");
         assert!(messages(&plan.status).iter().any(|message| message.contains(path)), "{path}: {:#}", plan.status);
-        assert_eq!(crate::support::state(&plan.status), "NotReady ListenerNotOpened");
+        assert_eq!(state(&plan.status), "NotReady ListenerNotOpened");
     };
     let mut kafka = base.clone();
     kafka.spec.json_mut()["kafka"]["listeners"][0]["authentication"] =
@@ -344,7 +430,7 @@ fn an_unknown_field_of_a_listener_opens_nothing() {
         {
             let plan = plan(&kafka, &[]);
             assert!(plan.actions.is_empty() && plan.objects.is_empty(), "{field}");
-            assert_eq!(crate::support::state(&plan.status), "NotReady InvalidResourceException", "{field}");
+            assert_eq!(state(&plan.status), "NotReady InvalidResourceException", "{field}");
             let complaint = format!("{place}{complaint}");
             let said = messages(&plan.status);
             assert!(said.iter().any(|message| message.starts_with(&complaint)), "{complaint}: {said:#?}");
