@@ -162,7 +162,7 @@ fn read(
     mirror_connectors::add_instruments(&mut role.connectors, rack.is_some(), has_tracing, reporter);
     let (mounted_plugins, build) = plugins::read(kind, spec, has_pods, findings);
     let (external_environment, external_volumes) = process::external(kind, spec, findings);
-    let templates = templates::read(kind, spec, has_pods, jmx, findings);
+    let templates = templates::read(kind, spec, has_pods, jmx, rack.as_ref(), findings);
     let manages_connectors = kind.is_mirror() || uses_connector_resources(resource, findings);
     let common = workload(resource, spec, has_pods, settings, findings);
     Workers {

@@ -36,10 +36,11 @@ const REASONS: [(&str, &str); 5] = [
 ];
 
 /// Why fields are unnecessary. They get a note rather than a warning.
-const INAPPLICABLE: [(&str, &str); 3] = [
+const INAPPLICABLE: [(&str, &str); 4] = [
     ("spec.jvmOptions", "the bridge has no Java virtual machine"),
     ("spec.clientRackInitImage", "the operator tells the servers their racks"),
     ("spec.template.clusterRoleBinding", "the servers need no rights in Kubernetes"),
+    ("spec.template.initContainer", "this container exists only with spec.rack.topologyKey"),
 ];
 
 /// Validates a resource. Returns no model if the resource is refused.
@@ -71,7 +72,7 @@ pub(crate) fn servers(
     let image = has_pods.then(|| image(&spec.field("image"), findings)).flatten();
     let common = workload(resource, &spec, has_pods, settings, findings);
     let logging = process::logging(&spec.field("logging"), findings);
-    let templates = templates::read(kind, &spec, has_pods, None, findings);
+    let templates = templates::read(kind, &spec, has_pods, None, rack.as_ref(), findings);
     let servers = Servers { workload: Workload { replicas, rack, templates, ..common }, image, role, logging };
     if !findings.refusals.is_empty() {
         return (None, all);

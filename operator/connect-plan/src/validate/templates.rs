@@ -4,14 +4,21 @@ use k8s_openapi::api::core::v1 as core;
 use ottla_crds::Kind;
 use ottla_model::document::Place;
 use ottla_model::finding::Findings;
-use ottla_plan::model::{ContainerTemplate, Metadata};
+use ottla_plan::model::{ContainerTemplate, Metadata, Rack};
 use ottla_plan::validate::template;
 
 use super::WORKERS;
 use crate::model::{Jmx, Templates};
 
 /// Reads `spec.template`, and the older `affinity` and `tolerations`.
-pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, findings: &mut Findings) -> Templates {
+pub fn read(
+    kind: Kind,
+    spec: &Place<'_>,
+    has_pods: bool,
+    jmx: Option<Jmx>,
+    rack: Option<&Rack>,
+    findings: &mut Findings,
+) -> Templates {
     let templates = spec.field("template").enter();
     let section = |name: &str| templates.field(name).enter();
     let container = section(container_field(kind));
@@ -29,9 +36,9 @@ pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, find
         pod: metadata(&section("pod"), findings),
         pod_spec: template::pod_spec(&section("pod"), spec, WORKERS, findings),
         container: template::container(&container, WORKERS, findings),
-        init_container: match kind == Kind::SchemaRegistry {
-            true => ContainerTemplate::default(),
-            false => template::container(&section("initContainer"), WORKERS, findings),
+        init_container: match rack {
+            Some(Rack::Label(_)) => template::container(&section("initContainer"), WORKERS, findings),
+            _ => ContainerTemplate::default(),
         },
         api_service: template::service(&section("apiService"), WORKERS, findings),
         headless_service: template::service(&section("headlessService"), WORKERS, findings),

@@ -68,10 +68,11 @@ pub const OF_PODS: [&str; 15] = [
 ];
 
 /// Why fields are unnecessary. They are common in Strimzi manifests, and get a note rather than a warning.
-const INAPPLICABLE: [(&str, &str); 3] = [
+const INAPPLICABLE: [(&str, &str); 4] = [
     ("spec.version", "the workers run the version of Kafka that their image or distribution has"),
     ("spec.clientRackInitImage", "the operator tells the workers their racks"),
     ("spec.template.clusterRoleBinding", "the workers need no rights in Kubernetes"),
+    ("spec.template.initContainer", "this container exists only with spec.rack.topologyKey"),
 ];
 
 /// Reports all unread fields.
