@@ -9,6 +9,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 
+use crate::http::Url;
+
 /// Logins, each for a host and optionally a path on it.
 #[derive(Clone, Debug, Default)]
 pub struct Credentials(Vec<(String, Login)>);
@@ -51,6 +53,16 @@ impl Credentials {
         let covers = |key: &str| place.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
         let matching = self.0.iter().rev().filter(|(key, _)| covers(key));
         matching.max_by_key(|(key, _)| key.len()).map(|(_, login)| login)
+    }
+
+    /// Returns the login in `url`, or else the most specific one for it.
+    pub(crate) fn for_url(&self, url: &Url) -> Option<Login> {
+        // Parsing changes a URL's spelling, such as `Host:443` to `host`, so keys are parsed too.
+        let parsed = self.0.iter().filter_map(|(key, login)| {
+            let key = Url::parse(&format!("{}://{key}", url.scheme())).ok()?.to_string();
+            Some((key.trim_end_matches('/').to_owned(), login.clone()))
+        });
+        url.login().or_else(|| Self(parsed.collect()).find(&url.to_string()).cloned())
     }
 
     fn add(&mut self, text: &[u8]) -> Result<()> {
@@ -122,6 +134,21 @@ mod tests {
         assert_eq!(user("example.com/teams/a"), Some("all"));
         for stranger in ["example.com.evil.test/a", "example.com:8443/a", "helper.example.com/a"] {
             assert_eq!(user(stranger), None);
+        }
+    }
+
+    #[test]
+    fn a_key_covers_every_spelling_of_its_url_and_no_other_url() {
+        let login = Login { user: "me".to_owned(), password: "secret".to_owned() };
+        let credentials = Credentials(vec![("Repo.example:443/team".to_owned(), login)]);
+        for (url, is_covered) in [
+            ("https://Repo.example:443/team/a.jar", true),
+            ("https://repo.example/team/a.jar", true),
+            ("http://repo.example/team/a.jar", false),
+            ("https://repo.example:8443/team/a.jar", false),
+            ("https://repo.example/team/../a.jar", false),
+        ] {
+            assert_eq!(credentials.for_url(&Url::parse(url).unwrap()).is_some(), is_covered, "{url}");
         }
     }
 }

@@ -30,7 +30,7 @@ pub(crate) fn download(http: &Http, file: &Download, options: &FetchOptions, scr
         store(&path, |sink| ftp::copy(&file.url, sink, BYTES_MAX))?
     } else {
         let url = Url::parse(&file.url)?;
-        let login = url.login.as_ref().or_else(|| options.credentials.find(&url.place()));
+        let login = options.credentials.for_url(&url);
         let call = Call {
             authorization: login.map(|login| login.basic()),
             is_insecure: file.insecure == Some(true),
@@ -60,7 +60,8 @@ fn store(path: &Path, write: impl FnOnce(&mut Hashing<File>) -> Result<()>) -> R
 
 fn copy(http: &Http, call: Call<'_>, sink: &mut Hashing<File>) -> Result<()> {
     let response = http.send(call)?;
-    let (status, server) = (response.status(), &response.url.authority);
+    let status = response.status();
+    let server = response.url.authority();
     match status.as_u16() {
         200 => {}
         401 | 403 => bail!("{server} responded with {status}. Provide a login for this server, or correct it"),

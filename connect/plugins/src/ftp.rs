@@ -9,8 +9,7 @@ use crate::http::{SILENCE_MAX, TRANSFER_MAX, Url};
 
 /// Parses an `ftp://` URL, and returns it without its login. Returns `None` for other schemes.
 pub(crate) fn shown(url: &str) -> Option<Result<String>> {
-    let rest = url.strip_prefix("ftp://")?;
-    Some(Url::parse(&format!("http://{rest}")).map(|url| format!("ftp://{}", url.place())))
+    url.starts_with("ftp://").then(|| Url::parse_any_scheme(url).map(|url| url.to_string()))
 }
 
 /// Writes the file to `sink`, unless it is larger than `bytes_max`.

@@ -102,13 +102,13 @@ impl Http {
             let response = Response { runtime: &self.runtime, inner, url: call.url.clone() };
             let status = response.status();
             if status.is_server_error() || matches!(status.as_u16(), 408 | 429) {
-                bail!(Transient(format!("{} responded with {status}. Check the server", call.url.authority)));
+                bail!(Transient(format!("{} responded with {status}. Check the server", call.url.authority())));
             }
             let follows = status.is_redirection() && [Method::GET, Method::HEAD].contains(&call.method);
             let Some(location) = response.header(&LOCATION).filter(|_| follows) else { return Ok(response) };
             let next = call.url.join(location)?;
             ensure!(
-                next.is_tls || !call.url.is_tls || call.is_insecure,
+                next.is_tls() || !call.url.is_tls() || call.is_insecure,
                 "the server redirects from HTTPS to {next}, which is not encrypted. Use another URL, or set insecure"
             );
             call.authorization = call.authorization.filter(|_| next.has_origin_of(&call.url));
@@ -119,17 +119,17 @@ impl Http {
 
     async fn exchange(&self, call: &Call<'_>) -> Result<hyper::Response<Incoming>> {
         let url = &call.url;
-        let proxy = self.proxies.for_host(url.is_tls, &url.host, url.port)?;
-        let request = render_request(call, proxy.filter(|_| !url.is_tls))?;
-        let tls = url.is_tls.then(|| if call.is_insecure { tls::unverified() } else { Arc::clone(&self.verified) });
-        let route = Route { host: &url.host, port: url.port, tls, proxy, step_time_max: Some(SILENCE_MAX) };
+        let proxy = self.proxies.for_host(url.is_tls(), url.host(), url.port())?;
+        let request = render_request(call, proxy.filter(|_| !url.is_tls()))?;
+        let tls = url.is_tls().then(|| if call.is_insecure { tls::unverified() } else { Arc::clone(&self.verified) });
+        let route = Route { host: url.host(), port: url.port(), tls, proxy, step_time_max: Some(SILENCE_MAX) };
         let exchange = async {
             let mut sender = route.open().await.map_err(|error| connect_error(url, proxy, error))?;
-            let broken = |error| anyhow!(Transient(format!("the connection to {} failed: {error}", url.authority)));
+            let broken = |error| anyhow!(Transient(format!("the connection to {} failed: {error}", url.authority())));
             sender.send_request(request).await.map_err(broken)
         };
         let limit = if matches!(call.payload, Payload::File(_)) { TRANSFER_MAX } else { SILENCE_MAX * 2 };
-        let late = |_| Transient(format!("{} did not respond within {} s", url.authority, limit.as_secs()));
+        let late = |_| Transient(format!("{} did not respond within {} s", url.authority(), limit.as_secs()));
         timeout(limit, Box::pin(exchange)).await.map_err(late)?
     }
 }
@@ -186,8 +186,8 @@ fn render_request(call: &Call<'_>, forwarding: Option<&Proxy>) -> Result<Request
     let origin = forwarding.map(|_| call.url.origin()).unwrap_or_default();
     let mut request = Request::builder()
         .method(&call.method)
-        .uri(format!("{origin}{}", call.url.target))
-        .header(HOST, &call.url.authority)
+        .uri(format!("{origin}{}", call.url.target()))
+        .header(HOST, call.url.authority())
         .header(USER_AGENT, concat!("ottla-connect/", env!("CARGO_PKG_VERSION")));
     let proxy_login = forwarding.and_then(Proxy::authorization);
     let headers = [
@@ -223,16 +223,17 @@ fn render_request(call: &Call<'_>, forwarding: Option<&Proxy>) -> Result<Request
 fn connect_error(url: &Url, proxy: Option<&Proxy>, error: ConnectError) -> anyhow::Error {
     match (error, proxy) {
         (ConnectError::Tls(error), _) => handshake_error(url, &error),
-        (ConnectError::Tunnel(error), Some(proxy)) => error.context(proxy.route_to(&url.host)),
+        (ConnectError::Tunnel(error), Some(proxy)) => error.context(proxy.route_to(url.host())),
         (ConnectError::Unreachable(error) | ConnectError::Tunnel(error), _) => {
-            let (peer, why) = (proxy.map_or_else(|| url.authority.clone(), ToString::to_string), error.root_cause());
+            let peer = proxy.map_or_else(|| url.authority().to_owned(), ToString::to_string);
+            let why = error.root_cause();
             anyhow!(Transient(format!("cannot connect to {peer}: {why}. Check the address and the network")))
         }
     }
 }
 
 fn handshake_error(url: &Url, error: &io::Error) -> anyhow::Error {
-    let host = &url.authority;
+    let host = url.authority();
     match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(rustls::Error::InvalidCertificate(_)) => {
             anyhow!("the certificate of {host} is not trusted: {error}. Provide its CA, or set insecure")

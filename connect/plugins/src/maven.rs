@@ -191,8 +191,8 @@ impl Settings {
         let mut servers = String::new();
         let mut describe = |id: &str, url: &str| -> Result<String> {
             let url = Url::parse(url)?;
-            if let Some(login) = url.login.as_ref().or_else(|| credentials.find(&url.place())) {
-                servers += &format!("<server><id>{id}</id>{}</server>", settings.login(login));
+            if let Some(login) = credentials.for_url(&url) {
+                servers += &format!("<server><id>{id}</id>{}</server>", settings.login(&login));
             }
             Ok(format!("<id>{id}</id><url>{}</url>", escape(&url.to_string())))
         };

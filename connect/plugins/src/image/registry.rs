@@ -107,10 +107,13 @@ impl<'a> Repository<'a> {
             let begun = self.expect(&begin, StatusCode::ACCEPTED)?;
             let mut url = begun.url.join(begun.header(&LOCATION).context("the registry sent no upload location")?)?;
             // A registry behind a proxy that ends TLS often believes that it speaks plain HTTP.
-            if url.authority == self.root.authority {
-                url = Url { target: url.target, ..self.root.clone() };
+            if url.has_authority_of(&self.root) {
+                url = Url::parse(&format!("{}{}", self.root.origin(), url.target()))?;
             }
-            ensure!(url.is_tls || self.is_insecure, "the registry asks for an upload to {url}, which is not encrypted");
+            ensure!(
+                url.is_tls() || self.is_insecure,
+                "the registry asks for an upload to {url}, which is not encrypted"
+            );
             let call = Call {
                 header: Some((CONTENT_TYPE, "application/octet-stream")),
                 payload,
@@ -161,7 +164,10 @@ impl<'a> Repository<'a> {
     fn token(&self, challenge: &BTreeMap<String, String>) -> Result<String> {
         let realm =
             Url::parse(challenge.get("realm").map_or("", String::as_str)).context("the registry's token server")?;
-        ensure!(realm.is_tls || self.is_insecure, "the registry's token server {realm} is not encrypted. Set insecure");
+        ensure!(
+            realm.is_tls() || self.is_insecure,
+            "the registry's token server {realm} is not encrypted. Set insecure"
+        );
         let service = challenge.get("service").map(|service| ("service", service.as_str()));
         let query: Vec<_> =
             service.into_iter().chain(self.scopes.iter().map(|scope| ("scope", scope.as_str()))).collect();
@@ -179,7 +185,8 @@ impl<'a> Repository<'a> {
     }
 
     fn refusal(&self, response: Response<'_>) -> anyhow::Error {
-        let (status, server) = (response.status(), response.url.authority.clone());
+        let status = response.status();
+        let server = response.url.authority().to_owned();
         let body: Option<Value> =
             response.bytes(DOCUMENT_BYTES_MAX).ok().and_then(|it| serde_json::from_slice(&it).ok());
         let reason = body.as_ref().and_then(|body| body["errors"][0]["message"].as_str());
@@ -188,7 +195,7 @@ impl<'a> Repository<'a> {
             (401 | 403, Some(login)) => {
                 format!("Check the password of {:?} and its rights to {}", login.user, self.name)
             }
-            (401 | 403, None) => format!("Add a login for {} to the push or pull Secret", self.root.authority),
+            (401 | 403, None) => format!("Add a login for {} to the push or pull Secret", self.root.authority()),
             (404, _) => "Check the image's name, and that its repository exists".to_owned(),
             _ => "Check the registry's log".to_owned(),
         };
