@@ -7,7 +7,6 @@ use crate::key::PrivateKey;
 
 /// The tag of a SEQUENCE. Every X.509 name is one.
 const SEQUENCE: u8 = 0x30;
-const BIT_STRING: u8 = 0x03;
 
 /// Replaces the issuer name in a certificate with the raw bytes `issuer`, and signs the certificate again.
 ///
@@ -25,9 +24,10 @@ pub(crate) fn with_issuer(certificate: &[u8], issuer: &[u8], key: &PrivateKey) -
         rest = element(rest).1;
     }
     let before = &to_be_signed[..to_be_signed.len() - rest.len()];
-    let to_be_signed = encode(SEQUENCE, &[before, issuer, element(rest).1]);
-    let signature = encode(BIT_STRING, &[&[0], &key.pair().sign(&to_be_signed)?]);
-    Ok(encode(SEQUENCE, &[&to_be_signed, algorithm, &signature]))
+    let to_be_signed = sequence(&[before, issuer, element(rest).1]);
+    let signature = key.pair().sign(&to_be_signed)?;
+    let signature = yasna::construct_der(|writer| writer.write_bitvec_bytes(&signature, 8 * signature.len()));
+    Ok(sequence(&[&to_be_signed, algorithm, &signature]))
 }
 
 /// Returns whether `der` is exactly one SEQUENCE.
@@ -41,13 +41,7 @@ pub(crate) fn element(der: &[u8]) -> (&[u8], &[u8]) {
     (any.data, rest)
 }
 
-/// Writes a DER element.
-pub(crate) fn encode(tag: u8, contents: &[&[u8]]) -> Vec<u8> {
-    let contents = contents.concat();
-    if contents.len() < 0x80 {
-        return [&[tag, contents.len() as u8], &contents[..]].concat();
-    }
-    let length = contents.len().to_be_bytes();
-    let length = &length[length.iter().take_while(|byte| **byte == 0).count()..];
-    [&[tag, 0x80 | length.len() as u8], length, &contents].concat()
+/// Encodes a SEQUENCE of elements that are already encoded.
+pub(crate) fn sequence(elements: &[&[u8]]) -> Vec<u8> {
+    yasna::construct_der(|writer| writer.write_sequence(|fields| fields.next().write_der(&elements.concat())))
 }

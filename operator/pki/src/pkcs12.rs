@@ -9,10 +9,12 @@ use std::num::NonZeroU32;
 use aws_lc_rs::cipher::{AES_256, EncryptionContext, PaddedBlockEncryptingKey, UnboundCipherKey};
 use aws_lc_rs::iv::FixedLength;
 use aws_lc_rs::{digest, hmac, pbkdf2};
+use yasna::models::ObjectIdentifier;
+use yasna::{Tag, construct_der, encode_der};
 
 use crate::authority::Authority;
 use crate::certificate::Certificate;
-use crate::der::encode;
+use crate::der::sequence;
 use crate::issue::Identity;
 use crate::secret::Secret;
 
@@ -23,32 +25,21 @@ const TRUSTSTORE_PASSWORD: &str = "ca.password";
 /// OpenSSL's default. The key is protected by the length of the password, not by this count.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(2048).expect("it is not zero");
 
-/// DER tags.
-const INTEGER: u8 = 0x02;
-const OCTETS: u8 = 0x04;
-const NULL: u8 = 0x05;
-const IDENTIFIER: u8 = 0x06;
-const UTF16: u8 = 0x1e;
-const SEQUENCE: u8 = 0x30;
-const SET: u8 = 0x31;
-const INNER: u8 = 0xa0;
-
-/// DER-encoded object identifiers. The short ones are relative to `PKCS`.
-const PKCS: [u8; 7] = [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01];
-const PBKDF2: [u8; 2] = [0x05, 0x0c];
-const PBES2: [u8; 2] = [0x05, 0x0d];
-const DATA: [u8; 2] = [0x07, 0x01];
-const FRIENDLY_NAME: [u8; 2] = [0x09, 0x14];
-const LOCAL_KEY_ID: [u8; 2] = [0x09, 0x15];
-const X509: [u8; 3] = [0x09, 0x16, 0x01];
-const SHROUDED_KEY: [u8; 4] = [0x0c, 0x0a, 0x01, 0x02];
-const CERTIFICATE: [u8; 4] = [0x0c, 0x0a, 0x01, 0x03];
-const HMAC_SHA256: [u8; 8] = [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x02, 0x09];
-const AES_256_CBC: [u8; 9] = [0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x01, 0x2a];
-const SHA256: [u8; 9] = [0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x02, 0x01];
+// Object identifiers.
+const PBKDF2: &[u64] = &[1, 2, 840, 113549, 1, 5, 12];
+const PBES2: &[u64] = &[1, 2, 840, 113549, 1, 5, 13];
+const DATA: &[u64] = &[1, 2, 840, 113549, 1, 7, 1];
+const FRIENDLY_NAME: &[u64] = &[1, 2, 840, 113549, 1, 9, 20];
+const LOCAL_KEY_ID: &[u64] = &[1, 2, 840, 113549, 1, 9, 21];
+const X509: &[u64] = &[1, 2, 840, 113549, 1, 9, 22, 1];
+const SHROUDED_KEY: &[u64] = &[1, 2, 840, 113549, 1, 12, 10, 1, 2];
+const CERTIFICATE: &[u64] = &[1, 2, 840, 113549, 1, 12, 10, 1, 3];
+const HMAC_SHA256: &[u64] = &[1, 2, 840, 113549, 2, 9];
+const AES_256_CBC: &[u64] = &[2, 16, 840, 1, 101, 3, 4, 1, 42];
+const SHA256: &[u64] = &[2, 16, 840, 1, 101, 3, 4, 2, 1];
 /// Java trusts only certificates that have this attribute, with this value.
-const TRUSTED_USAGE: [u8; 12] = [0x60, 0x86, 0x48, 0x01, 0x86, 0xf9, 0x66, 0xad, 0xca, 0x7b, 0x01, 0x01];
-const ANY_USAGE: [u8; 4] = [0x55, 0x1d, 0x25, 0x00];
+const TRUSTED_USAGE: &[u64] = &[2, 16, 840, 1, 113894, 746875, 1, 1];
+const ANY_USAGE: &[u64] = &[2, 5, 29, 37, 0];
 
 impl Identity {
     /// Returns the key and certificates as a PKCS#12 file with one entry, named `alias`. Returns `None` if the key is
@@ -59,9 +50,8 @@ impl Identity {
         let salts = digest::digest(&digest::SHA512, &[password.as_bytes(), own].concat());
         let (parts, _) = salts.as_ref().as_chunks::<16>();
 
-        let attributes =
-            encode(SET, &[&attribute(&pkcs(&LOCAL_KEY_ID), &encode(OCTETS, &[&[1]])), &friendly_name(alias)]);
-        let mut bags = bag(&SHROUDED_KEY, &encrypted(&key, password, &parts[0], &parts[1]), &attributes);
+        let attributes = set(&[&attribute(LOCAL_KEY_ID, &octets(&[1])), &friendly_name(alias)]);
+        let mut bags = bag(SHROUDED_KEY, &encrypted(&key, password, &parts[0], &parts[1]), &attributes);
         for certificate in &self.chain {
             bags.extend(certificate_bag(certificate, if certificate.der() == own { &attributes } else { &[] }));
         }
@@ -76,13 +66,13 @@ impl Authority {
     /// nothing: the certificates are public, and it is stored next to them. So a new one is derived from the
     /// certificates, and one iteration is enough for the MAC.
     pub fn pkcs12_entries(&self, stored: &Secret) -> [(String, Vec<u8>); 2] {
-        let trust = attribute(&encode(IDENTIFIER, &[&TRUSTED_USAGE]), &encode(IDENTIFIER, &[&ANY_USAGE]));
+        let trust = attribute(TRUSTED_USAGE, &identifier(ANY_USAGE));
         let mut bags = Vec::new();
         let retired = self.retired.iter().map(|(name, chain)| (name.as_str(), chain));
         for (name, chain) in [("ca.crt", &self.chain)].into_iter().chain(retired) {
             for (index, certificate) in chain.iter().enumerate() {
                 let alias = if index == 0 { name.to_owned() } else { format!("{name}-{index}") };
-                bags.extend(certificate_bag(certificate, &encode(SET, &[&trust, &friendly_name(&alias)])));
+                bags.extend(certificate_bag(certificate, &set(&[&trust, &friendly_name(&alias)])));
             }
         }
         let sum = digest::digest(&digest::SHA256, &bags);
@@ -97,46 +87,49 @@ impl Authority {
 
 /// Encodes a complete file: the bags and their MAC.
 fn file(bags: &[u8], password: &str, salt: &[u8; 16], count: NonZeroU32) -> Vec<u8> {
-    let contents = encode(SEQUENCE, &[&data(&encode(SEQUENCE, &[bags]))]);
+    let contents = sequence(&[&data(&sequence(&[bags]))]);
     let mac = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &mac_key(password, salt, count)), &contents);
-    let algorithm = encode(SEQUENCE, &[&encode(IDENTIFIER, &[&SHA256]), &encode(NULL, &[])]);
-    let mac = encode(SEQUENCE, &[&algorithm, &encode(OCTETS, &[mac.as_ref()])]);
+    let algorithm = sequence(&[&identifier(SHA256), &construct_der(|writer| writer.write_null())]);
+    let mac = sequence(&[&algorithm, &octets(mac.as_ref())]);
     // DER omits a field that has its default value.
-    let count = if count == NonZeroU32::MIN { Vec::new() } else { integer(count) };
-    let mac = encode(SEQUENCE, &[&mac, &encode(OCTETS, &[salt]), &count]);
-    encode(SEQUENCE, &[&encode(INTEGER, &[&[3]]), &data(&contents), &mac])
+    let count = if count == NonZeroU32::MIN { Vec::new() } else { encode_der(&count.get()) };
+    let mac = sequence(&[&mac, &octets(salt), &count]);
+    sequence(&[&encode_der(&3_u32), &data(&contents), &mac])
 }
 
 fn certificate_bag(certificate: &Certificate, attributes: &[u8]) -> Vec<u8> {
-    let value = encode(INNER, &[&encode(OCTETS, &[certificate.der()])]);
-    bag(&CERTIFICATE, &encode(SEQUENCE, &[&pkcs(&X509), &value]), attributes)
+    bag(CERTIFICATE, &bag(X509, &octets(certificate.der()), &[]), attributes)
 }
 
-fn attribute(kind: &[u8], value: &[u8]) -> Vec<u8> {
-    encode(SEQUENCE, &[kind, &encode(SET, &[value])])
+fn attribute(kind: &[u64], value: &[u8]) -> Vec<u8> {
+    sequence(&[&identifier(kind), &set(&[value])])
 }
 
 fn friendly_name(alias: &str) -> Vec<u8> {
-    let name: Vec<u8> = alias.encode_utf16().flat_map(u16::to_be_bytes).collect();
-    attribute(&pkcs(&FRIENDLY_NAME), &encode(UTF16, &[&name]))
-}
-
-fn pkcs(identifier: &[u8]) -> Vec<u8> {
-    encode(IDENTIFIER, &[&PKCS, identifier])
-}
-
-/// Encodes a number from 128 to 32767.
-fn integer(number: NonZeroU32) -> Vec<u8> {
-    let [_, _, high, low] = number.get().to_be_bytes();
-    encode(INTEGER, &[&[high, low]])
+    attribute(FRIENDLY_NAME, &construct_der(|writer| writer.write_bmp_string(alias)))
 }
 
 fn data(contents: &[u8]) -> Vec<u8> {
-    encode(SEQUENCE, &[&pkcs(&DATA), &encode(INNER, &[&encode(OCTETS, &[contents])])])
+    bag(DATA, &octets(contents), &[])
 }
 
-fn bag(kind: &[u8], value: &[u8], attributes: &[u8]) -> Vec<u8> {
-    encode(SEQUENCE, &[&pkcs(kind), &encode(INNER, &[value]), attributes])
+/// Encodes a SafeBag. Without attributes, this is also the layout of a ContentInfo and of a CertBag.
+fn bag(kind: &[u64], value: &[u8], attributes: &[u8]) -> Vec<u8> {
+    let value = construct_der(|writer| writer.write_tagged(Tag::context(0), |inner| inner.write_der(value)));
+    sequence(&[&identifier(kind), &value, attributes])
+}
+
+/// Keeps the order of `elements`. Sorting them, as `write_set_of` does, would change stored Secrets.
+fn set(elements: &[&[u8]]) -> Vec<u8> {
+    construct_der(|writer| writer.write_set(|set| set.next().write_der(&elements.concat())))
+}
+
+fn identifier(components: &[u64]) -> Vec<u8> {
+    encode_der(&ObjectIdentifier::from_slice(components))
+}
+
+fn octets(bytes: &[u8]) -> Vec<u8> {
+    construct_der(|writer| writer.write_bytes(bytes))
 }
 
 /// Encodes an EncryptedPrivateKeyInfo.
@@ -150,12 +143,12 @@ fn encrypted(key: &[u8], password: &str, salt: &[u8; 16], iv: &[u8; 16]) -> Vec<
     });
     done.expect("the key has the length that the cipher takes");
 
-    let hmac = encode(SEQUENCE, &[&encode(IDENTIFIER, &[&HMAC_SHA256]), &encode(NULL, &[])]);
-    let derivation = encode(SEQUENCE, &[&encode(OCTETS, &[salt]), &integer(ITERATIONS), &hmac]);
-    let derivation = encode(SEQUENCE, &[&pkcs(&PBKDF2), &derivation]);
-    let cipher = encode(SEQUENCE, &[&encode(IDENTIFIER, &[&AES_256_CBC]), &encode(OCTETS, &[iv])]);
-    let algorithm = encode(SEQUENCE, &[&pkcs(&PBES2), &encode(SEQUENCE, &[&derivation, &cipher])]);
-    encode(SEQUENCE, &[&algorithm, &encode(OCTETS, &[&text])])
+    let hmac = sequence(&[&identifier(HMAC_SHA256), &construct_der(|writer| writer.write_null())]);
+    let derivation = sequence(&[&octets(salt), &encode_der(&ITERATIONS.get()), &hmac]);
+    let derivation = sequence(&[&identifier(PBKDF2), &derivation]);
+    let cipher = sequence(&[&identifier(AES_256_CBC), &octets(iv)]);
+    let algorithm = sequence(&[&identifier(PBES2), &sequence(&[&derivation, &cipher])]);
+    sequence(&[&algorithm, &octets(&text)])
 }
 
 /// Derives the MAC key as in RFC 7292, appendix B.2. With SHA-256, a 32-byte key needs only the first block.

@@ -2,6 +2,7 @@
 
 use ottla_vocabulary::Timestamp;
 use x509_parser::asn1_rs::{Any, FromDer, GeneralizedTime};
+use yasna::Tag;
 
 use crate::error::KerberosError::{self, Malformed};
 use crate::name::Name;
@@ -106,21 +107,25 @@ fn take<'a>(tag: u8, bytes: &mut &'a [u8]) -> Result<&'a [u8], KerberosError> {
     Ok(value.data)
 }
 
-/// Encodes a value.
-pub(crate) fn value(tag: u8, content: &[u8]) -> Vec<u8> {
-    if content.len() < 0x80 {
-        return [&[tag, content.len() as u8], content].concat();
-    }
-    let length = &content.len().to_be_bytes()[content.len().leading_zeros() as usize / 8..];
-    [&[tag, 0x80 + length.len() as u8], length, content].concat()
-}
-
 /// Encodes a structure from the numbers and encoded values of its fields.
 pub(crate) fn structure(fields: &[(u8, &[u8])]) -> Vec<u8> {
-    value(SEQUENCE, &fields.iter().flat_map(|(number, field)| value(FIELD + number, field)).collect::<Vec<_>>())
+    yasna::construct_der(|writer| {
+        writer.write_sequence(|sequence| {
+            for &(number, value) in fields {
+                sequence.next().write_tagged(Tag::context(number.into()), |field| field.write_der(value));
+            }
+        });
+    })
 }
 
 /// Encodes a message with this application number.
 pub(crate) fn message(number: u8, fields: &[(u8, &[u8])]) -> Vec<u8> {
-    value(APPLICATION + number, &structure(fields))
+    application(number, &structure(fields))
+}
+
+/// Wraps `content` in the tag of this application number.
+pub(crate) fn application(number: u8, content: &[u8]) -> Vec<u8> {
+    yasna::construct_der(|writer| {
+        writer.write_tagged(Tag::application(number.into()), |inner| inner.write_der(content));
+    })
 }

@@ -2,7 +2,7 @@
 
 use ottla_vocabulary::Timestamp;
 
-use crate::der::{APPLICATION, BITS, INTEGER, OCTETS, SEQUENCE, TEXT, TIME, message, structure, value};
+use crate::der::{APPLICATION, BITS, INTEGER, OCTETS, SEQUENCE, TEXT, TIME, message, structure};
 use crate::key::{Key, Kind};
 use crate::login::{Side, wrap};
 use crate::ticket::{MECHANISM, encrypted};
@@ -111,6 +111,13 @@ fn log_in(replays: &ReplayCache, first: &[u8], last: &[u8]) -> Result<String, Ke
     assert!(matches!(login.step(first, &keytab, replays, NOW, [0; 16])?, Step::Challenge(_)));
     let Step::Done(name) = login.step(last, &keytab, replays, NOW, [0; 16])? else { panic!("the login goes on") };
     Ok(name.to_string())
+}
+
+/// Encodes a value with any tag, by replacing that of an octet string.
+fn value(tag: u8, content: &[u8]) -> Vec<u8> {
+    let mut encoded = yasna::construct_der(|writer| writer.write_bytes(content));
+    encoded[0] = tag;
+    encoded
 }
 
 #[test]

@@ -5,7 +5,7 @@
 
 use ottla_vocabulary::Timestamp;
 
-use crate::der::{self, APPLICATION, Fields, INTEGER, OCTETS};
+use crate::der::{self, APPLICATION, Fields, INTEGER};
 use crate::error::KerberosError::{self, Malformed, Refused};
 use crate::key::{Key, Kind};
 use crate::keytab::Keytab;
@@ -129,12 +129,12 @@ fn reply(session_key: &Key, authenticator: &Fields<'_>, random: [u8; 16]) -> Res
     let content = der::message(REPLY_CONTENT, &[(0, authenticator.raw(5)?), (1, authenticator.raw(4)?), (3, sequence)]);
     let encrypted = encrypted(session_key, FOR_REPLY, random, &content);
     let reply = der::message(REPLY, &[(0, &[INTEGER, 1, 5]), (1, &[INTEGER, 1, REPLY]), (2, &encrypted)]);
-    Ok(der::value(APPLICATION, &[MECHANISM, &[2, 0], &reply].concat()))
+    Ok(der::application(0, &[MECHANISM, &[2, 0], &reply].concat()))
 }
 
 pub(crate) fn encrypted(key: &Key, usage: u32, random: [u8; 16], content: &[u8]) -> Vec<u8> {
     der::structure(&[
         (0, &[INTEGER, 1, key.kind() as u8]),
-        (2, &der::value(OCTETS, &key.encrypt(usage, random, content))),
+        (2, &yasna::construct_der(|writer| writer.write_bytes(&key.encrypt(usage, random, content)))),
     ])
 }

@@ -141,9 +141,5 @@ fn split(bytes: &[u8], tag: u8) -> Option<(&[u8], &[u8])> {
 
 /// Encodes a sequence in DER.
 pub(super) fn sequence(content: &[u8]) -> Vec<u8> {
-    let length: Vec<u8> = content.len().to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
-    match content.len() {
-        short @ 0..0x80 => [&[SEQUENCE, short as u8], content].concat(),
-        _ => [&[SEQUENCE, 0x80 | length.len() as u8], length.as_slice(), content].concat(),
-    }
+    yasna::construct_der(|writer| writer.write_sequence(|fields| fields.next().write_der(content)))
 }
