@@ -9,9 +9,9 @@
 //! assert_eq!(problems[0].to_string(), "spec.partitions must be a whole number of at least 1, and is 0");
 //! ```
 //!
-//! The types are the only source of the definitions ([`Kind::definition`]), of the [`schema`] that checks manifests, and of
-//! the field reference. [`raw`] reads resources that may be invalid. The meaning of fields is defined in `ottla-plan`, and
-//! this crate has no Kubernetes client. `README.md` has the rules for declaring a field.
+//! The types are the only source of the definitions ([`Kind::definition`]), of the JSON Schemas ([`Kind::json_schema`]), of
+//! the [`schema`] that checks manifests, and of the field reference. [`raw`] reads resources that may be invalid. The meaning of
+//! fields is defined in `ottla-plan`, and this crate has no Kubernetes client. `README.md` has the rules for declaring a field.
 
 // The doc comment of a field is its description in the definition. tests/explain.rs says which fields need one.
 #![allow(missing_docs)]
@@ -33,6 +33,7 @@ pub mod topic;
 pub mod user;
 
 mod definition;
+mod json_schema;
 mod kind;
 mod part;
 pub mod raw;

@@ -1,17 +1,26 @@
-//! The committed YAML matches the types, and an API server can accept it.
+//! The committed files match the types, and an API server can accept the definitions.
 
 use ottla_crds::{Kind, Schema};
 use serde_json::Value;
 
-fn committed(kind: Kind) -> String {
-    let file = format!("{}/yaml/{}.yaml", env!("CARGO_MANIFEST_DIR"), kind.plural());
+fn committed(path: &str) -> String {
+    let file = format!("{}/{path}", env!("CARGO_MANIFEST_DIR"));
     std::fs::read_to_string(file).expect("the file is committed")
 }
 
 #[test]
 fn the_committed_yaml_is_fresh() {
     for kind in Kind::ALL {
-        assert!(committed(kind) == kind.to_yaml(), "{} is stale: run `cargo xtask crds`", kind.plural());
+        let path = format!("yaml/{}.yaml", kind.plural());
+        assert!(committed(&path) == kind.to_yaml(), "{path} is stale: run `cargo xtask crds`");
+    }
+}
+
+#[test]
+fn the_committed_json_schemas_are_fresh() {
+    for kind in Kind::ALL {
+        let path = format!("json-schema/{}", kind.json_schema_path());
+        assert!(committed(&path) == format!("{:#}\n", kind.json_schema()), "{path} is stale: run `cargo xtask crds`");
     }
 }
 

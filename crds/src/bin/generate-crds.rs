@@ -1,7 +1,8 @@
-//! Writes the CustomResourceDefinitions to a directory, one YAML file per kind. With `--check` it only compares them.
+//! Writes the CustomResourceDefinitions to `yaml/` and the JSON Schemas to `json-schema/` in the crate's folder.
+//! With `--check` it only compares them.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 
 use ottla_crds::Kind;
@@ -13,24 +14,35 @@ fn main() -> ExitCode {
         arguments.remove(0);
     }
     let [folder] = arguments.as_slice() else {
-        eprintln!("usage: generate-crds [--check] FOLDER");
+        eprintln!("usage: generate-crds [--check] CRATE_FOLDER");
         return ExitCode::from(2);
     };
-    let failures: Vec<String> =
-        Kind::ALL.iter().filter_map(|kind| treat(*kind, &PathBuf::from(folder), only_check).err()).collect();
+    let mut failures = Vec::new();
+    for (file, wanted) in Kind::ALL.into_iter().flat_map(files) {
+        failures.extend(treat(&Path::new(folder).join(file), &wanted, only_check).err());
+    }
     for failure in &failures {
         eprintln!("{failure}");
     }
     if failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn treat(kind: Kind, folder: &Path, only_check: bool) -> Result<(), String> {
-    let file = folder.join(format!("{}.yaml", kind.plural()));
-    let wanted = kind.to_yaml();
+/// Returns the path and the text of each file of a kind.
+fn files(kind: Kind) -> [(String, String); 2] {
+    [
+        (format!("yaml/{}.yaml", kind.plural()), kind.to_yaml()),
+        (format!("json-schema/{}", kind.json_schema_path()), format!("{:#}\n", kind.json_schema())),
+    ]
+}
+
+fn treat(file: &Path, wanted: &str, only_check: bool) -> Result<(), String> {
     if !only_check {
-        return fs::write(&file, wanted).map_err(|error| format!("write {}: {error}", file.display()));
+        let folder = file.parent().expect("each file is in a folder");
+        return fs::create_dir_all(folder)
+            .and_then(|()| fs::write(file, wanted))
+            .map_err(|error| format!("write {}: {error}", file.display()));
     }
-    match fs::read_to_string(&file) {
+    match fs::read_to_string(file) {
         Ok(committed) if committed == wanted => Ok(()),
         Ok(_) => Err(format!("{} is stale: run `cargo xtask crds`", file.display())),
         Err(error) => Err(format!("read {}: {error}", file.display())),

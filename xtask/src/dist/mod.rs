@@ -304,6 +304,8 @@ impl Release {
             self.add_index(&name, &variants)?;
         }
         self.add_chart()?;
+        let schemas = self.add("json-schema.tar.gz".to_owned(), "the JSON Schemas of the resources");
+        archive::pack(&place::checkout().join("crds"), "json-schema", &schemas, self.time)?;
         self.add_installer()?;
         let names: Vec<&str> = self.files.iter().map(|(name, _)| &**name).collect();
         let mut listed = sums(&self.folder, &names)?;

@@ -123,6 +123,8 @@ impl Rehearsal {
         program::run(Command::new("sha256sum").args(["--check", "--ignore-missing", SUMS]).current_dir(&folder))?;
         let operator = format!("{}/operator:{VERSION}", self.registry);
         ensure!(fs::read_to_string(folder.join("ottla.yaml"))?.contains(&operator), "ottla.yaml lacks {operator}");
+        let schema = "json-schema/kafka.strimzi.io/kafka.json";
+        program::run(Command::new("tar").args(["-tf", "json-schema.tar.gz", schema]).current_dir(&folder))?;
         ensure!(provenance::registry(&folder)? == self.registry, "the provenance names another registry");
         Ok(folder)
     }

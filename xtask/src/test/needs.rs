@@ -12,7 +12,7 @@ use ottla_harness::java::{self, Jars};
 use ottla_test_clients::install;
 
 use crate::packages::{self, Package};
-use crate::{console, dist, kubernetes, lint, release};
+use crate::{console, crds, dist, kubernetes, lint, release};
 
 /// A prerequisite, under the name that `tests/tiers.txt` and `#[ignore = "needs …"]` use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -30,6 +30,7 @@ pub enum Need {
     Node,
     Go,
     Helm,
+    Kubeconform,
     Browser,
     Kerberos,
     Postgres,
@@ -101,6 +102,7 @@ impl Need {
             Need::Node => install::javascript().and_then(|_| console::install()),
             Need::Go => install::go().map(drop),
             Need::Helm => kubernetes::helm().map(drop),
+            Need::Kubeconform => crds::kubeconform().map(drop),
             Need::Prometheus if !packages::succeeds("prometheus --version && promtool --version") => {
                 packages::unpack_prometheus()
             }
@@ -117,7 +119,7 @@ impl Need {
             Need::Clippy => &[CLIPPY],
             Need::Rustfmt => &[RUSTFMT],
             Need::Debian => &[DEBIAN],
-            Need::Go => &[GO],
+            Need::Go | Need::Kubeconform => &[GO],
             Need::Actionlint | Need::Helm | Need::Signing | Need::ApiServer => &[CONDA_OR_GO],
             Need::Prometheus => &[PROMETHEUS],
             Need::S3 => &[WEED],
