@@ -3,6 +3,7 @@
 //! The operator's log shows every request, and the reconciliation that made it.
 
 mod access;
+mod example;
 mod permissions;
 
 use ottla_test_kubernetes::api_server;
