@@ -137,7 +137,7 @@ enum Command {
     Quorum(Administration<quorum::Action>),
     /// Show and change the levels of a cluster's features.
     Features(Administration<features::Action>),
-    /// Check what would change if Ottla took over a running cluster of Strimzi or Apache Kafka.
+    /// Check a running cluster of Strimzi or Apache Kafka for adoption, and manage the definitions shared with Strimzi.
     Adopt(adopt::Arguments),
     /// Bring a deleted cluster on Kubernetes back from its volumes.
     Recover(recover::Arguments),

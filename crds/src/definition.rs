@@ -23,14 +23,32 @@ impl Kind {
             Kind::KafkaRebalance => {
                 json!({"observedGeneration": -1, "conditions": [{"type": "New", "status": "True"}]})
             }
+            // Strimzi assumes that any status of these kinds has these lists.
+            Kind::KafkaNodePool => json!({"observedGeneration": -1, "roles": []}),
+            Kind::KafkaConnector => json!({"observedGeneration": -1, "conditions": []}),
             _ => json!({"observedGeneration": -1}),
         }
     }
 
     /// Returns the CustomResourceDefinition.
     pub fn definition(self) -> Value {
+        self.definition_storing(self.stored_version())
+    }
+
+    /// Returns the CustomResourceDefinition as stored in `yaml/`.
+    pub fn to_yaml(self) -> String {
+        let body = self.to_yaml_storing(self.stored_version());
+        format!("# Generated from crds/src by `cargo xtask crds`; do not edit.\n{body}")
+    }
+
+    /// Returns the CustomResourceDefinition as YAML, with one of [`Kind::versions`] as the stored version.
+    pub fn to_yaml_storing(self, stored: &str) -> String {
+        serde_yaml::to_string(&self.definition_storing(stored)).expect("a tree of plain values is YAML")
+    }
+
+    fn definition_storing(self, stored: &str) -> Value {
         let singular = self.name().to_lowercase();
-        let versions: Vec<Value> = self.versions().iter().map(|version| self.version(version)).collect();
+        let versions: Vec<Value> = self.versions().iter().map(|version| self.version(version, stored)).collect();
         json!({
             "apiVersion": "apiextensions.k8s.io/v1",
             "kind": "CustomResourceDefinition",
@@ -56,13 +74,7 @@ impl Kind {
         })
     }
 
-    /// Returns the CustomResourceDefinition as stored in `yaml/`.
-    pub fn to_yaml(self) -> String {
-        let body = serde_yaml::to_string(&self.definition()).expect("a tree of plain values is YAML");
-        format!("# Generated from crds/src by `cargo xtask crds`; do not edit.\n{body}")
-    }
-
-    fn version(self, version: &str) -> Value {
+    fn version(self, version: &str, stored: &str) -> Value {
         let mut subresources = json!({"status": {}});
         if let Some(field) = self.scaled_field() {
             subresources["scale"] = json!({
@@ -74,7 +86,7 @@ impl Kind {
         json!({
             "name": version,
             "served": true,
-            "storage": version == self.stored_version(),
+            "storage": version == stored,
             "subresources": subresources,
             "additionalPrinterColumns": self.columns(),
             "schema": {"openAPIV3Schema": self.open_api_schema(version)},

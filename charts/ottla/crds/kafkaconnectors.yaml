@@ -120,6 +120,7 @@ spec:
             type: object
           status:
             default:
+              conditions: []
               observedGeneration: -1
             description: the observed state of the connector
             properties:
@@ -275,6 +276,7 @@ spec:
             type: object
           status:
             default:
+              conditions: []
               observedGeneration: -1
             properties:
               autoRestart:
@@ -415,6 +417,7 @@ spec:
             type: object
           status:
             default:
+              conditions: []
               observedGeneration: -1
             properties:
               autoRestart:

@@ -1216,6 +1216,7 @@ spec:
           status:
             default:
               observedGeneration: -1
+              roles: []
             description: the observed state of the nodes
             properties:
               clusterId:
@@ -2387,6 +2388,7 @@ spec:
           status:
             default:
               observedGeneration: -1
+              roles: []
             properties:
               clusterId:
                 type: string

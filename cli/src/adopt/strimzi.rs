@@ -15,6 +15,7 @@ use ottla_plan::{Answer, Question, Settings, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 
+use super::definitions::Installed;
 use crate::kubectl::Kubectl;
 use crate::output::{Output, Table, count};
 
@@ -33,6 +34,15 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
     });
     let mut warnings =
         Vec::from_iter(findings.warnings.iter().map(|one| json!(["warning", one.reason.name(), one.message])));
+    let mut obstacles =
+        Vec::from_iter(findings.refusals.iter().map(|one| json!(["obstacle", one.reason.name(), one.message])));
+    match Installed::observe() {
+        Ok(installed) => {
+            warnings.extend(installed.warning().map(|text| json!(["warning", "CustomResourceDefinitions", text])));
+            obstacles.extend(installed.obstacle().map(|text| json!(["obstacle", "CustomResourceDefinitions", text])));
+        }
+        Err(error) => output.remark(&format!("the stored version cannot be checked: {error:#}")),
+    }
     for follower in followers.unwrap_or_default() {
         let object = format!("{} {}/{}", follower.kind.name(), follower.namespace(), follower.name());
         match obstacle(&follower) {
@@ -46,9 +56,9 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
     changes.sort_by_key(|change| change.is_final);
     let changes =
         changes.iter().map(|one| json!([if one.is_final { "confirm" } else { "adopt" }, one.object, one.what]));
-    let obstacles = findings.refusals.iter().map(|one| json!(["obstacle", one.reason.name(), one.message]));
+    let obstacle_count = obstacles.len();
     output.table(&Table::new("kind subject detail", changes.chain(warnings).chain(obstacles)), "nothing would change");
-    ensure!(findings.refusals.is_empty(), "the adoption is blocked by {}", count(findings.refusals.len(), "obstacle"));
+    ensure!(obstacle_count == 0, "the adoption is blocked by {}", count(obstacle_count, "obstacle"));
     let first = if settings.image.is_empty() { "install Ottla's operator, and " } else { "" };
     output.remark(&format!(
         "no obstacle was found; {first}begin with: kubectl annotate kafka {name} --namespace {namespace} --overwrite {ADOPT}=true"

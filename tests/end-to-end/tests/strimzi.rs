@@ -213,6 +213,8 @@ impl Trial {
             "stay with Strimzi: KafkaConnector history",
             "KafkaBridge",
             "rbac.createPods",
+            // The stand-in stores v1beta2, and the tests share the default definitions.
+            "ottla adopt --rewrite",
         ]);
         assert!(parts.all(|part| report.contains(part)), "{report}");
     }

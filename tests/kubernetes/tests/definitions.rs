@@ -2,6 +2,10 @@
 //!
 //! This is a separate test binary, because CRDs are cluster-wide. Every test binary starts by installing ours.
 
+mod definitions {
+    mod beside_strimzi;
+}
+
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ottla_crds::Kind;

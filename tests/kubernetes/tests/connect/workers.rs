@@ -88,7 +88,9 @@ fn the_workers_and_connectors_of_other_operators_are_left_alone() {
     namespace.apply([sink("absent", "z")]);
     namespace.says("kafkaconnector/z", "NotReady", "there is no KafkaConnect absent");
     for target in ["kafkaconnect/excluded", "kafkaconnector/x", "kafkaconnector/y"] {
-        assert_eq!(namespace.get(target)["status"], json!({"observedGeneration": -1}), "{target}\n{}", operator.log());
+        let resource = namespace.get(target);
+        let unseen = ottla_crds::Kind::from_name(resource["kind"].as_str().unwrap()).unwrap().unseen_status();
+        assert_eq!(resource["status"], unseen, "{target}\n{}", operator.log());
     }
     assert_eq!(namespace.run(&["get", "statefulsets,configmaps", "--output=name"]), "");
 }

@@ -118,7 +118,8 @@ fn add_value(list: &mut List, line: &str, path: &str, value: &Value) {
 fn add_sources(list: &mut List) {
     let keys = Regex::new(r#""(\w+)"(?::|\] =) |(?:Table::new\(|COLUMNS: &str =)\s*"([a-z0-9 -]+)""#).unwrap();
     // The other files build resources for Kubernetes.
-    for (file, text) in sources::shipped(&["cli/src", ":!cli/src/recover.rs", ":!cli/src/kubectl.rs"]) {
+    let files = ["cli/src", ":!cli/src/recover.rs", ":!cli/src/kubectl.rs", ":!cli/src/adopt/definitions.rs"];
+    for (file, text) in sources::shipped(&files) {
         for found in keys.captures_iter(&text) {
             let words = found.get(1).or(found.get(2)).unwrap().as_str();
             words.split(' ').for_each(|key| list.fact(&super::owner(&file), key));
