@@ -1,7 +1,8 @@
 //! The structures that several kinds use.
 //!
-//! Those of Kubernetes are not taken from k8s-openapi. Its types require fields that Strimzi does not, reject numbers in
-//! labels, and grow with every version of Kubernetes, while a definition has a size limit.
+//! Kubernetes structures such as `Affinity` are declared here instead of imported from k8s-openapi. That crate requires fields
+//! that are optional in Strimzi, and rejects numbers in labels. Its types also grow with each Kubernetes release, and a
+//! definition has a size limit.
 
 mod client;
 mod process;

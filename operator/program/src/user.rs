@@ -142,8 +142,7 @@ impl Users {
 
     /// Reads the clients CA, if any of these users authenticates by TLS.
     async fn clients_ca(&self, cluster: &str, link: &Link, controller: &UserController, tasks: &[Task]) -> ClientsCa {
-        let authentication = |task: &Task| task.user.spec.authentication.as_ref()?.type_;
-        if !tasks.iter().any(|task| authentication(task) == Some(UserAuthenticationType::Tls)) {
+        if !tasks.iter().any(|task| task.user.spec.authentication_type() == Some(UserAuthenticationType::Tls)) {
             return ClientsCa::unreadable("no user needs it".to_owned());
         }
         let [key, certificate] = ClientsCa::secrets(cluster).map(|name| ObjectKind::Secret.named(name));
