@@ -12,11 +12,13 @@ use ottla_wire::ErrorCode;
 use crate::request::{Decision, Inputs};
 use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion};
 
-/// Decides an EndTxn of the original protocol.
+/// Decides an EndTxn of the original protocol. `has_begun_next` says that the producer has asked in vain to add partitions
+/// since its last transaction ended.
 pub(crate) fn decide_end(
     current: &Transaction,
     producer: Producer,
     outcome: Outcome,
+    has_begun_next: bool,
     now: Timestamp,
 ) -> Result<Decision, ErrorCode> {
     current.check_producer(producer)?;
@@ -24,6 +26,11 @@ pub(crate) fn decide_end(
         State::Ongoing => Ok(Decision::new(vec![prepare(current, outcome, now)], Ok(producer))),
         State::Prepare(_) => Err(ErrorCode::ConcurrentTransactions),
         State::Complete(completed) if completed == outcome => Ok(Decision::reply(Ok(producer))),
+        // librdkafka aborts even if no partition was added, and takes INVALID_TXN_STATE as fatal. Any other abort after a
+        // commit may be meant for the committed transaction, and must fail.
+        State::Empty | State::Complete(_) if has_begun_next && outcome == Outcome::Abort => {
+            Ok(Decision::new(vec![Transaction { started: now, ..prepare(current, outcome, now) }], Ok(producer)))
+        }
         State::Empty | State::Complete(_) => Err(ErrorCode::InvalidTxnState),
     }
 }

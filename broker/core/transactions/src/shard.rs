@@ -4,7 +4,7 @@
 //! Kafka rejects it with CONCURRENT_TRANSACTIONS instead, and the client's backoff then limits the rate of small
 //! transactions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_replicated::Machine;
@@ -76,6 +76,8 @@ pub struct Shard<To> {
     /// A lower bound of the deadlines of waiting requests. It is not updated when a request completes, which saves the
     /// host a timer per transaction.
     waiting_due: Option<Instant>,
+    /// The ids of the table whose producers have begun a transaction to which no partition could be added yet.
+    begun: BTreeSet<TransactionalId>,
     timeouts_due: Instant,
     expiration_due: Instant,
     is_wall_trusted: bool,
@@ -97,6 +99,7 @@ impl<To> Shard<To> {
             table: Table::default(),
             waiting: BTreeMap::new(),
             waiting_due: None,
+            begun: BTreeSet::new(),
             timeouts_due: Instant::default(),
             expiration_due: Instant::default(),
             is_wall_trusted: true,
@@ -105,6 +108,9 @@ impl<To> Shard<To> {
 
     /// Applies a record of the partition.
     pub fn replay(&mut self, offset: Offset, record: &Record) {
+        if record.transaction.as_ref().is_none_or(|next| !matches!(next.state, State::Complete(_))) {
+            self.begun.remove(&record.id);
+        }
         let Ok(()) = self.table.replay(offset, record);
     }
 
@@ -190,6 +196,11 @@ impl<To> Shard<To> {
 
     fn serve(&mut self, host: &mut impl Host<To>, id: &TransactionalId, asked: Waiting<To>) {
         let reply = self.perform(host, id, &asked.request, asked.client.as_ref());
+        if let (Request::Add { producer, .. }, Err(_)) = (&asked.request, reply)
+            && self.table.get(id).is_some_and(|current| current.producer == *producer)
+        {
+            self.begun.insert(id.clone());
+        }
         let may_wait = host.now().instant < asked.until && self.waiting.get(id).map_or(0, Vec::len) < WAITING_MAX;
         if reply == Err(ErrorCode::ConcurrentTransactions) && may_wait {
             self.waiting_due = Some(self.waiting_due.map_or(asked.until, |due| due.min(asked.until)));
@@ -225,7 +236,9 @@ impl<To> Shard<To> {
             Request::End { producer, outcome, version } if version.bumps_epoch() => {
                 decide_end_with_bump(known?, producer, outcome, inputs)
             }
-            Request::End { producer, outcome, .. } => decide_end(known?, producer, outcome, now),
+            Request::End { producer, outcome, .. } => {
+                decide_end(known?, producer, outcome, self.begun.contains(id), now)
+            }
         }
     }
 
