@@ -139,11 +139,30 @@ spec:
             a leader that may lack committed records.'
         expr: |-
           sum by (namespace, strimzi_io_cluster) (
-            increase(kafka_controller_controllerstats_uncleanleaderelections_total[30m])
-            or increase(kafka_controller_controllerstats_uncleanleaderelectionspersec_total[30m])
+            increase(kafka_controller_controllerstats_uncleanleaderelections_total[30m]) > 0
+            or increase(kafka_controller_controllerstats_uncleanleaderelectionspersec_total[30m]) > 0
+            or kafka_controller_controllerstats_uncleanleaderelections_total > 0
+              unless last_over_time(kafka_controller_controllerstats_uncleanleaderelections_total[1h] offset 30m) > 0
+              and on (namespace, strimzi_io_cluster) last_over_time(up[1h] offset 30m)
+            or kafka_controller_controllerstats_uncleanleaderelectionspersec_total > 0
+              unless last_over_time(kafka_controller_controllerstats_uncleanleaderelectionspersec_total[1h] offset 30m) > 0
+              and on (namespace, strimzi_io_cluster) last_over_time(up[1h] offset 30m)
           ) > 0
         labels:
           severity: warning
+      - alert: OttlaCommittedRecordsDiscarded
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.pod }} has discarded committed
+            records.'
+        expr: |-
+          max by (namespace, strimzi_io_cluster, pod) (
+            increase(ottla_log_discarded_committed_offsets_total[30m]) > 0
+            or ottla_log_discarded_committed_offsets_total > 0
+              unless last_over_time(ottla_log_discarded_committed_offsets_total[1h] offset 30m) > 0
+              and on (namespace, strimzi_io_cluster) last_over_time(up[1h] offset 30m)
+          )
+        labels:
+          severity: critical
       - alert: OttlaDiskFailed
         annotations:
           summary: A log directory of {{ $labels.namespace }}/{{ $labels.pod }} is offline.

@@ -46,6 +46,13 @@ OttlaUncleanLeaderElection:
   with the exporter: {fires: '@', series: {'kafka_controller_controllerstats_uncleanleaderelections_total{@}': 0x9 1x80}}
   with the reporter: {fires: '@', series: {'kafka_controller_controllerstats_uncleanleaderelectionspersec_total{@}': 0x9 1x80}}
   long ago, and then a restart: {series: {'kafka_controller_controllerstats_uncleanleaderelections_total{@}': 4x9 0x80}}
+  before the first scrape: {fires: '@', series: {'kafka_controller_controllerstats_uncleanleaderelections_total{@}': _x40 1x49, 'up{@}': 1x90}}
+  before the reporter's first scrape: {fires: '@', series: {'kafka_controller_controllerstats_uncleanleaderelectionspersec_total{@}': _x40 1x49, 'up{@}': 1x90}}
+OttlaCommittedRecordsDiscarded:
+  while it runs: {fires: '@,pod="p"', series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': 0x9 7x80}}
+  before the first scrape: {fires: '@,pod="p"', series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': _x40 7x49, 'up{@}': 1x90}}
+  a restart without a loss: {series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': _x40 0x49, 'up{@}': 1x90}}
+  long ago, and then a restart: {series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': 7x49 0x40, 'up{@}': 1x90}}
 OttlaDiskFailed:
   offline: {fires: '@,pod="p"', series: {'kafka_log_logmanager_offlinelogdirectorycount{@,pod="p"}': 0x9 1x80}}
   online: {series: {'kafka_log_logmanager_offlinelogdirectorycount{@,pod="p"}': '0x90'}}

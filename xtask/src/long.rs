@@ -66,9 +66,9 @@ pub struct Arguments {
 enum Run {
     /// Simulate a node or a cluster with faults, from new seeds.
     Simulation {
-        /// Stop after this many minutes.
-        #[arg(long, default_value_t = simulated::MINUTES)]
-        minutes: u64,
+        /// Stop after this many minutes. By default after 30, or with --mixed after 10,000 seeds.
+        #[arg(long)]
+        minutes: Option<u64>,
         /// Stop after this many seeds.
         #[arg(long)]
         seeds: Option<u64>,
@@ -84,6 +84,9 @@ enum Run {
         /// Run clusters with zones, diskless topics and a faulty object store.
         #[arg(long, conflicts_with_all = ["clusters", "balancing"])]
         diskless: bool,
+        /// Run clusters whose topics mix and change their features.
+        #[arg(long, conflicts_with_all = ["clusters", "balancing", "diskless"])]
+        mixed: bool,
     },
     /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
@@ -296,7 +299,8 @@ fn track(run: impl FnOnce() -> Result<Finding>) -> Result<()> {
 
 fn perform(run: &Run) -> Result<Finding> {
     Ok(match run {
-        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless } => {
+        Run::Simulation { minutes, seeds, from, mixed: true, .. } => simulated::mixed(*minutes, *seeds, *from)?,
+        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless, .. } => {
             let world = match (clusters, balancing, diskless) {
                 (true, _, _) => ("simulation --clusters", Some("--cluster")),
                 (_, true, _) => ("simulation --balancing", Some("--balancing")),

@@ -144,6 +144,7 @@ impl Open {
         page.add("kafka_server_kafkaserver_brokerstate", &[], measures.stage as u8);
         partitions::render(page, &measures);
         self.render_volumes(page);
+        page.add("ottla_log_discarded_committed_offsets_total", &[], node.replicas.discarded_committed_offsets());
         let tiered = self.shell.node.replicas.tiered_metrics();
         page.add("ottla_tiered_copied_bytes_total", &[], tiered.copied_bytes);
         page.add("ottla_tiered_fetched_bytes_total", &[], tiered.fetched_bytes);

@@ -199,7 +199,7 @@ async fn send_bytes(stream: &TcpStream, mut bytes: &[u8], flags: SendFlags) -> i
 }
 
 async fn send_file(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Result<()> {
-    let file = splice.descriptor.fd().expect("the program uses real files");
+    let Some(file) = splice.descriptor.fd() else { return send_in_pieces(stream, disks, splice).await };
     let (mut position, mut cached_to) = (splice.position, splice.position);
     let end = splice.position + u64::from(splice.length);
     while position < end {
@@ -219,6 +219,17 @@ async fn send_file(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Re
             0 => return Err(short(splice)),
             sent => position += sent as u64,
         }
+    }
+    Ok(())
+}
+
+/// Sends a span that has no file, such as a remote chunk for which the disk had no room.
+async fn send_in_pieces(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Result<()> {
+    let end = splice.position + u64::from(splice.length);
+    for position in (splice.position..end).step_by(GATHERED_BYTES) {
+        let mut piece = Vec::new();
+        read_onto(&mut piece, disks, splice, position, GATHERED_BYTES.min((end - position) as usize)).await?;
+        send_bytes(stream, &piece, SendFlags::empty()).await?;
     }
     Ok(())
 }

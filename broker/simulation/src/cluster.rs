@@ -5,6 +5,7 @@
 //! the node id minus one. The invariants in `agreement` are checked after every step. [`trouble`] drives a cluster from
 //! a seed, [`records`] tracks what clients know of a replicated topic, and [`mutant`] plants bugs that the checks must
 //! find. [`balancing`] runs the balancer against a cluster, and [`diskless`] adds zones and a faulty store to a seed.
+//! [`mixed`] combines the features of topics.
 
 mod agreement;
 pub mod balancing;
@@ -15,13 +16,13 @@ mod copy;
 pub mod diskless;
 pub mod groups;
 mod member;
+pub mod mixed;
 pub mod mutant;
 mod namesakes;
 mod network;
 pub mod records;
 pub mod scenario;
 mod sent;
-mod table;
 mod to_controllers;
 mod transactions;
 pub mod trouble;

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use ottla_simulation::cluster::mixed::{Meetings, MixedTally};
 use ottla_simulation::cluster::trouble::{self, Tally};
 use ottla_simulation::cluster::{self, balancing};
 use ottla_simulation::model::Violation;
@@ -42,6 +43,9 @@ struct Arguments {
     /// Simulate clusters with zones, diskless topics and a faulty object store.
     #[arg(long, conflicts_with_all = ["cluster", "balancing"])]
     diskless: bool,
+    /// Simulate clusters whose topics mix and change their features. In a long sweep, every pair of features must meet.
+    #[arg(long, conflicts_with_all = ["cluster", "balancing", "diskless"])]
+    mixed: bool,
     /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
@@ -63,6 +67,7 @@ enum World {
     Cluster(Option<cluster::mutant::Mutant>),
     Balancing(Option<balancing::Mutant>),
     Diskless(Option<cluster::mutant::Mutant>),
+    Mixed(Option<cluster::mutant::Mutant>),
 }
 
 impl World {
@@ -75,8 +80,12 @@ impl World {
             };
             return arguments.mutant.as_ref().map(named).transpose().map(World::Balancing);
         }
-        let is_cluster = arguments.cluster || arguments.diskless;
-        let of_cluster = if arguments.diskless { World::Diskless } else { World::Cluster };
+        let is_cluster = arguments.cluster || arguments.diskless || arguments.mixed;
+        let of_cluster = match (arguments.diskless, arguments.mixed) {
+            (true, _) => World::Diskless,
+            (_, true) => World::Mixed,
+            _ => World::Cluster,
+        };
         let Some(name) = &arguments.mutant else {
             return Ok(if is_cluster { of_cluster(None) } else { World::Node(None) });
         };
@@ -120,6 +129,7 @@ fn main() -> ExitCode {
             World::Cluster(mutant) => run_cluster(seed, mutant).map(|tally| total.add_cluster(&tally)),
             World::Balancing(mutant) => run_balancing(seed, mutant).map(|tally| total.add_balancing(&tally)),
             World::Diskless(mutant) => run_diskless(seed, mutant).map(|tally| total.add_cluster(&tally)),
+            World::Mixed(mutant) => run_mixed(seed, mutant).map(|tally| total.add_cluster(&tally)),
             World::Node(mutant) => run(seed, mutant, arguments.trace).map(|summary| total.add(&summary)),
         };
         match outcome {
@@ -137,6 +147,13 @@ fn main() -> ExitCode {
             eprintln!("{} s, seed {seed}: {total}", began.elapsed().as_secs());
         }
     }
+    if let (0, [one, other]) = total.mixed.meetings.rarest()
+        && arguments.mixed
+        && Meetings::SEEDS_MIN <= total.seeds
+    {
+        println!("broken: the features {one:?} and {other:?} never met");
+        total.failed += 1;
+    }
     println!("{total}");
     if total.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -149,6 +166,11 @@ fn run_cluster(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tal
 /// Runs a cluster with diskless topics.
 fn run_diskless(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
     explain("--diskless", seed, mutant.map(|mutant| mutant.name()), || trouble::run_diskless(seed, mutant))
+}
+
+/// Runs a cluster with mixed features.
+fn run_mixed(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
+    explain("--mixed", seed, mutant.map(|mutant| mutant.name()), || trouble::run_mixed(seed, mutant))
 }
 
 /// Runs the balancer on a cluster.
@@ -189,6 +211,7 @@ struct Totals {
     balancing: [u64; 5],
     /// Downloads, failed requests to the store, switches of a topic, swept parcels, and batches through stand-ins.
     diskless: [u64; 5],
+    mixed: MixedTally,
 }
 
 impl Totals {
@@ -208,6 +231,8 @@ impl Totals {
         self.leaders += tally.leaders;
         self.transactions += tally.transactions;
         self.ends[0] += tally.ends;
+        self.mixed.compared += tally.mixed.compared;
+        self.mixed.meetings.add(&tally.mixed.meetings);
         let one = tally.diskless;
         let counts = [one.downloads, one.failures, one.switched, one.swept, one.routed.relayed];
         self.diskless.iter_mut().zip(counts).for_each(|(total, more)| *total += more);
@@ -240,6 +265,16 @@ impl std::fmt::Display for Totals {
                 "{seeds} clusters kept all promises: {jobs} jobs, {moves} moves finished, {cancelled} cancelled, {faults} faults \
                  during moves, {rolled} brokers rolled, {acknowledged} batches acknowledged, {hours:.1} virtual hours, trace \
                  {sum:016x}, {failed} failed"
+            );
+        }
+        if let MixedTally { compared: compared @ 1.., meetings } = &self.mixed {
+            let Totals { seeds, failed, sum, .. } = self;
+            let (count, [one, other]) = meetings.rarest();
+            let hours = self.millis as f64 / 3_600_000.0;
+            return write!(
+                f,
+                "{seeds} clusters kept all promises: {compared} copies compared, {count} meetings of the rarest pair of \
+                 features ({one:?} and {other:?}), {hours:.1} virtual hours, trace {sum:016x}, {failed} failed"
             );
         }
         if 0 < self.leaders {

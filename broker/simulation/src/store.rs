@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_records::batches;
 use ottla_store::{ObjectStore, StoreError, Stored};
 use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::Runtime;
@@ -56,6 +57,8 @@ pub struct Bucket {
     pub parcel_requests: Requests,
     /// The parcels that a running process has sent and not asked to delete, each with its node.
     pub(crate) undeleted: BTreeMap<String, i32>,
+    /// The checksums of the batches that were read from parcels.
+    pub(crate) downloaded: BTreeSet<u32>,
     late: Vec<(Instant, String, Vec<u8>)>,
     /// The content of the previous parcel, for [`Damage::Swapped`].
     previous: Vec<u8>,
@@ -94,6 +97,7 @@ impl SimulatedStore {
             cut_off: BTreeSet::new(),
             parcel_requests: Requests::default(),
             undeleted: BTreeMap::new(),
+            downloaded: BTreeSet::new(),
             late: Vec::new(),
             previous: Vec::new(),
             random: Random::new(seed),
@@ -236,7 +240,11 @@ impl ObjectStore for Client {
         self.request((key, READ_MS), move |bucket, key| {
             let bytes = bucket.objects.get(&key)?;
             let within = |position: u64| position.min(bytes.len() as u64) as usize;
-            Some(bytes[within(range.start)..within(range.end)].to_vec())
+            let bytes = &bytes[within(range.start)..within(range.end)];
+            if is_parcel(&key) {
+                bucket.downloaded.extend(batches(bytes).map_while(Result::ok).map(|batch| batch.header().crc));
+            }
+            Some(bytes.to_vec())
         })
     }
 

@@ -46,14 +46,32 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Partitions of {{ $labels.namespace }}/{{ $labels.strimzi_io_cluster }} with a replica that is out of sync: {{ $value }}."}
+      # These two counters often rise before the first scrape of a restarted pod, which increase() misses. So a new series
+      # above zero counts too, unless Prometheus has only just begun to scrape the cluster.
       - alert: OttlaUncleanLeaderElection
         expr: |-
           sum by (namespace, strimzi_io_cluster) (
-            increase(kafka_controller_controllerstats_uncleanleaderelections_total[30m])
-            or increase(kafka_controller_controllerstats_uncleanleaderelectionspersec_total[30m])
+            increase(kafka_controller_controllerstats_uncleanleaderelections_total[30m]) > 0
+            or increase(kafka_controller_controllerstats_uncleanleaderelectionspersec_total[30m]) > 0
+            or kafka_controller_controllerstats_uncleanleaderelections_total > 0
+              unless last_over_time(kafka_controller_controllerstats_uncleanleaderelections_total[1h] offset 30m) > 0
+              and on (namespace, strimzi_io_cluster) last_over_time(up[1h] offset 30m)
+            or kafka_controller_controllerstats_uncleanleaderelectionspersec_total > 0
+              unless last_over_time(kafka_controller_controllerstats_uncleanleaderelectionspersec_total[1h] offset 30m) > 0
+              and on (namespace, strimzi_io_cluster) last_over_time(up[1h] offset 30m)
           ) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.namespace }}/{{ $labels.strimzi_io_cluster }} has elected a leader that may lack committed records."}
+      - alert: OttlaCommittedRecordsDiscarded
+        expr: |-
+          max by (namespace, strimzi_io_cluster, pod) (
+            increase(ottla_log_discarded_committed_offsets_total[30m]) > 0
+            or ottla_log_discarded_committed_offsets_total > 0
+              unless last_over_time(ottla_log_discarded_committed_offsets_total[1h] offset 30m) > 0
+              and on (namespace, strimzi_io_cluster) last_over_time(up[1h] offset 30m)
+          )
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} has discarded committed records."}
       - alert: OttlaDiskFailed
         expr: max by (namespace, strimzi_io_cluster, pod) (kafka_log_logmanager_offlinelogdirectorycount) > 0
         for: 1m

@@ -1,5 +1,6 @@
 //! A bucket or container in a cloud.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,15 +8,20 @@ use std::time::Duration;
 use anyhow::Result;
 use futures::{StreamExt, TryStreamExt};
 use hyper::body::Bytes;
+use object_store::list::{PaginatedListOptions, PaginatedListStore};
 use object_store::path::Path;
 use object_store::{Error, ObjectStoreExt};
-use ottla_store::{ObjectStore, Stored};
+use ottla_store::{ObjectStore, StoreError, Stored};
 
 type Client = Arc<dyn object_store::ObjectStore>;
 
+/// Ends the listing of a store that always names a further page. It allows for ten million names.
+const PAGES_MAX: usize = 10_000;
+
 pub(crate) struct Bucket {
-    pub(crate) client: Client,
-    pub(crate) timeout: Duration,
+    client: Client,
+    pages: Arc<dyn PaginatedListStore>,
+    timeout: Duration,
 }
 
 /// Leaves out the client's credentials.
@@ -26,6 +32,11 @@ impl std::fmt::Debug for Bucket {
 }
 
 impl Bucket {
+    pub(crate) fn new(client: impl object_store::ObjectStore + PaginatedListStore, timeout: Duration) -> Bucket {
+        let client = Arc::new(client);
+        Bucket { pages: client.clone(), client, timeout }
+    }
+
     fn request<T, R>(&self, verb: &str, key: &str, request: impl FnOnce(Client, Path) -> R) -> Stored<T>
     where
         R: Future<Output = Result<T>> + Send + 'static,
@@ -74,11 +85,7 @@ impl ObjectStore for Bucket {
     }
 
     fn list(&self, folder: &str) -> Stored<Vec<String>> {
-        self.request("list", folder, |client, path| async move {
-            let listed = client.list_with_delimiter(Some(&path)).await?;
-            let paths = listed.objects.iter().map(|object| &object.location).chain(&listed.common_prefixes);
-            Ok(paths.filter_map(Path::filename).map(str::to_owned).collect())
-        })
+        Box::pin(list(Arc::clone(&self.pages), folder.to_owned(), self.timeout))
     }
 
     fn delete(&self, key: &str) -> Stored<()> {
@@ -93,5 +100,66 @@ impl ObjectStore for Bucket {
             }
             Ok(())
         })
+    }
+}
+
+/// Lists a folder. The timeout applies to each page, so that no folder is too large for it.
+async fn list(
+    pages: Arc<dyn PaginatedListStore>,
+    folder: String,
+    timeout: Duration,
+) -> Result<Vec<String>, StoreError> {
+    let path = Path::from(folder.as_str());
+    let mut names = BTreeSet::new();
+    let mut page_token = None;
+    for _ in 0..PAGES_MAX {
+        let pages = Arc::clone(&pages);
+        let prefix = (path != Path::default()).then(|| format!("{path}/"));
+        let options = PaginatedListOptions { delimiter: Some("/".into()), page_token, ..Default::default() };
+        let request = async move { Ok(pages.list_paginated(prefix.as_deref(), options).await?) };
+        let page = crate::bounded(timeout, format!("list {folder}"), request).await?;
+        let paths = page.result.objects.iter().map(|object| &object.location).chain(&page.result.common_prefixes);
+        names.extend(paths.filter_map(Path::filename).map(str::to_owned));
+        // Azure ends a listing with an empty token.
+        page_token = page.page_token.filter(|token| !token.is_empty());
+        if page_token.is_none() {
+            return Ok(names.into_iter().collect());
+        }
+    }
+    Err(StoreError(format!("list {folder}: the listing has more than {PAGES_MAX} pages")))
+}
+
+#[cfg(test)]
+mod tests {
+    use object_store::ListResult;
+    use object_store::list::PaginatedListResult;
+
+    use super::*;
+
+    /// Three pages, each of which takes two seconds.
+    struct Slow;
+
+    #[async_trait::async_trait]
+    impl PaginatedListStore for Slow {
+        async fn list_paginated(
+            &self,
+            prefix: Option<&str>,
+            options: PaginatedListOptions,
+        ) -> object_store::Result<PaginatedListResult> {
+            assert_eq!(prefix, Some("a/"));
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            let name = options.page_token.unwrap_or_default() + "x";
+            let common_prefixes = vec![format!("a/{name}").into()];
+            let result =
+                ListResult { common_prefixes, objects: Vec::new(), extensions: hyper::http::Extensions::new() };
+            Ok(PaginatedListResult { result, page_token: Some(name.replace("xxx", "")) })
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_timeout_of_a_listing_applies_to_each_page() {
+        let within = |seconds| list(Arc::new(Slow), "a".to_owned(), Duration::from_secs(seconds));
+        assert_eq!(within(3).await.unwrap(), ["x", "xx", "xxx"]);
+        assert_eq!(within(1).await.unwrap_err().0, "list a: no response within 1s");
     }
 }

@@ -29,13 +29,12 @@ use crate::redact::redact;
 /// If the settings are incomplete, or credentials cannot be read.
 pub fn open(config: &StoreConfig) -> Result<Arc<dyn ObjectStore>> {
     let timeout = config.timeout;
-    let client: Arc<dyn object_store::ObjectStore> = match config.backend {
-        Backend::S3 => Arc::new(backends::s3(config)?.build()?),
-        Backend::Gcs => Arc::new(backends::gcs(config)?.build()?),
-        Backend::Azure => Arc::new(backends::azure(config)?.build()?),
-        Backend::Directory => return Ok(Arc::new(Directory::new(config))),
-    };
-    Ok(Arc::new(Bucket { client, timeout }))
+    Ok(match config.backend {
+        Backend::S3 => Arc::new(Bucket::new(backends::s3(config)?.build()?, timeout)),
+        Backend::Gcs => Arc::new(Bucket::new(backends::gcs(config)?.build()?, timeout)),
+        Backend::Azure => Arc::new(Bucket::new(backends::azure(config)?.build()?, timeout)),
+        Backend::Directory => Arc::new(Directory::new(config)),
+    })
 }
 
 /// Bounds the time of a request, and describes its failure.

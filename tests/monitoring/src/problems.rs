@@ -62,6 +62,7 @@ pub(crate) fn unclean_election(testbed: &mut Testbed) {
     testbed.await_success("ottla configs alter --topic risky --add-config unclean.leader.election.enable=true");
     testbed.await_alert("OttlaUncleanLeaderElection");
     testbed.pods.start(BROKERS[1]);
+    assert_eq!(testbed.await_alert("OttlaCommittedRecordsDiscarded")["pod"], BROKERS[1]);
     testbed.await_success("ottla topics delete risky --if-exists");
 }
 

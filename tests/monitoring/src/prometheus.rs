@@ -105,7 +105,7 @@ fn program(name: &str) -> PathBuf {
 }
 
 fn shorten(mut alert: Value) -> Value {
-    let mut expression = text(&alert["expr"]).to_owned();
+    let mut expression = text(&alert["expr"]).replace("offset 30m", &format!("offset {RANGE}"));
     for range in chart::between(text(&alert["expr"]), "[", ']') {
         expression = expression.replace(&format!("[{range}]"), &format!("[{RANGE}]"));
     }

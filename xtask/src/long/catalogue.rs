@@ -16,13 +16,14 @@ pub(super) struct Entry {
 pub(super) const FULL_TESTS: &str = "test --full";
 
 /// The runs that guard stored data and the promises to users. A release needs a fresh pass of each.
-pub(super) const RELEASE_SET: [&str; 9] = [
+pub(super) const RELEASE_SET: [&str; 10] = [
     FULL_TESTS,
     "log-crashes",
     "quorum",
     "simulation",
     "simulation --clusters",
     "simulation --diskless",
+    "simulation --mixed",
     "cluster",
     "fuzz",
     "upgrade",
@@ -75,6 +76,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("simulation --balancing", 35, "clusters kept all promises", SIMULATOR),
     entry("simulation --clusters", 35, "clusters kept all promises", SIMULATOR),
     entry("simulation --diskless", 35, "clusters kept all promises", SIMULATOR),
+    entry("simulation --mixed", 90, "clusters kept all promises", SIMULATOR),
     entry("stores", 15, "passed", BROKERS),
     entry("strimzi", 60, "records arrived once", ALL),
     entry("strimzi --older", 60, "records arrived once", ALL),

@@ -6,21 +6,25 @@ use std::time::Instant;
 
 use anyhow::Result;
 
-use super::{Finding, cargo, listen, log_file, now, programs};
+use super::{Finding, cargo, count, listen, log_file, now, programs};
 use crate::{place, program, progress};
 
 /// The length of a full simulation.
-pub(super) const MINUTES: u64 = 30;
+const MINUTES: u64 = 30;
+
+/// The number of clusters in a full run of `simulation --mixed`.
+const MIXED_CLUSTERS: u64 = 10_000;
 
 /// The number of scripts in a full run of `log-crashes`.
 pub(super) const LOG_SCRIPTS: u64 = 300;
 
 pub(super) fn simulation(
-    minutes: u64,
+    minutes: Option<u64>,
     seeds: Option<u64>,
     from: Option<u64>,
     (name, option): (&'static str, Option<&str>),
 ) -> Result<Finding> {
+    let minutes = minutes.unwrap_or(MINUTES);
     let step = progress::step("build the simulation");
     let mut build = cargo(&["build", "--quiet", "--profile", "simulation", "--package", "ottla-simulation"]);
     program::run(&mut build)?;
@@ -54,6 +58,12 @@ pub(super) fn simulation(
         (Err(error), true) => Some(format!("{error:#}")),
     };
     Ok(Finding::new(name, format!("from {from}"), last, failure).shortened_if(minutes < MINUTES))
+}
+
+pub(super) fn mixed(minutes: Option<u64>, seeds: Option<u64>, from: Option<u64>) -> Result<Finding> {
+    let seeds = seeds.or(minutes.is_none().then_some(MIXED_CLUSTERS));
+    let finding = simulation(minutes, seeds, from, ("simulation --mixed", Some("--mixed")))?;
+    Ok(Finding { is_shortened: (count(&finding.figures, "clusters kept") as u64) < MIXED_CLUSTERS, ..finding })
 }
 
 pub(super) fn log_crashes(seeds: u64, from: u64) -> Result<Finding> {

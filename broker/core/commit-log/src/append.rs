@@ -96,6 +96,7 @@ impl Log {
         now: Now,
     ) -> Result<Appended, AppendError> {
         self.check_writable()?;
+        self.abandon_copy()?;
         let mut header = batch.header;
         header.base_offset = self.log_end;
         header.partition_leader_epoch = epoch;
@@ -126,7 +127,8 @@ impl Log {
     pub fn start_for(&self, bytes: &[u8]) -> Option<Offset> {
         let first = stored_batches(bytes).next()?.ok()?;
         let (base, next) = (first.header().base_offset, first.header().next_offset());
-        (self.log_start == self.log_end && base < self.log_end && self.log_end < next).then_some(base)
+        (self.log_start == self.log_end && (Offset::ZERO..self.log_end).contains(&base) && self.log_end < next)
+            .then_some(base)
     }
 
     /// Appends whole batches from the leader, keeping their offsets and epochs. Ignores a partial batch at the end,
@@ -147,7 +149,7 @@ impl Log {
             };
             batch.check_crc()?;
             let header = batch.header();
-            if header.base_offset < expected || header.last_offset_delta < 0 {
+            if header.base_offset < expected || header.last_offset_delta < 0 || header.next_offset().0 == i64::MAX {
                 return Err(AppendError::UnexpectedOffset { base_offset: header.base_offset, expected });
             }
             expected = header.next_offset();
@@ -205,6 +207,7 @@ impl Log {
             self.producers.replay(header, *marker);
             self.producers.on_arrived(header.producer_id, now.wall);
         }
+        self.check();
         Ok(rolled)
     }
 

@@ -3,7 +3,7 @@
 //! A pass has two phases. It first reads the dirty part of the log and finds the last record of each key
 //! (`offset_map`). It then filters all segments up to that point (`filter`), oldest first, merges each group of small
 //! segments into a new one (`output`), and swaps that in (`swap`). [`backlog`] decides whether a pass is due and how
-//! far it may go.
+//! far it may go. `removals` and `copying` keep replicas from missing a tombstone or a marker.
 //!
 //! The caller alternates between [`Log::advance_compaction`], which is quick and needs the log's lock, and
 //! [`Compaction::work`], which reads and writes a few megabytes without the lock. Files are opened, created and renamed
@@ -11,10 +11,12 @@
 //! with [`CompactionError::Interrupted`]. A log has at most one pass at a time.
 
 pub mod backlog;
+mod copying;
 mod filter;
 mod group;
 mod offset_map;
 mod output;
+mod removals;
 mod source;
 mod swap;
 
@@ -24,10 +26,13 @@ use std::sync::Arc;
 use ottla_vocabulary::{Offset, Timestamp, TopicPartition};
 
 pub use self::backlog::CompactionBacklog;
+pub use self::copying::Replication;
 use self::filter::{Filter, LastBatches};
 use self::group::Group;
 use self::offset_map::OffsetMap;
 use self::output::Output;
+pub(crate) use self::removals::Compacted;
+pub use self::removals::Removals;
 use self::source::{Source, Unpacker};
 use crate::files::{FileError, Files};
 use crate::flush::{FlushOutcome, FlushWork};
@@ -69,7 +74,8 @@ pub struct CompactionProgress {
 /// Why a pass ended early. Segments that it has already swapped in remain in place.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CompactionError {
-    /// The log was truncated, moved, shortened by retention or reconfigured. Another pass may begin at once.
+    /// The log was truncated, moved, shortened by retention or reconfigured, or a new reader needs a tombstone. Another
+    /// pass may begin at once.
     #[error("the log changed during compaction")]
     Interrupted,
     /// An I/O error occurred.
@@ -104,6 +110,8 @@ pub struct Compaction {
     is_mapping: bool,
     /// Where the next segment or group begins.
     next: Offset,
+    /// See [`Compaction::keep_from`].
+    kept_from: Option<Offset>,
     source: Option<Source>,
     group: Option<Group>,
     swapped: Option<Swapped>,
@@ -146,6 +154,7 @@ impl RecoveryPoints {
             filter: Filter::new(map, unpacker, backlog.first_dirty..backlog.end, wall, settings.delete_retention_ms),
             is_mapping: true,
             next: backlog.first_dirty,
+            kept_from: None,
             source: None,
             group: None,
             swapped: None,
@@ -159,6 +168,11 @@ impl Compaction {
     /// Returns the progress of the pass.
     pub fn progress(&self) -> CompactionProgress {
         CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
+    }
+
+    /// Keeps the tombstones and markers that a reader at this offset still needs, from the next step on.
+    pub fn keep_from(&mut self, offset: Option<Offset>) {
+        self.kept_from = offset;
     }
 
     /// Checks that the next [`Compaction::work`] fits into the free space of the volume and leaves a reserve for producers.
@@ -222,11 +236,20 @@ impl Log {
         if let Some(outcome) = pass.flushed.take() {
             self.finish_flush(outcome)?;
         }
+        // A copy that has not passed the earlier removals depends on their stamp, and this log may be such a copy.
+        let slowest = pass.kept_from.unwrap_or(self.log_end).min(self.log_end);
+        pass.filter.removable_end = if slowest < self.compacted.removals.end { Offset::ZERO } else { slowest };
         if pass.is_mapping && self.advance_mapping(pass)? {
             return Ok(true);
         }
         if let Some(Group { is_sealed: true, output: Some(output), offsets, .. }) = &pass.group {
+            let removed = pass.filter.removed.take();
+            if removed.is_some_and(|removed| pass.filter.removable_end < removed.end) {
+                return Err(CompactionError::Interrupted);
+            }
+            self.record_pass(pass.filter.mapped_end(), removed)?;
             let obsolete = self.swap_in(output, offsets.clone())?;
+            self.check();
             (pass.group, pass.swapped) = (None, Some(Swapped { flush: self.begin_flush_of_rolled(), obsolete }));
             return Ok(true);
         }
@@ -234,7 +257,9 @@ impl Log {
             pass.group = self.next_group(pass.next, pass.filter.mapped_end());
         }
         let Some(group) = &mut pass.group else {
+            self.record_pass(pass.filter.mapped_end(), None)?;
             self.cleaned = self.cleaned.max(pass.filter.mapped_end());
+            self.check();
             return Ok(false);
         };
         pass.next = group.offsets.end;

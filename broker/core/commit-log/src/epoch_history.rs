@@ -25,7 +25,7 @@ pub struct EpochStart {
 /// The epochs of a partition. Both epoch and start offset increase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EpochHistory {
-    entries: Vec<EpochStart>,
+    pub(crate) entries: Vec<EpochStart>,
 }
 
 impl EpochHistory {

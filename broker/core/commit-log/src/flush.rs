@@ -163,6 +163,7 @@ impl Log {
         }
         self.recovery_point = self.recovery_point.max(outcome.up_to.min(self.log_end));
         self.trusted = self.trusted.max(self.recovery_point);
+        self.check();
         match outcome.resume_point.map(|point| self.store_resume_point(&point)) {
             Some(Err(error)) if !error.may_be_transient() => Err(self.noted(error)),
             _ => Ok(()),

@@ -18,13 +18,18 @@ use crate::producer_snapshot;
 /// The folder that Kafka creates in its first log directory whenever it starts with tiered storage.
 const INDEX_CACHE: &str = "remote-log-index-cache";
 
+/// The topic in which Kafka lists its remote segments.
+const REMOTE_METADATA: &str = "__remote_log_metadata";
+
 /// The traces of Kafka's tiered storage in a log directory.
 #[derive(Debug, Default)]
 pub struct Inheritance {
-    /// The partitions that start before their first segment.
+    /// The partitions that start before their first segment. Removing old segments by hand has that effect too.
     pub partitions: Vec<Inherited>,
     /// True after a clean stop. After a power failure, outdated files can make any partition look tiered.
-    pub is_certain: bool,
+    pub is_clean: bool,
+    /// Whether a replica of Kafka's list of remote segments is here.
+    pub has_remote_metadata: bool,
     /// Kafka's cache of remote indexes, if it is here.
     pub index_cache: Option<PathBuf>,
 }
@@ -53,7 +58,9 @@ impl LogDirectory {
         }
         let has_cache = self.others().iter().any(|(name, _)| name == INDEX_CACHE);
         let index_cache = has_cache.then(|| self.path().join(INDEX_CACHE));
-        Ok(Inheritance { partitions, is_certain: self.clean_stop.is_some(), index_cache })
+        let has_remote_metadata =
+            self.partitions().iter().any(|found| found.partition.topic.as_str() == REMOTE_METADATA);
+        Ok(Inheritance { partitions, is_clean: self.clean_stop.is_some(), has_remote_metadata, index_cache })
     }
 }
 
@@ -87,5 +94,5 @@ fn find_part(files: &dyn Files, folder: &Path, start: Offset) -> Result<Option<O
     epochs.truncate_from_start(start);
     epochs.truncate_from_end(end);
     let snapshot = read_whole(files, &segment_path(folder, end, PRODUCER_SNAPSHOT), producer_snapshot::BYTES_MAX)?;
-    Ok(epochs.latest().map(|_| Offloaded { epochs, end, producers: snapshot.unwrap_or_default() }))
+    Ok(epochs.latest().map(|_| Offloaded::new(epochs, end, snapshot.unwrap_or_default())))
 }

@@ -34,6 +34,10 @@ pub const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 /// The partition's topic id.
 pub const PARTITION_METADATA: &str = "partition.metadata";
 
+/// The partition's [removed tombstones and markers](crate::compaction::Removals). Specific to Ottla. It ends in
+/// [`DELETED`] for the same reason as [`RESUME_POINT`].
+pub const REMOVALS: &str = "ottla-tombstones.deleted";
+
 /// Marks a failed sync: the partition's cached pages may not be on disk. Specific to Ottla; Kafka ignores it.
 pub const SYNC_FAILED: &str = "ottla-sync-failed";
 
@@ -99,7 +103,7 @@ pub enum PartitionFile {
 impl PartitionFile {
     /// Classifies a file by its name.
     pub fn of(name: &str) -> PartitionFile {
-        if name.ends_with(CHECKPOINT_DELETED) {
+        if name.ends_with(CHECKPOINT_DELETED) || name == REMOVALS {
             return PartitionFile::Other;
         }
         if (name.ends_with(DELETED) && !name.ends_with(RESUME_POINT)) || name.ends_with(CLEANED) {

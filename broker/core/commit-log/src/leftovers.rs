@@ -6,7 +6,7 @@ use std::path::Path;
 use ottla_vocabulary::Offset;
 
 use crate::files::{FileError, Files};
-use crate::layout::{CLEANED, LOG, PartitionFile, SWAP};
+use crate::layout::{CLEANED, LOG, PartitionFile, REMOVALS, SWAP};
 use crate::walk::{SCAN_BYTES, Walk};
 
 /// The contents of a partition's folder after the cleanup.
@@ -19,6 +19,7 @@ pub(crate) struct Contents {
     /// Offsets of the resume points, in ascending order.
     pub(crate) resume_points: Vec<Offset>,
     pub(crate) has_offloaded: bool,
+    pub(crate) has_removals: bool,
 }
 
 /// Cleans up a folder and returns its contents.
@@ -45,6 +46,7 @@ pub(crate) fn tidy(files: &dyn Files, folder: &Path) -> Result<Contents, FileErr
                 indexes.push((base, name));
             }
             PartitionFile::Other if name == crate::offload::FILE => contents.has_offloaded = true,
+            PartitionFile::Other if name == REMOVALS => contents.has_removals = true,
             PartitionFile::Leftover | PartitionFile::Swap | PartitionFile::Other => {}
         }
     }

@@ -9,12 +9,15 @@
 //!                                recovery point ≤ log end          what survives a loss of power
 //! ```
 
+mod check;
+
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_vocabulary::{Instant, LeaderEpoch, Offset, Timestamp};
 
+use crate::compaction::Compacted;
 use crate::epoch_history::EpochHistory;
 use crate::failure::Failure;
 use crate::files::{Durability, FileError, FileFault, FileOperation, Files};
@@ -80,6 +83,10 @@ pub struct Log {
     pub(crate) failure: Arc<Failure>,
     /// The offset up to which the log is compacted.
     pub(crate) cleaned: Offset,
+    /// What compaction has removed, here or on a leader.
+    pub(crate) compacted: Compacted,
+    /// Whether a follower has not reached its leader's high watermark since its log was empty.
+    pub(crate) is_first_copy: bool,
     /// Replaced on every truncation and interruption. A compaction pass continues only while it shares this with the
     /// log.
     pub(crate) lineage: Arc<()>,
@@ -131,7 +138,7 @@ impl Log {
 
     /// Returns the offset before which all transactions have ended, and `read_committed` consumers may read.
     pub fn last_stable_offset(&self) -> Offset {
-        let unstable = self.producers.first_unstable().map(|unstable| unstable.max(self.log_start));
+        let unstable = self.producers.first_unstable().map(|unstable| unstable.max(self.partition_start()));
         unstable.unwrap_or(self.high_watermark).min(self.high_watermark)
     }
 
@@ -186,6 +193,7 @@ impl Log {
         if high_watermark > self.high_watermark {
             self.high_watermark = high_watermark;
             self.producers.on_high_watermark(high_watermark);
+            self.check();
         }
     }
 

@@ -1,5 +1,8 @@
 //! The `.snapshot` files: the producer state of a partition at an offset, so that recovery does not have to read the
-//! whole log. The format is Kafka's version 1: version, CRC-32C of the rest, count, and 46 bytes per producer.
+//! whole log. The format is Kafka's version 1: version, CRC-32C of the rest, count, and 46 bytes per entry.
+//!
+//! An entry has one batch, and a producer may resend five. So a producer gets an entry for each, the oldest first.
+//! Kafka and older releases write only the last one, and when they load a snapshot, it replaces the earlier ones.
 //!
 //! A snapshot is named after the offset up to which it covers the log. One is taken at the base offset of each segment,
 //! and one at the log end on a clean shutdown.
@@ -7,7 +10,7 @@
 use ottla_records::crc::crc32c;
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
-use crate::producer_state::{ProducerEntry, ProducerState, RememberedBatch};
+use crate::producer_state::{BATCHES_REMEMBERED, ProducerEntry, ProducerState, RememberedBatch};
 
 const VERSION: i16 = 1;
 const CRC_AT: usize = 2;
@@ -15,7 +18,7 @@ const COUNT_AT: usize = 6;
 const ENTRIES_AT: usize = 10;
 const ENTRY_BYTES: usize = 46;
 
-/// Enough for five million producers. The allocation follows the file's real length, not the count that it claims.
+/// Enough for five million entries. The allocation follows the file's real length, not the count that it claims.
 pub(crate) const BYTES_MAX: u64 = 230 << 20;
 
 /// Why a snapshot cannot be used. The log then falls back to an older one and replays more batches.
@@ -44,21 +47,20 @@ pub enum SnapshotError {
 
 /// Serializes a snapshot.
 pub fn render(state: &ProducerState) -> Vec<u8> {
-    let producers = state.producers();
-    let mut bytes = Vec::with_capacity(ENTRIES_AT + producers.len() * ENTRY_BYTES);
+    let batch_count: usize = state.producers().map(|(_, entry)| entry.batches.len().max(1)).sum();
+    // A larger file would keep the log from opening.
+    let has_room = (ENTRIES_AT + batch_count * ENTRY_BYTES) as u64 <= BYTES_MAX;
+    let count = if has_room { batch_count } else { state.producers().len() };
+    let mut bytes = Vec::with_capacity(ENTRIES_AT + count * ENTRY_BYTES);
     bytes.extend(VERSION.to_be_bytes());
     bytes.extend(0u32.to_be_bytes());
-    bytes.extend((producers.len() as u32).to_be_bytes());
-    for (producer, entry) in producers {
-        let last = entry.last_batch();
-        bytes.extend(producer.0.to_be_bytes());
-        bytes.extend(entry.epoch.0.to_be_bytes());
-        bytes.extend(entry.last_sequence().0.to_be_bytes());
-        bytes.extend(last.map_or(Offset::NONE, |batch| batch.last_offset).0.to_be_bytes());
-        bytes.extend(last.map_or(0, |batch| batch.offset_delta).to_be_bytes());
-        bytes.extend(entry.last_timestamp.0.to_be_bytes());
-        bytes.extend(entry.coordinator_epoch.to_be_bytes());
-        bytes.extend(entry.transaction_start.unwrap_or(Offset::NONE).0.to_be_bytes());
+    bytes.extend((count as u32).to_be_bytes());
+    for (producer, entry) in state.producers() {
+        for batch in entry.earlier_batches().iter().filter(|_| has_room) {
+            // Kafka skips expired entries, and must not be left with an earlier one alone.
+            render_entry(&mut bytes, producer, entry, Some(batch), batch.timestamp.min(entry.last_timestamp));
+        }
+        render_entry(&mut bytes, producer, entry, entry.last_batch(), entry.last_timestamp);
     }
     let crc = crc32c(&bytes[COUNT_AT..]);
     bytes[CRC_AT..COUNT_AT].copy_from_slice(&crc.to_be_bytes());
@@ -88,7 +90,34 @@ pub fn parse(end: Offset, bytes: &[u8]) -> Result<ProducerState, SnapshotError> 
     if usize::try_from(count) != Ok(entries.len()) || !rest.is_empty() {
         return Err(SnapshotError::Length { count, bytes: bytes.len() });
     }
-    Ok(ProducerState::from_entries(end, entries.iter().map(entry)))
+    let producers = entries.chunk_by(|one, next| i64_at(one, 0) == i64_at(next, 0));
+    Ok(ProducerState::from_entries(end, producers.filter_map(merge)))
+}
+
+fn render_entry(
+    bytes: &mut Vec<u8>,
+    producer: ProducerId,
+    entry: &ProducerEntry,
+    batch: Option<&RememberedBatch>,
+    timestamp: Timestamp,
+) {
+    bytes.extend(producer.0.to_be_bytes());
+    bytes.extend(entry.epoch.0.to_be_bytes());
+    bytes.extend(batch.map_or(Sequence::NONE, |batch| batch.last_sequence).0.to_be_bytes());
+    bytes.extend(batch.map_or(Offset::NONE, |batch| batch.last_offset).0.to_be_bytes());
+    bytes.extend(batch.map_or(0, |batch| batch.offset_delta).to_be_bytes());
+    bytes.extend(timestamp.0.to_be_bytes());
+    bytes.extend(entry.coordinator_epoch.to_be_bytes());
+    bytes.extend(entry.transaction_start.unwrap_or(Offset::NONE).0.to_be_bytes());
+}
+
+/// Combines the entries of one producer.
+fn merge(entries: &[[u8; ENTRY_BYTES]]) -> Option<(ProducerId, ProducerEntry)> {
+    let (last, earlier) = entries.rchunks(BATCHES_REMEMBERED).next()?.split_last()?;
+    let (producer, mut merged) = entry(last);
+    merged.batches.reserve_exact(earlier.len());
+    merged.batches.splice(..0, earlier.iter().flat_map(|bytes| entry(bytes).1.batches));
+    Some((producer, merged))
 }
 
 fn entry(bytes: &[u8; ENTRY_BYTES]) -> (ProducerId, ProducerEntry) {
@@ -130,6 +159,24 @@ fn array_at<const N: usize>(bytes: &[u8; ENTRY_BYTES], at: usize) -> [u8; N] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn earlier_batches_precede_the_entry_that_kafka_writes_and_never_outlive_it() {
+        let snapshot = |times: &[i64]| {
+            let batches = (5 - times.len() as i32..).zip(times).map(|(number, time)| RememberedBatch {
+                last_sequence: Sequence(number),
+                last_offset: Offset(number.into()),
+                offset_delta: 0,
+                timestamp: Timestamp(*time),
+            });
+            let mut entry = ProducerEntry::from_snapshot(ProducerEpoch(2), 5, Timestamp(7), None, None);
+            entry.batches = batches.collect();
+            ProducerState::from_entries(Offset(5), [(ProducerId(3), entry)])
+        };
+        let bytes = render(&snapshot(&[1, 9, 3, 8, 7]));
+        assert!(bytes.ends_with(&render(&snapshot(&[7]))[ENTRIES_AT..]));
+        assert_eq!(parse(Offset(5), &bytes), Ok(snapshot(&[1, 7, 3, 7, 7])));
+    }
 
     #[test]
     fn a_snapshot_round_trips_and_corruption_is_detected() {

@@ -162,7 +162,7 @@ impl ProducerEntry {
         }
     }
 
-    /// Creates the state from a snapshot entry, which has only the last batch.
+    /// Creates the state from a snapshot entry, which has at most one batch.
     pub(crate) fn from_snapshot(
         epoch: ProducerEpoch,
         coordinator_epoch: i32,
@@ -177,6 +177,11 @@ impl ProducerEntry {
     /// Returns the last batch in the current epoch.
     pub fn last_batch(&self) -> Option<&RememberedBatch> {
         self.batches.last()
+    }
+
+    /// Returns the batches before the last one that the producer may still resend, the oldest first.
+    pub(crate) fn earlier_batches(&self) -> &[RememberedBatch] {
+        self.batches.split_last().map_or(&[], |(_, earlier)| earlier)
     }
 
     /// Returns the sequence of the last record in the current epoch.
@@ -223,6 +228,18 @@ impl ProducerState {
             state.producers.insert(producer, entry);
         }
         state
+    }
+
+    /// Returns the state for a copy of the log that starts at an offset: the remembered batches that it cannot replay.
+    #[must_use]
+    pub fn before(&self, start: Offset) -> ProducerState {
+        let entries = self.producers().filter_map(|(producer, entry)| {
+            let mut entry = entry.clone();
+            entry.batches.retain(|batch| batch.last_offset < start);
+            entry.transaction_start = entry.transaction_start.filter(|first| *first < start);
+            (!entry.batches.is_empty()).then_some((producer, entry))
+        });
+        ProducerState::from_entries(start, entries)
     }
 
     /// Returns the offset after the last replayed batch.
@@ -328,7 +345,7 @@ impl ProducerState {
         let start = entry.transaction_start.take()?;
         let last_offset = header.base_offset;
         self.open.remove(&start);
-        let last_stable_offset = self.open.keys().next().copied().unwrap_or(last_offset.next());
+        let last_stable_offset = self.open.keys().next().copied().unwrap_or(header.next_offset());
         self.unreplicated.insert(start, last_offset);
         let producer = header.producer_id;
         marker.aborts.then_some(AbortedTransaction { producer, first_offset: start, last_offset, last_stable_offset })

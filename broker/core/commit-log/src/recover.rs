@@ -15,6 +15,7 @@ use std::sync::Arc;
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset};
 
+use crate::compaction::Compacted;
 use crate::epoch_history::EpochHistory;
 use crate::files::{FileError, FileFault, FileOperation, Files};
 use crate::layout::{LEADER_EPOCHS, LOG, PARTITION_METADATA, SYNC_FAILED, segment_path};
@@ -101,6 +102,8 @@ impl Log {
             reached: [Reached::NOWHERE; 4],
             failure: Arc::default(),
             cleaned: Offset::ZERO,
+            compacted: Compacted::default(),
+            is_first_copy: false,
             lineage: Arc::default(),
             unfinished_output: None,
             unreadable: None,
@@ -116,10 +119,7 @@ impl Log {
             log.forget_cached(0)?;
         }
         let recovery = log.load(checkpointed, now)?;
-        log.sealed_bytes = log.count_sealed();
-        // A checkpoint beyond the log end refers to lost records, so the whole log counts as dirty.
-        log.cleaned = if checkpointed.cleaned <= log.log_end { checkpointed.cleaned } else { Offset::ZERO };
-        log.trusted = log.trusted.max(log.recovery_point);
+        log.load_compacted(contents.has_removals, checkpointed.cleaned, now.wall)?;
         if had_failed {
             log.files.remove(&sync_failed)?;
         }
@@ -182,6 +182,11 @@ impl Log {
         } else {
             self.reload_producers(now)?;
         }
+        self.sealed_bytes = self.count_sealed();
+        // A checkpoint beyond the log end refers to lost records, so the whole log counts as dirty.
+        self.cleaned = if checkpointed.cleaned <= self.log_end { checkpointed.cleaned } else { Offset::ZERO };
+        self.trusted = self.trusted.max(self.recovery_point);
+        self.check();
         Ok(recovery)
     }
 

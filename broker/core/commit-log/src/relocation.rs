@@ -63,7 +63,7 @@ impl LogCopy {
     pub fn append(&mut self, batches: &[u8], now: Now) -> Result<(), AppendError> {
         let copy = &mut self.log;
         if let Some(start) = copy.start_for(batches) {
-            copy.reset_to_unchecked(start, now)?;
+            copy.reset_to_producers(copy.producers.before(start), now)?;
         }
         copy.append_replicated(batches, now)?;
         // A log keeps each transaction in memory until its high watermark passes the marker. Nobody reads the copy, and it gets
@@ -87,10 +87,11 @@ impl LogCopy {
         // The batches of a compacted log do not show where each epoch started.
         copy.epochs = log.epochs.clone();
         copy.write_epochs()?;
+        // Nor do they show the producers of deleted or offloaded batches.
+        copy.producers = log.producers.clone();
+        copy.store_compacted(log.compacted)?;
         if let Some(offloaded) = &log.offloaded {
             offloaded.write(&*files, &growing)?;
-            // Nor do the local batches show the producers of the offloaded ones.
-            copy.producers = log.producers.clone();
         }
         // The copy may have records that compaction has removed from the log since.
         let (recovery_point, cleaned) = (copy.close(now)?, Offset::ZERO);

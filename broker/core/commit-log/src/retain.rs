@@ -210,11 +210,9 @@ impl Log {
         self.high_watermark = self.high_watermark.max(offset);
         self.producers.on_high_watermark(offset);
         self.producers.skip_to(offset);
-        if self.epochs.truncate_from_start(offset) {
-            self.write_epochs().map_err(|error| self.noted(error))
-        } else {
-            Ok(())
-        }
+        let has_changed = self.epochs.truncate_from_start(offset);
+        self.check();
+        if has_changed { self.write_epochs().map_err(|error| self.noted(error)) } else { Ok(()) }
     }
 
     /// Renames the oldest segments for removal. Their transaction indexes are renamed only after the removal of the
@@ -229,6 +227,7 @@ impl Log {
             }
             self.retire_first_segment(now)?;
         }
+        self.check();
         if !transaction_indexes.is_empty() {
             self.files.sync_folder(&self.folder)?;
         }

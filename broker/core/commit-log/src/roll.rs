@@ -88,6 +88,7 @@ impl Log {
         self.sealed_bytes += u64::from(self.active().1.size());
         self.segments.push(segment);
         self.note_folder_unsynced();
+        self.check();
         Ok(())
     }
 

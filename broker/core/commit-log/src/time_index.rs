@@ -69,11 +69,11 @@ impl TimeIndex {
         if !advances {
             return;
         }
-        let relative = entry.offset.0 - self.base.0;
-        debug_assert!((0..=i64::from(i32::MAX)).contains(&relative), "{relative} does not fit the index");
+        // No checksum covers the base offset of a batch, so a damaged one can be anything.
+        let Ok(relative @ 0..) = i32::try_from(entry.offset.0.saturating_sub(self.base.0)) else { return };
         let mut bytes = [0; ENTRY_BYTES];
         bytes[..8].copy_from_slice(&entry.timestamp.0.to_be_bytes());
-        bytes[8..].copy_from_slice(&(relative as u32).to_be_bytes());
+        bytes[8..].copy_from_slice(&relative.to_be_bytes());
         self.entries.push(bytes);
         self.last = Some(entry);
     }

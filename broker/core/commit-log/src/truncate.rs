@@ -6,11 +6,13 @@
 //! written records without checking them. The checkpoint must therefore be lowered first
 //! ([`crate::LogDirectory::lower_recovery_points`]); until then, the log refuses to truncate.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset};
 
-use crate::files::FileError;
+use crate::files::{FileError, FileFault, FileOperation};
+use crate::layout::RECOVERY_POINTS;
 use crate::log::Log;
 use crate::producer_state::ProducerState;
 use crate::recover;
@@ -38,7 +40,10 @@ impl TruncateError {
     pub(crate) fn of_disk(self) -> FileError {
         match self {
             TruncateError::Storage(error) => error,
-            TruncateError::Trusted { .. } => unreachable!("its recovery point was lowered"),
+            // The cut is read twice, and a faulty disk may give two answers.
+            error @ TruncateError::Trusted { .. } => {
+                FileError::new(FileOperation::Read, Path::new(RECOVERY_POINTS), FileFault::Io(error.to_string()))
+            }
         }
     }
 }
@@ -71,6 +76,7 @@ impl Log {
         let cut = self.decide_cut(offset)?;
         self.check_trusted(cut.end)?;
         self.cut_at(&cut, now).inspect_err(|error| self.fail(error))?;
+        self.check();
         Ok(self.log_end)
     }
 
@@ -82,6 +88,7 @@ impl Log {
         self.check_writable()?;
         self.check_trusted(offset)?;
         self.try_reset_to(offset, now).and_then(|()| self.forget_offloaded()).inspect_err(|error| self.fail(error))?;
+        self.check();
         Ok(self.log_end)
     }
 

@@ -99,7 +99,10 @@ impl Controller {
         }
         let Some(leading) = &mut self.leading else { return };
         let image = leading.state.image();
-        self.unclean_elections += records.iter().filter(|record| is_unclean_election(record, image)).count() as u64;
+        for record in records.iter().filter(|record| is_unclean_election(record, image)) {
+            self.unclean_elections += 1;
+            report_unclean_election(record, image);
+        }
         self.counts.appended_records += records.len() as u64;
         leading.uncommitted.on_append(self.log.end_offset(), now.instant);
         let mut replayed = (base.0..).zip(records).map(|(offset, record)| leading.state.replay(Offset(offset), record));
@@ -197,4 +200,12 @@ fn is_unclean_election(record: &Record, image: &Image) -> bool {
                 && !before.isr.contains(&leader)
                 && !before.elr.contains(&leader)
         })
+}
+
+/// Names the partition of an unclean election. The replicas that have the lost records may never return to report them.
+fn report_unclean_election(record: &Record, image: &Image) {
+    let MetadataRecord::PartitionChange(change) = record else { return };
+    let Some(topic) = image.topics.get(TopicId(change.topic_id)) else { return };
+    let partition = format!("{}-{}", topic.name, change.partition_id);
+    tracing::warn!(%partition, leader = change.leader, "unclean election: committed records that the new leader lacks are lost");
 }

@@ -160,6 +160,13 @@ impl Coordinator<GroupShard> {
     async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
         self.submit(|shard, journal, to| {
             observe(shard, journal);
+            // An exactly-once application that resumed at an outdated offset would write its output twice.
+            if matches!(request, Request::OffsetFetch { require_stable: true, .. })
+                && !is_only_replica(journal)
+                && let Err(code) = journal.append_barrier()
+            {
+                return journal.reply(to, Reply::OffsetFetch(Err(code)));
+            }
             let actions = shard.on_request(journal.now, request, to);
             execute(shard, journal, actions);
         })
@@ -220,6 +227,17 @@ impl Hosted for GroupShard {
         let actions = self.on_topics_deleted(topics);
         execute(self, journal, actions);
     }
+}
+
+/// Returns whether no other broker can have taken over the coordinator's partition.
+fn is_only_replica(journal: &Journal<'_, GroupShard>) -> bool {
+    let image = journal.coordinator.context.view.image();
+    let index = journal.coordinator.partition.index();
+    image
+        .topics
+        .by_text(OFFSETS_TOPIC)
+        .and_then(|topic| topic.partition(index))
+        .is_some_and(|one| one.replicas.len() == 1)
 }
 
 /// Gives the shard the current metadata and configuration.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_channel::oneshot;
 use ottla_commit_log::NewBatch;
-use ottla_records::{BatchBuilder, BatchOptions, Header, batches};
+use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, Header, batches, import};
 use ottla_replicas::partition::{Admission, Marker};
 use ottla_transactions::Producer;
 use ottla_vocabulary::{Now, Offset, Sequence};
@@ -102,6 +102,18 @@ impl<'c, S: Hosted> Journal<'c, S> {
     pub(crate) fn append_marker(&self, marker: Marker) -> Result<(), ErrorCode> {
         let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
         partition.append_marker(disks, marker, Some(*led_since), self.now).map(drop)
+    }
+
+    /// Appends a batch without records. A deposed leader cannot commit it, and so sends none of the replies after it.
+    pub(crate) fn append_barrier(&self) -> Result<(), ErrorCode> {
+        let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
+        let mut header = BatchHeader { max_timestamp: self.now.wall, ..import::empty(Offset::ZERO, 0) };
+        header.seal(&[]);
+        let batch = NewBatch { header, records: &[] };
+        partition
+            .append_own(disks, batch, *led_since, Admission::Unchecked, self.now)
+            .map(drop)
+            .map_err(coordinator_code)
     }
 
     fn append_batch(

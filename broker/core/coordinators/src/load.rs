@@ -77,6 +77,7 @@ pub(crate) fn load(
     bytes_max: u32,
     mut replay: impl FnMut(Entry<'_>) -> Replayed,
 ) -> Result<Loaded, LoadError> {
+    let _kept = partition.keep_tombstones().ok_or(LoadError::NotOpen)?;
     let mut loading = Loading::default();
     let mut reached = None;
     loop {

@@ -21,7 +21,10 @@ pub(crate) async fn accept(
     is_complete: bool,
 ) -> Result<(), BootError> {
     let cache = found.iter().find_map(|(disk, one)| Some((*disk, one.index_cache.clone()?)));
-    for (disk, inheritance) in found.into_iter().filter(|(_, one)| one.is_certain || cache.is_some()) {
+    // The cache may be on a disk that has failed or was replaced. Wrongly ignoring remote records would delete them,
+    // whereas a wrong offloaded part is dropped once the topic's settings are known.
+    let may_be_tiered = config.tiered.is_some() || !is_complete || found.iter().any(|(_, one)| one.has_remote_metadata);
+    for (disk, inheritance) in found.into_iter().filter(|(_, one)| cache.is_some() || (one.is_clean && may_be_tiered)) {
         for partition in inheritance.partitions {
             let (files, folder) = (files.clone(), partition.folder.display().to_string());
             // Without the cache, the next start would not recognize the partition, because this stop is unclean.

@@ -86,6 +86,18 @@ impl Ledger {
         if pointers.is_empty() { Route::Bytes } else { Route::Parcels(pointers, end) }
     }
 
+    /// Returns the end of the records that travel as bytes from an offset on, if there are any.
+    pub fn end_of_bytes(&self, epoch: LeaderEpoch, offset: Offset) -> Option<Offset> {
+        let next = self.entries.get(self.entries.partition_point(|entry| entry.offsets.end <= offset));
+        Some(next.map_or(self.end, |entry| entry.offsets.start)).filter(|end| self.epoch == epoch && offset < *end)
+    }
+
+    /// Returns the first offset that waits for a packing.
+    pub fn first_waiting(&mut self, epoch: LeaderEpoch, high_watermark: Offset) -> Offset {
+        self.enter(epoch, high_watermark);
+        self.end.max(high_watermark)
+    }
+
     /// Begins a packing, and forgets the runs that nobody needs. Returns the epoch and the first offset to pack.
     /// [`Ledger::end_packing`] must follow, before the next packing.
     pub fn begin_packing(&mut self, high_watermark: Offset, now: Instant) -> (LeaderEpoch, Offset) {

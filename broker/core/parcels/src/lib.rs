@@ -5,8 +5,9 @@
 //! A parcel is never the only copy of a record, so every failure ends in an ordinary fetch. `replicas` reads the logs
 //! and calls the store, and docs/internals/design/diskless.md gives the reasons.
 //!
-//! Reading order: [`ParcelId`], [`pack`], [`Ledger`], [`ranges`], [`Stock`], [`Breaker`].
+//! Reading order: [`ParcelId`], [`pack`], [`Ledger`], [`ranges`], [`Stock`], [`Breaker`], [`Allowance`].
 
+mod allowance;
 mod breaker;
 mod key;
 mod ledger;
@@ -14,6 +15,7 @@ mod pack;
 mod stock;
 mod unpack;
 
+pub use allowance::{Allowance, IN_FLIGHT_MAX};
 pub use breaker::{Breaker, Direction};
 pub use key::{FOLDER, PARCEL_LIFE, ParcelId, is_abandoned};
 pub use ledger::{Ledger, Route};

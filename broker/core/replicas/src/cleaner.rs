@@ -109,10 +109,13 @@ impl Replicas {
         let mut charged = 0;
         loop {
             let (of, volumes) = (Arc::clone(partition), self.volumes.clone());
+            let lag_max = self.view.config().replication.lag_max;
+            let now = self.disks.runtime().now().instant;
             // The last step frees the map and any discarded output, so that also happens on the disk thread.
             let step = move || {
                 let free_bytes = volumes.and_then(|measure| measure(&of.directory().path)).map(|(_, free)| free);
-                of.compact(&mut pass, free_bytes).map(|has_more| (pass.progress(), has_more.then_some(pass)))
+                of.compact(&mut pass, free_bytes, lag_max, now)
+                    .map(|has_more| (pass.progress(), has_more.then_some(pass)))
             };
             let (progress, unfinished) = self.disks.later(partition.disk(), Work::Compact, step).await?;
             let Some(unfinished) = unfinished else { return Ok(progress) };

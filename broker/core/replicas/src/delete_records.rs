@@ -1,6 +1,7 @@
 //! Deleting records from the start of partitions, on all replicas.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Checkpoint;
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
@@ -16,7 +17,7 @@ const CHECKPOINT_ATTEMPTS: usize = 3;
 
 impl Replicas {
     /// Advances a partition's log start offset to `up_to`, or to the high watermark for −1. Completes with the new
-    /// start once it is durable here and all in-sync replicas have followed. Until then, a restart or a new leader
+    /// start once it is durable on every replica that may be elected. Until then, a restart or a new leader
     /// could bring the records back.
     pub fn delete_records(
         self: &Arc<Self>,
@@ -43,6 +44,22 @@ impl Replicas {
             before(own_deadline, stored).await.ok_or(ErrorCode::RequestTimedOut)??;
             before(deadline, partition.is_deleted(start)).await.ok_or(ErrorCode::RequestTimedOut)?.map(|()| start)
         }))
+    }
+
+    /// Makes a follower's log start durable in the background, if it is above the one reported. Returns whether it is.
+    pub(crate) fn store_start(self: &Arc<Self>, partition: &Arc<Partition>, reported: Offset) -> bool {
+        let start = partition.status().log_start;
+        if reported < start && !partition.is_storing_start.swap(true, Ordering::AcqRel) {
+            let this = Arc::clone(self);
+            let partition = Arc::clone(partition);
+            self.disks.queue(partition.disk(), Work::Upkeep, move || {
+                if this.checkpoint_start(&partition, start).is_ok() {
+                    partition.durable_start.store(start.0, Ordering::Release);
+                }
+                partition.is_storing_start.store(false, Ordering::Release);
+            });
+        }
+        reported < start
     }
 
     /// Makes a log start offset durable. One write covers all waiting partitions of the directory.

@@ -1,7 +1,7 @@
 //! A log directory of the running node. Its partitions share its disk, its health and its checkpoint files.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints};
@@ -53,6 +53,8 @@ pub struct Directory {
     pub(crate) used_percent: AtomicI8,
     /// The number of replicas in it. Counting them for each new one would take quadratic time.
     pub(crate) replica_count: AtomicI64,
+    /// The number of committed offsets that its replicas have discarded since startup.
+    pub discarded_committed: AtomicU64,
 }
 
 impl Directory {
@@ -74,6 +76,7 @@ impl Directory {
             has_refused: AtomicBool::new(false),
             used_percent: AtomicI8::new(-1),
             replica_count: AtomicI64::new(0),
+            discarded_committed: AtomicU64::new(0),
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             files: Lock::new(ranks::DIRECTORY, files),
         }

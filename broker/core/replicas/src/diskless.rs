@@ -13,11 +13,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ottla_config::diskless::DisklessConfig;
-use ottla_parcels::{Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, Stock, is_abandoned};
+use ottla_parcels::{Allowance, Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, Stock, is_abandoned};
 use ottla_peers::ClusterView;
 use ottla_store::{ObjectStore, StoreError, Stored};
 use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
-use ottla_waiting::{Disks, Entropy, Watched, before, ranks};
+use ottla_waiting::{Disks, Entropy, MaybeReady, Watched, before, ranks};
 use parking_lot::Mutex;
 
 use crate::partition::Partition;
@@ -64,6 +64,7 @@ pub struct Courier {
     /// Since when each leader has owed an answer to the lane of diskless topics.
     unanswered: Mutex<BTreeMap<NodeId, Instant>>,
     breaker: Mutex<Breaker>,
+    allowance: Mutex<Allowance>,
     is_retired: AtomicBool,
     counts: Mutex<DisklessMetrics>,
 }
@@ -101,6 +102,7 @@ impl Courier {
             stock: Watched::new(ranks::TABLE, Stock::default(), Offset::ZERO),
             unanswered: Mutex::default(),
             breaker: Mutex::default(),
+            allowance: Mutex::default(),
             is_retired: AtomicBool::new(false),
             counts: Mutex::default(),
         }
@@ -110,6 +112,21 @@ impl Courier {
     pub fn admits(&self) -> bool {
         let now = self.now().instant;
         !self.is_retired.load(Ordering::Relaxed) && self.breaker.lock().admit(now)
+    }
+
+    /// Returns whether this many bytes may skip their window, and counts them if so.
+    pub fn take_allowance(&self, bytes: u32) -> bool {
+        let DisklessConfig { window, parcel_bytes_min, .. } = self.config();
+        let now = self.now().instant;
+        self.allowance.lock().take(bytes, parcel_bytes_min, window, now)
+    }
+
+    /// Ends the window of one partition now, if the allowance covers its waiting records.
+    pub fn expedite(self: &Arc<Self>, partition: &Arc<Partition>) {
+        let this = Arc::clone(self);
+        if let MaybeReady::Later(offer) = partition.soon(&self.disks, move |partition| partition.offer_waiting(&this)) {
+            self.disks.runtime().spawn(offer);
+        }
     }
 
     /// Lets all further records travel as bytes, because the broker is about to stop.

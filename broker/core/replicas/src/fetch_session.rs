@@ -97,6 +97,8 @@ pub struct Limits {
     pub reports_committed: bool,
     /// Whether a follower downloads the records of diskless topics from the store.
     pub accepts_pointers: bool,
+    /// Whether the reader is told of removed tombstones and markers. Otherwise the leader tracks them for a follower.
+    pub reports_removals: bool,
 }
 
 /// A summary of the data that a session has collected for a response.
@@ -323,7 +325,8 @@ impl Session {
             let has_records = 0 < read.length || !read.pointers.is_empty();
             let must_send = has_error || has_records || read.diverging.is_some() || read.preferred.is_some();
             let marks = (read.high_watermark, read.log_start);
-            if is_incremental && !must_send && position.last_sent == Some(marks) {
+            let lacks_start = is_of_follower && (Offset::ZERO..read.log_start).contains(&position.asked.log_start);
+            if is_incremental && !must_send && !lacks_start && position.last_sent == Some(marks) {
                 continue;
             }
             // After an error everything is sent again. A follower that must truncate ignores the rest of the response.

@@ -185,7 +185,8 @@ impl Fetcher {
                     (wanted.filter(|_| pause.is_none()), pause)
                 }
             };
-            due = due.min(delay.unwrap_or(due));
+            let is_storing = wanted.is_some_and(|wanted| self.replicas.store_start(partition, wanted.log_start));
+            due = due.min(delay.or(is_storing.then_some(TAKING_WAIT)).unwrap_or(due));
             let former = match wanted {
                 Some(wanted) => self.wanted.insert(*key, (Arc::clone(partition), wanted)),
                 None => self.wanted.remove(key),
@@ -193,7 +194,7 @@ impl Fetcher {
             if wanted.is_some() || former.is_some() {
                 self.session.checked.insert(*key);
             }
-            !matches!((claim, wanted), (Claim::Denied, _) | (Claim::Granted(_), Some(_)))
+            is_storing || !matches!((claim, wanted), (Claim::Denied, _) | (Claim::Granted(_), Some(_)))
         });
         due
     }
@@ -212,6 +213,7 @@ impl Fetcher {
             max_bytes: bytes(response_max.min(self.step_of_moves())),
             include_held: self.lane.traffic != Traffic::CatchUp,
             loads_of,
+            include_removals: true,
             accepts_pointers: self.accepts_pointers(),
             wants_commits: self.lane.traffic == Traffic::Diskless,
             ..self.session.request(&self.wanted, bytes(partition_max))

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use ottla_commit_log::compaction::Removals;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_records::{AbortedFilter, Decompressor, stored_batches};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
@@ -43,6 +44,7 @@ pub(crate) struct Chunk {
     pub(crate) bytes: Vec<u8>,
     /// The producer and first offset of each aborted transaction among them.
     pub(crate) aborted: Vec<(ProducerId, Offset)>,
+    pub(crate) removals: Option<Removals>,
 }
 
 impl Chunk {
@@ -50,7 +52,7 @@ impl Chunk {
         accepted(fetched.read.code.code())?;
         let bytes = fetched.span.map(|span| span.read()).transpose().map_err(|_| ErrorCode::KafkaStorageError)?;
         let aborted = fetched.read.aborted.into_iter().flatten().map(|(id, first)| (ProducerId(id), first));
-        Ok(Chunk { bytes: bytes.unwrap_or_default(), aborted: aborted.collect() })
+        Ok(Chunk { bytes: bytes.unwrap_or_default(), aborted: aborted.collect(), removals: fetched.read.removals })
     }
 }
 
@@ -199,6 +201,7 @@ impl<'a> Leader<'a> {
             max_bytes: bytes_max as i32,
             isolation_level: READ_COMMITTED,
             topics: vec![topic].into(),
+            include_removals: true,
             ..FetchRequest::default()
         };
         let answer = self.peers.send(&address, &request, TIMEOUT).await?;
@@ -212,6 +215,7 @@ impl<'a> Leader<'a> {
         Ok(Chunk {
             aborted: aborted.map(|one| (ProducerId(one.producer_id), Offset(one.first_offset))).collect(),
             bytes: if let Some(Records::Bytes(bytes)) = fetched.records { bytes.to_vec() } else { Vec::new() },
+            removals: Removals::reported(fetched.removed_before, fetched.removal_stamp),
         })
     }
 }

@@ -178,7 +178,8 @@ impl Replicas {
             expire_producers(|early| partitions.iter().map(|partition| expire(partition, early)).sum());
         }
         if tasks.retention {
-            self.writable(place).iter().for_each(|partition| retain(partition, expires, now));
+            let is_current = self.view.is_registered(&self.view.image());
+            self.writable(place).iter().for_each(|partition| retain(partition, expires, is_current, now));
         }
         for which in tasks.checkpoints {
             self.checkpoint(place, which);
@@ -234,13 +235,16 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
     }
 }
 
-/// Applies retention to a log. Without `expires`, only the size limit applies.
-fn retain(partition: &Partition, expires: bool, now: Now) {
+/// Applies retention to a log. Without `expires`, only the size limit applies. Offloaded records need current metadata.
+fn retain(partition: &Partition, expires: bool, is_current: bool, now: Now) {
     let Some((retained, work)) = partition.trim(|log| {
+        let dropped = if is_current && partition.remote.is_none() { partition.drop_false_offloaded(log) } else { Ok(()) };
+        // The turns of tiered storage do this too, but a store that hangs holds them up.
+        let expired = if is_current { partition.retain_offloaded(log, expires.then_some(now.wall), false) } else { Ok(()) };
         if partition.remote.is_none() && (log.has_offloaded() || partition.settings.load().tiering.is_enabled) {
             tracing::error!(partition = %partition.name, "remote.log.storage.system.enable: must be true while a topic uses tiered storage (got false)");
         }
-        let retained = log.retain(expires, now);
+        let retained = dropped.and(expired).and(log.retain(expires, now));
         log.rest();
         (retained, log.begin_removal(now))
     }) else {

@@ -114,6 +114,11 @@ impl Replicas {
         self.waiting_produces.load(Ordering::Relaxed)
     }
 
+    /// Returns the number of committed offsets that replicas have discarded since startup.
+    pub fn discarded_committed_offsets(&self) -> u64 {
+        self.directories.iter().map(|directory| directory.discarded_committed.load(Ordering::Relaxed)).sum()
+    }
+
     /// Measures one partition. Returns `None` if it has no replica here.
     pub fn partition_metrics(&self, topic: TopicId, index: PartitionIndex) -> Option<PartitionMetrics> {
         measure_partition(self.get(topic, index).ok()?.as_ref())

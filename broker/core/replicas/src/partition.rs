@@ -7,6 +7,7 @@
 //! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
 
 mod compact;
+mod discard;
 mod diskless;
 mod followers;
 mod import;
@@ -19,18 +20,20 @@ mod read;
 mod relocate;
 mod repair;
 mod replicate;
+mod show;
 mod sync;
 mod transactions;
 mod write;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use ottla_commit_log::Log;
+use ottla_commit_log::compaction::Removals;
 use ottla_parcels::Ledger;
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
-use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Woken, Work, ranks};
+use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Work, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::Mutex;
 
@@ -92,6 +95,10 @@ pub struct Partition {
     is_taking: AtomicBool,
     /// A refresh is queued on a disk thread, and has not started.
     is_refresh_queued: AtomicBool,
+    /// The log start that a follower may report, because it survives a crash.
+    pub(crate) durable_start: AtomicI64,
+    /// A checkpoint of the log start is running or queued on a disk thread.
+    pub(crate) is_storing_start: AtomicBool,
 }
 
 /// An open log with its sync state and transaction guards.
@@ -105,6 +112,10 @@ struct LogState {
     unsynced_since: Option<Instant>,
     rolled: bool,
     guards: Guards,
+    /// Shared with the callers of [`Partition::keep_tombstones`].
+    readers: Arc<()>,
+    /// The log has started afresh, so a copy in another directory must do so too.
+    is_copy_stale: bool,
 }
 
 /// The state of a partition that can be read without locking its log.
@@ -119,7 +130,7 @@ pub(crate) struct PartitionStatus {
     pub(crate) start_epoch: Option<LeaderEpoch>,
     /// A copy of [`LogState::found_end`].
     found_end: Offset,
-    /// The lowest log start offset of all in-sync replicas.
+    /// The lowest log start offset of all replicas that may be elected.
     pub(crate) start_in_sync: Offset,
     pub(crate) last_stable: Offset,
     pub(crate) log_end: Offset,
@@ -130,6 +141,7 @@ pub(crate) struct PartitionStatus {
     /// The offset up to which the leader has appended records, and synced them if that is required.
     pub(crate) accepted: Offset,
     pub(crate) bytes: u64,
+    removals: Removals,
     /// The number of producers whose state is kept.
     pub(crate) producers: usize,
     /// When the producer of the oldest open transaction last wrote.
@@ -197,6 +209,11 @@ impl PartitionStatus {
     pub(crate) fn led_from(&self) -> Option<Offset> {
         let (epoch, offset) = self.led_from;
         (epoch == self.role.epoch).then_some(offset)
+    }
+
+    /// Returns the offset that a follower must reach to join the ISR. Below it, the follower may have to start afresh.
+    fn joins_from(&self) -> Option<Offset> {
+        Some(self.led_from()?.max(self.removals.end))
     }
 
     /// Returns the error code for a partition without an open log.
@@ -296,6 +313,7 @@ impl Partition {
             led_from: (LeaderEpoch::NONE, Offset::ZERO),
             accepted: Offset::ZERO,
             bytes: 0,
+            removals: Removals::default(),
             producers: 0,
             oldest_transaction: None,
             must_sync: false,
@@ -322,6 +340,8 @@ impl Partition {
             is_syncing: AtomicBool::new(false),
             is_taking: AtomicBool::new(false),
             is_refresh_queued: AtomicBool::new(false),
+            durable_start: AtomicI64::new(i64::MAX),
+            is_storing_start: AtomicBool::new(false),
         }
     }
 
@@ -431,67 +451,6 @@ impl Partition {
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             act(state, status.role)
         })
-    }
-
-    /// Advances the high watermark and updates the standing. Returns whether a sync is due.
-    ///
-    /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
-    /// before they are acknowledged, so that nothing that was read can be lost.
-    fn show(&self, state: &mut LogState) -> (bool, Woken) {
-        let (log, found_end) = (&mut state.log, state.found_end);
-        let is_due = self.is_sync_due(log);
-        let before = self.status();
-        let mut accepted = log.log_end();
-        if before.role.is_leader {
-            let accepted_end = match log.failure() {
-                Some(_) => found_end,
-                None if is_due => log.recovery_point(),
-                None => log.log_end(),
-            };
-            accepted = accepted_end.max(found_end);
-            let in_sync_min = self.settings.load().in_sync_min;
-            if let Some(committed) = self.followers.with(|followers| followers.committed(accepted, in_sync_min)) {
-                log.advance_high_watermark(committed);
-            }
-        }
-        let start = log.partition_start();
-        self.show_offloaded(&before, log);
-        let start_in_sync = self.followers.with(|followers| followers.start_in_sync(start));
-        let mut replicas = 0;
-        let take = |status: &mut PartitionStatus| {
-            replicas = status.role.replicas;
-            (status.log_start, status.local_start) = (start, log.log_start());
-            status.start_epoch = log.epoch_of(start);
-            status.found_end = found_end;
-            status.start_in_sync = start_in_sync;
-            status.last_stable = log.last_stable_offset();
-            status.log_end = log.log_end();
-            let latest = log.epochs().latest();
-            status.last_epoch = log.last_epoch().unwrap_or(LeaderEpoch::NONE);
-            let begun = latest.filter(|latest| latest.epoch == before.role.epoch);
-            status.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
-            status.accepted = accepted;
-            status.bytes = log.bytes();
-            status.producers = log.producers().producers().len();
-            status.oldest_transaction = log.producers().oldest_open().map(|entry| entry.last_timestamp);
-            status.must_sync = is_due;
-            status.has_failed = log.failure().is_some();
-        };
-        let fails = log.failure().is_some() && !before.has_failed;
-        let mut woken = self.status.advance(log.high_watermark(), take);
-        self.schedule_all();
-        self.schedule_repair(log);
-        if fails || before.start_in_sync != start_in_sync {
-            woken = woken.and(self.status.update_and_wake(|_| ()).1);
-        }
-        // Followers and producers waiting for a sync are woken after the status is updated, because they read it.
-        let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);
-        // A reassignment may have added the first follower since `before`.
-        let may_wait = 1 < replicas || before.accepted < before.log_end;
-        if fails || (grows && may_wait) {
-            return (is_due, woken.and(self.appended.update_and_wake(|()| ()).1));
-        }
-        (is_due, woken)
     }
 }
 

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use ottla_commit_log::compaction::Removals;
 use ottla_controller::METADATA_DISK;
 use ottla_peers::Peers;
 use ottla_records::{AbortedFilter, BatchError, Decompressor, stored_batches};
@@ -28,7 +29,7 @@ const ROUND_INTERVAL: Duration = Duration::from_millis(50);
 /// A produce starts a round in the background if the last is this old, so that deleted schemas stop passing.
 const REFRESH_AFTER: Duration = Duration::from_secs(5);
 
-/// An older copy is rebuilt from the start, because compaction may have removed tombstones that it has not seen.
+/// An older copy is rebuilt from the start, because a leader of Apache Kafka does not report removed tombstones.
 const RELOAD_AFTER: Duration = Duration::from_secs(3600);
 
 /// How long a batch waits for a round. A round that takes longer goes on, and serves the producer's retry.
@@ -142,7 +143,9 @@ impl Replicas {
         let is_valid = |position: &Position| {
             position.topic == topic && (start..=end).contains(&position.next) && now < position.read_at + RELOAD_AFTER
         };
-        let (schemas, mut next) = match position.filter(is_valid) {
+        let mut position = position.filter(is_valid);
+        let mut known = Removals::default();
+        let (mut schemas, mut next) = match position {
             Some(position) => (log.schemas.load_full(), position.next),
             None => (Arc::default(), start),
         };
@@ -152,13 +155,21 @@ impl Replicas {
         };
         while next < end {
             let (chunk, into) = (leader.fetch(next, FETCH_BYTES_MAX).await?, Arc::clone(&schemas));
+            let removals = chunk.removals.unwrap_or_default();
+            if (position.is_some() || start < next) && removals.are_missed(next, known) {
+                position.take().ok_or("compaction removed tombstones while it was read")?;
+                schemas = Arc::default();
+                next = start;
+                continue;
+            }
+            known = removals;
             let replayed = self.disks.later(METADATA_DISK, Work::Load, move || replay(chunk, next, &into)).await;
             next = match replayed {
                 Ok(reached) if next < reached => reached,
                 Ok(_) => return Err(format!("its leader returned no records at offset {next}")),
                 Err(error) => return Err(format!("at offset {next}: {error}")),
             };
-            if position.as_ref().is_some_and(is_valid) {
+            if position.is_some() {
                 advance(next);
             }
         }

@@ -76,7 +76,14 @@ impl Throttled {
 pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -> TopicSettings {
     let overrides = image.configs.properties(&Resource::topic(name.as_str()));
     // Invalid values are ignored. They were reported when they were set, or come from another version.
-    let (topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
+    let (mut topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
+    // Coordinators load their logs from the disk.
+    topic.tiering.is_enabled &= !name.is_internal();
+    // Controllers refuse this combination, but do not see a broker's file.
+    if topic.tiering.is_enabled && topic.cleanup_compacts {
+        topic.cleanup_compacts = false;
+        tracing::warn!(topic = %name, "a tiered topic is not compacted, whatever log.cleanup.policy says; set its cleanup.policy");
+    }
     TopicSettings { schemas: config.ottla.schemas.rules(&overrides), ..of_config(config, &topic, name) }
 }
 
@@ -129,12 +136,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         imports: topic.imports && !name.is_internal(),
         is_diskless: topic.is_diskless && config.tiered.is_some() && !topic.imports && !name.is_internal(),
         log: Arc::new(log),
-        // Coordinators load their logs from the disk. A topic can become compacted through the broker's default.
-        tiering: TopicTiering {
-            is_copy_disabled: topic.tiering.is_copy_disabled || topic.cleanup_compacts,
-            is_enabled: topic.tiering.is_enabled && !name.is_internal(),
-            ..topic.effective_tiering()
-        },
+        tiering: topic.effective_tiering(),
         flush_messages: topic.flush_messages,
         flush_ms: topic.flush_ms,
         in_sync_min: topic.in_sync_replicas_min as usize,

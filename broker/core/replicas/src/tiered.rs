@@ -1,19 +1,25 @@
 //! Tiered storage (KIP-405). The crate `tiering` describes the objects, and
 //! docs/internals/design/storage.md#tiered-storage explains why this is safe.
 //!
-//! In each round of `upkeep`, leaders `copy` closed segments and delete expired ones, and every replica offloads what
-//! it has seen in the store. Consumers `read` and `search` through the `cache`. A new replica skips to the end of a
-//! remote segment (`follow`). `sweep` deletes the objects of deleted topics. Leaders `inherit` the segments of Kafka's plug-in.
+//! Partitions take `turns` at their `upkeep`: leaders `copy` closed segments and delete expired ones, and every replica
+//! can `offload` what it has seen in the store. Consumers `read` and `search` through the `cache`, which falls back to
+//! `memory`, and learn the `outcomes` of transactions. A new replica skips to the end of a remote segment (`follow`).
+//! `sweep` deletes the objects of deleted topics. Leaders `inherit` the segments of Kafka's plug-in.
 
 mod cache;
 mod copy;
 mod follow;
 mod inherit;
+mod memory;
+mod offload;
+mod outcomes;
 mod read;
 mod search;
 mod sweep;
+mod turns;
 mod upkeep;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -23,7 +29,7 @@ use ottla_config::broker::tiered::TieredConfig;
 use ottla_peers::{ClusterView, PeerError};
 use ottla_store::{ObjectStore, StoreError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, Segment};
-use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
+use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 use ottla_waiting::{Disk, Disks, Work, before};
 use parking_lot::Mutex;
 
@@ -39,7 +45,7 @@ use crate::throttle::Throttle;
 /// The least time before a failed request is repeated for a consumer or a follower.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// How long a disk may hold up the rounds and the loads that all disks share.
+/// How long a disk may hold up a turn or a load before that counts as a failure.
 const DISK_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A broker's access to the object store.
@@ -51,6 +57,10 @@ pub(crate) struct Tier {
     disks: Disks,
     view: Arc<ClusterView>,
     cache: Mutex<Cache>,
+    /// The size of the chunks that are in memory because their disks were full.
+    memory_bytes: Arc<AtomicU64>,
+    /// The tiered topics of this process, each with a metadata offset at which it existed.
+    topics: Mutex<BTreeMap<TopicId, (TopicName, Offset)>>,
     copying: Throttle,
     fetching: Throttle,
     failures: AtomicU64,
@@ -72,6 +82,14 @@ pub(crate) struct Remote {
     inherited_in: Mutex<Option<LeaderEpoch>>,
     /// A copy of the log's offloaded part, for readers that must not wait for the log.
     offloaded: ArcSwap<Lineage>,
+    /// The leader epoch and the local start for which this replica has last stored its state.
+    shared_at: Mutex<Option<(LeaderEpoch, Offset)>>,
+    /// The offset before which this replica has deleted all objects.
+    deleted_end: Mutex<Offset>,
+    /// The log end with which copying has kept pace, whatever backlog there was before.
+    paced_end: Mutex<Option<Offset>>,
+    /// Whether it waits for a turn, or takes one.
+    has_turn: AtomicBool,
     is_skipping: AtomicBool,
 }
 
@@ -92,6 +110,10 @@ enum Failure {
     Hanging,
     #[error("{0} is missing or corrupt")]
     Damaged(String),
+    #[error(
+        "a local batch at or after offset {0} is missing or corrupt; let another replica lead, or delete the records"
+    )]
+    DamagedLog(Offset),
     #[error("{0} cannot be used: {1}")]
     Unreadable(String, &'static str),
     #[error(
@@ -120,6 +142,8 @@ impl Replicas {
                 disks: self.disks.clone(),
                 view: Arc::clone(&self.view),
                 cache: Mutex::new(Cache::new(config.store.cache_bytes)),
+                memory_bytes: Arc::default(),
+                topics: Mutex::default(),
                 copying: Throttle::default(),
                 fetching: Throttle::default(),
                 failures: AtomicU64::new(0),
@@ -204,6 +228,10 @@ impl Remote {
             listed_in: Mutex::default(),
             inherited_in: Mutex::default(),
             offloaded: ArcSwap::default(),
+            shared_at: Mutex::default(),
+            deleted_end: Mutex::new(Offset::ZERO),
+            paced_end: Mutex::default(),
+            has_turn: AtomicBool::new(false),
             is_skipping: AtomicBool::new(false),
         })
     }
@@ -218,15 +246,12 @@ impl Remote {
 
     /// Publishes the offloaded part of a log after one of its bounds has moved.
     pub(crate) fn on_trimmed(&self, log: &Log) {
-        let end = log.log_start();
-        self.offloaded.store(Arc::new(Lineage { epochs: log.epochs_before(end), end }));
+        self.offloaded.store(Arc::new(Lineage::of(log, log.log_start())));
     }
 
     /// Returns whether all offloaded records are known to be older than a time.
     pub(crate) fn is_older_than(&self, time: Timestamp) -> bool {
-        let (catalog, offloaded) = (self.catalog(), self.offloaded());
-        let older = catalog.pieces(&offloaded, offloaded.start()).take_while(|piece| piece.segment.latest < time);
-        older.last().is_some_and(|piece| piece.offsets.end == offloaded.end)
+        self.catalog().latest(&self.offloaded()).is_some_and(|latest| latest < time)
     }
 
     fn change_catalog(&self, change: impl Fn(&mut Catalog)) {

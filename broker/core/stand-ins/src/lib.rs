@@ -6,12 +6,13 @@
 //!
 //! `api` authorizes, charges quotas and knows a client's zone. docs/internals/design/diskless.md gives the reasons.
 //!
-//! Reading order: [`choice`], `produce`, `outbox` and `send` (the stand-in), `intake` and `receive` (the leader), `messages`.
+//! Reading order: [`choice`], `produce`, `outbox`, `pace` and `send` (the stand-in), `intake` and `receive` (the leader), `messages`.
 
 pub mod choice;
 mod intake;
 mod messages;
 mod outbox;
+mod pace;
 mod produce;
 mod receive;
 mod send;

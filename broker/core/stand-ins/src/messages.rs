@@ -32,7 +32,7 @@ pub(crate) fn announcement(stand_in: NodeId, pointers: &[Pointer]) -> FetchReque
 }
 
 pub(crate) fn delivery(stream: StreamId, first_number: i64, produces: &[Produce], now: Instant) -> FetchRequest<'_> {
-    let produces = produces.iter().map(|Produce { fields, batches }| RelayedProduce {
+    let produces = produces.iter().map(|Produce { fields, batches, .. }| RelayedProduce {
         connection: fields.connection,
         transactional_id: fields.transactional_id.as_deref().map(Cow::Borrowed),
         produce_version: fields.version,
@@ -67,6 +67,8 @@ pub(crate) fn read_delivery(request: &FetchRequest<'_>, arrived: Instant) -> (St
             is_routed: true,
         },
         batches: produce.batches.iter().map(batch).collect(),
+        // A delivery does not say it. This also takes in a batch that has waited, and was too small for an upload.
+        is_urgent: produce.batches.len() == 1 && produce.batches.iter().all(|one| pointer(&one.range).is_none()),
     });
     let ReplicaState { replica_id, replica_epoch } = request.replica_state;
     let (stand_in, broker_epoch) = (NodeId(replica_id), BrokerEpoch(replica_epoch));

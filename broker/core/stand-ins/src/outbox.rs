@@ -1,9 +1,10 @@
 //! The produces that a stand-in holds, from their arrival until their receipt.
 //!
-//! Each leader has a stream, which numbers them by arrival. Uploads end in any order, but a produce is delivered only after
-//! all before it. A stream that fails takes all its produces with it, so none of them overtakes a lost one.
+//! Each leader has a stream, which numbers them when they can be delivered. Uploads end in any order, but a produce
+//! waits for all that arrived before it, or for those of its connection if it is urgent.
+//! A stream that fails takes all its produces with it, so none of them overtakes a lost one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_channel::oneshot;
 use ottla_parcels::Pointer;
@@ -44,7 +45,13 @@ pub(crate) struct Outbox {
 #[derive(Debug, Default)]
 struct Stream {
     serial: i64,
+    /// By their place in the order of arrival.
     entries: BTreeMap<i64, Entry>,
+    next_arrival: i64,
+    /// The arrival and the connection of each entry without a number, in order.
+    waiting: Vec<(i64, u32)>,
+    /// The arrivals of the others, by number.
+    numbered: BTreeMap<i64, i64>,
     next_number: i64,
     /// The leader has taken the produces before this number.
     delivered: i64,
@@ -66,7 +73,7 @@ pub(crate) struct Entry {
 pub(crate) struct Ticket {
     pub(crate) leader: NodeId,
     serial: i64,
-    number: i64,
+    arrival: i64,
     place: usize,
 }
 
@@ -91,7 +98,7 @@ impl Outbox {
 
     /// Returns the serial number and the end of each stream.
     pub(crate) fn ends(&self) -> BTreeMap<i64, i64> {
-        self.streams.values().map(|stream| (stream.serial, stream.next_number)).collect()
+        self.streams.values().map(|stream| (stream.serial, stream.next_arrival)).collect()
     }
 
     /// Returns whether a produce from before these [`Outbox::ends`] is still held.
@@ -102,7 +109,7 @@ impl Outbox {
     }
 
     pub(crate) fn has_undelivered(&self) -> bool {
-        self.streams.values().any(|stream| stream.delivered < stream.next_number)
+        self.streams.values().any(|stream| stream.delivered < stream.next_arrival)
     }
 
     /// Returns whether a connection has a held batch for a partition.
@@ -120,14 +127,13 @@ impl Outbox {
         for (place, batch) in entry.produce.batches.iter().enumerate() {
             *self.counts.entry((entry.produce.fields.connection, batch.topic, batch.index)).or_default() += 1;
             if !entry.is_ready {
-                let ticket = Ticket { leader, serial: stream.serial, number: stream.next_number, place };
+                let ticket = Ticket { leader, serial: stream.serial, arrival: stream.next_arrival, place };
                 self.collected.get_or_insert_default().push((ticket, batch.clone()));
             }
         }
         *self.connections.entry(entry.produce.fields.connection).or_default() += size(&entry.produce);
         self.bytes += size(&entry.produce);
-        stream.entries.insert(stream.next_number, entry);
-        stream.next_number += 1;
+        stream.push(entry);
         starts
     }
 
@@ -141,19 +147,22 @@ impl Outbox {
     pub(crate) fn on_shipped(&mut self, shipped: impl IntoIterator<Item = (Ticket, Option<Pointer>)>) {
         for (ticket, pointer) in shipped {
             let stream = self.streams.get_mut(&ticket.leader).filter(|stream| stream.serial == ticket.serial);
-            if let Some(entry) = stream.and_then(|stream| stream.entries.get_mut(&ticket.number)) {
+            if let Some(entry) = stream.and_then(|stream| stream.entries.get_mut(&ticket.arrival)) {
                 entry.produce.batches[ticket.place].relayed.pointer = pointer;
                 entry.is_ready = true;
             }
         }
+        self.streams.values_mut().for_each(Stream::number_ready);
     }
 
     /// Returns the next produces for a leader with the number of the first, if there are any.
     pub(crate) fn next_delivery(&self, leader: NodeId, bytes_max: usize) -> Option<(i64, Vec<Produce>)> {
         let (stream, mut bytes) = (self.streams.get(&leader)?, 0);
-        let entries = stream.entries.range(stream.delivered..).take_while(|(number, entry)| {
+        let entries =
+            stream.numbered.range(stream.delivered..).map(|(number, arrival)| (number, &stream.entries[arrival]));
+        let entries = entries.take_while(|(number, entry)| {
             bytes += size(&entry.produce);
-            entry.is_ready && (**number == stream.delivered || bytes <= bytes_max)
+            **number == stream.delivered || bytes <= bytes_max
         });
         let produces = Vec::from_iter(entries.map(|(_, entry)| entry.produce.clone()));
         (!produces.is_empty()).then_some((stream.delivered, produces))
@@ -167,12 +176,13 @@ impl Outbox {
     /// Returns the end of the delivered numbers, if a leader owes a receipt.
     pub(crate) fn owed(&self, leader: NodeId) -> Option<i64> {
         let stream = self.streams.get(&leader)?;
-        stream.entries.range(..stream.delivered).next().map(|_| stream.delivered)
+        stream.numbered.range(..stream.delivered).next().map(|_| stream.delivered)
     }
 
     /// Removes the produce that a receipt names.
     pub(crate) fn remove(&mut self, leader: NodeId, number: i64) -> Option<Entry> {
-        let entry = self.streams.get_mut(&leader)?.entries.remove(&number)?;
+        let stream = self.streams.get_mut(&leader)?;
+        let entry = stream.entries.remove(&stream.numbered.remove(&number)?)?;
         self.release(&entry.produce);
         Some(entry)
     }
@@ -184,7 +194,11 @@ impl Outbox {
 
     /// Removes all produces of a stream that has failed.
     pub(crate) fn drain(&mut self, leader: NodeId) -> Vec<Entry> {
-        let entries = self.streams.get_mut(&leader).map(|stream| std::mem::take(&mut stream.entries));
+        let entries = self.streams.get_mut(&leader).map(|stream| {
+            stream.waiting.clear();
+            stream.numbered.clear();
+            std::mem::take(&mut stream.entries)
+        });
         entries.unwrap_or_default().into_values().inspect(|entry| self.release(&entry.produce)).collect()
     }
 
@@ -194,6 +208,37 @@ impl Outbox {
         for batch in &produce.batches {
             subtract(&mut self.counts, (produce.fields.connection, batch.topic, batch.index), 1);
         }
+    }
+}
+
+impl Stream {
+    fn push(&mut self, entry: Entry) {
+        let connection = entry.produce.fields.connection;
+        if entry.is_ready && self.waiting.iter().all(|(_, other)| entry.produce.is_urgent && *other != connection) {
+            self.number(self.next_arrival);
+        } else {
+            self.waiting.push((self.next_arrival, connection));
+        }
+        self.entries.insert(self.next_arrival, entry);
+        self.next_arrival += 1;
+    }
+
+    fn number_ready(&mut self) {
+        let mut held = BTreeSet::new();
+        for (arrival, connection) in std::mem::take(&mut self.waiting) {
+            let entry = &self.entries[&arrival];
+            if entry.is_ready && (held.is_empty() || (entry.produce.is_urgent && !held.contains(&connection))) {
+                self.number(arrival);
+            } else {
+                held.insert(connection);
+                self.waiting.push((arrival, connection));
+            }
+        }
+    }
+
+    fn number(&mut self, arrival: i64) {
+        self.numbered.insert(self.next_number, arrival);
+        self.next_number += 1;
     }
 }
 
@@ -246,6 +291,20 @@ mod tests {
                 && outbox.bytes == 0
                 && outbox.end_if_idle(LEADER)
         );
+    }
+
+    #[test]
+    fn an_urgent_produce_overtakes_only_those_of_other_connections() {
+        let mut outbox = Outbox::default();
+        let first = window(&mut outbox, "a");
+        for (connection, text, is_urgent) in [(9, "b", false), (7, "c", true), (8, "d", true), (9, "e", true)] {
+            let produce = Produce { is_urgent, ..produce(connection, text) };
+            outbox.push(LEADER, Entry { produce, replies: Vec::new(), account: None, is_ready: is_urgent });
+        }
+        assert_eq!(next(&outbox), Some((0, "d".into())));
+        outbox.on_shipped(first);
+        assert_eq!(next(&outbox), Some((0, "dac".into())));
+        assert_eq!(text(&outbox.remove(LEADER, 0).unwrap().produce), "d");
     }
 
     #[test]

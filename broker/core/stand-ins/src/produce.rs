@@ -40,6 +40,8 @@ pub struct RequestFields {
 pub(crate) struct Produce {
     pub(crate) fields: RequestFields,
     pub(crate) batches: Vec<Batch>,
+    /// Its producer is blocked, so it skips the window as far as the allowance covers it.
+    pub(crate) is_urgent: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -109,7 +111,7 @@ pub(crate) mod tests {
         let fields = RequestFields { connection, transactional_id: None, version: 9, acks, deadline, is_routed: true };
         let relayed = Relayed { pointer: None, follows_refusal: false };
         let (topic, index, epoch) = (TopicId::default(), PartitionIndex(0), LeaderEpoch(0));
-        Produce { fields, batches: vec![Batch { topic, index, epoch, bytes: text.into(), relayed }] }
+        Produce { fields, batches: vec![Batch { topic, index, epoch, bytes: text.into(), relayed }], is_urgent: false }
     }
 
     pub(crate) fn text(produce: &Produce) -> &str {

@@ -2,7 +2,6 @@
 
 mod line;
 
-use std::future::ready;
 use std::sync::Arc;
 
 use ottla_replicas::openings::OpeningBatch;
@@ -22,8 +21,12 @@ impl StandIns {
     /// Handles an announcement, a delivery or a wait for receipts. The caller has authorized the sender.
     pub fn handle(self: &Arc<Self>, request: &FetchRequest<'_>) -> BoxFuture<FetchResponse<'static>> {
         if !request.announced.is_empty() {
-            self.courier.prefetch(request.announced.iter().filter_map(|range| messages::pointer(&range)).collect());
-            return Box::pin(ready(FetchResponse::default()));
+            let downloads =
+                self.courier.prefetch(request.announced.iter().filter_map(|range| messages::pointer(&range)).collect());
+            return Box::pin(async {
+                downloads.await;
+                FetchResponse::default()
+            });
         }
         let (stream, produces) = messages::read_delivery(request, self.now());
         let (this, first, seen) = (Arc::clone(self), request.delivery.first_number, request.delivery.receipts_seen);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_channel::oneshot;
 use ottla_metadata::Image;
-use ottla_replicas::partition::NotWritten;
+use ottla_replicas::partition::{Acks, NotWritten};
 use ottla_replicas::produce::Relayed;
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use ottla_waiting::{Account, BoxFuture};
@@ -72,7 +72,11 @@ impl StandIns {
             Some(Box::pin(async { outcome.await.unwrap_or_else(|_| Err(stream::LOST.into())) }))
         };
         let outcomes = batches.iter().map(take).collect();
-        by_leader.into_iter().for_each(|(leader, batches)| self.split(leader, fields, batches));
+        let only = match batches {
+            [(topic, index, _)] if fields.acks != Acks::None => Some((*topic, *index)),
+            _ => None,
+        };
+        by_leader.into_iter().for_each(|(leader, batches)| self.split(leader, fields, only, batches));
         Held { outcomes, may_overlap }
     }
 
@@ -136,16 +140,23 @@ impl StandIns {
         (room == Room::None).then(|| ErrorCode::RequestTimedOut.into())
     }
 
-    /// Adds the batches for one leader to the outbox, as produces that each fit a delivery.
+    /// Adds the batches for one leader to the outbox, as produces that each fit a delivery. `only` is the partition of
+    /// a request that may come from a blocked producer.
     fn split(
         self: &Arc<Self>,
         leader: NodeId,
         fields: &RequestFields,
+        only: Option<(TopicId, PartitionIndex)>,
         batches: Vec<(Batch, oneshot::Sender<Outcome>)>,
     ) {
         let is_ready = !fields.is_routed || !self.courier.admits();
         let (mut left, bytes_max) = (batches.into_iter().peekable(), self.delivery_bytes_max());
         while let Some(first) = left.next() {
+            let now = self.now();
+            let is_blocked = self.paces.with(|paces| paces.on_produce(fields.connection, only, now));
+            // The batch of a client that is not routed takes the allowance after its append.
+            let is_urgent =
+                is_blocked && (!fields.is_routed || self.courier.take_allowance(first.0.bytes.len() as u32));
             let mut bytes = fields.size_of(first.0.bytes.len());
             let fitting = std::iter::from_fn(|| {
                 left.next_if(|(batch, _)| {
@@ -154,8 +165,9 @@ impl StandIns {
                 })
             });
             let (batches, replies) = std::iter::once(first).chain(fitting).unzip();
-            let produce = Produce { fields: fields.clone(), batches };
-            self.push(leader, Entry { produce, replies, account: Account::current(), is_ready });
+            let produce = Produce { fields: fields.clone(), batches, is_urgent };
+            let is_ready = is_ready || is_urgent;
+            self.push(leader, Entry { produce, replies, account: Account::current(), is_ready }, is_blocked);
         }
     }
 
@@ -163,7 +175,7 @@ impl StandIns {
         DELIVERY_BYTES_MAX.min(self.view.config().network.request_bytes_max as usize)
     }
 
-    fn push(self: &Arc<Self>, leader: NodeId, entry: Entry) {
+    fn push(self: &Arc<Self>, leader: NodeId, entry: Entry, is_blocked: bool) {
         let starts = if entry.is_ready {
             self.outbox.update_and_wake(|outbox| outbox.push(leader, entry)).0
         } else {
@@ -173,7 +185,7 @@ impl StandIns {
             self.spawn(Arc::clone(self).run_stream(leader, serial));
         }
         if starts.packing {
-            self.spawn(Arc::clone(self).ship_until_idle());
+            self.spawn(Arc::clone(self).ship_until_idle(is_blocked));
         }
     }
 }

@@ -14,6 +14,7 @@ use ottla_wire::{ErrorCode, Message};
 use crate::choice;
 use crate::intake::Intake;
 use crate::outbox::Outbox;
+use crate::pace::Paces;
 use crate::share_clients::ShareClients;
 
 /// Both ends of a broker's streams.
@@ -25,6 +26,7 @@ pub struct StandIns {
     pub(crate) peers: Peers,
     pub(crate) disks: Disks,
     pub(crate) outbox: Watched<Outbox>,
+    pub(crate) paces: Lock<Paces>,
     pub(crate) intakes: Lock<BTreeMap<NodeId, Arc<Watched<Intake>>>>,
     /// The clients that need the real leaders.
     pub share_clients: ShareClients,
@@ -47,6 +49,7 @@ impl StandIns {
             peers,
             disks,
             outbox: Watched::new(ranks::TABLE, Outbox::default(), Offset::ZERO),
+            paces: Lock::new(ranks::TABLE, Paces::default()),
             intakes: Lock::new(ranks::TABLE, BTreeMap::new()),
             share_clients: ShareClients::new(),
         }))

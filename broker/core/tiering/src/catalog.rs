@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use ottla_commit_log::EpochHistory;
+use ottla_commit_log::{EpochHistory, Log};
 use ottla_vocabulary::{Offset, Timestamp};
 
 use crate::segment::{Deletion, Run, Segment};
@@ -54,6 +54,11 @@ impl Retention {
 }
 
 impl Lineage {
+    /// Returns the lineage of a log up to an offset.
+    pub fn of(log: &Log, end: Offset) -> Lineage {
+        Lineage { epochs: log.epochs_before(end), end }
+    }
+
     /// Returns the first offset.
     pub fn start(&self) -> Offset {
         self.epochs.entries().first().map_or(self.end, |first| first.start)
@@ -110,7 +115,10 @@ impl Catalog {
             let run = lineage.run_from(from)?;
             let first = self.segments.partition_point(|one| (one.run.epoch, one.run.end) <= (run.epoch, from));
             let mut later = self.segments[first..].iter().take_while(|one| one.run.epoch == run.epoch);
-            let segment = *later.find(|one| one.run.base <= from)?;
+            let found = later.find(|one| one.run.base <= from)?;
+            // A shorter segment with the same end may replace a damaged one.
+            let segment =
+                *later.take_while(|one| one.run.end == found.run.end && one.run.base <= from).last().unwrap_or(found);
             from = segment.run.end.min(run.end);
             Some(Piece { segment, offsets: run.base..from })
         })
@@ -119,6 +127,30 @@ impl Catalog {
     /// Returns the first offset from this one on that is not stored.
     pub fn stored_end(&self, lineage: &Lineage, from: Offset) -> Offset {
         self.pieces(lineage, from).last().map_or(from, |piece| piece.offsets.end)
+    }
+
+    /// Returns the first offset from this one on that is stored.
+    pub fn next_stored(&self, lineage: &Lineage, from: Offset) -> Option<Offset> {
+        let epochs = lineage.epochs.entries();
+        let starts = self.segments.iter().filter(|one| from < one.run.end).filter_map(|Segment { run, .. }| {
+            let epoch = epochs[epochs.binary_search_by_key(&run.epoch, |entry| entry.epoch).ok()?];
+            let start = from.max(run.base).max(epoch.start);
+            (start < run.end && lineage.run_from(start)?.epoch == run.epoch).then_some(start)
+        });
+        starts.min()
+    }
+
+    /// Returns all pieces of a lineage, also those after a hole.
+    pub fn all_pieces<'a>(&'a self, lineage: &'a Lineage) -> impl Iterator<Item = Piece> + 'a {
+        let at = |from| self.pieces(lineage, from).next();
+        let next = move |from| at(from).or_else(|| at(self.next_stored(lineage, from)?));
+        std::iter::successors(next(lineage.start()), move |piece| next(piece.offsets.end))
+    }
+
+    /// Returns an upper bound of the timestamps of a lineage, if all of it is stored.
+    pub fn latest(&self, lineage: &Lineage) -> Option<Timestamp> {
+        let latest = self.pieces(lineage, lineage.start()).map(|piece| piece.segment.latest).max();
+        latest.filter(|_| self.stored_end(lineage, lineage.start()) == lineage.end)
     }
 
     /// Returns the segments after which a follower can continue, in order, without skipping a record from `from` on
@@ -145,21 +177,33 @@ impl Catalog {
         ends.max().unwrap_or(Offset::ZERO)
     }
 
-    /// Returns where a partition starts after retention, given its offloaded part and the size of the rest.
+    /// Returns where a partition starts after retention, given its offloaded part and the size of the rest. A hole
+    /// counts as empty. If the catalog is complete, a hole's records are lost, and expire with the next ones.
     pub fn decide_start(
         &self,
         offloaded: &Lineage,
         local_bytes: u64,
         retention: Retention,
         wall: Option<Timestamp>,
+        is_complete: bool,
     ) -> Offset {
-        let pieces = || self.pieces(offloaded, offloaded.start());
-        let mut left = pieces().fold(local_bytes, |sum, piece| sum.saturating_add(piece.bytes()));
-        let expired = pieces().take_while(|piece| {
+        let mut left = self.all_pieces(offloaded).fold(local_bytes, |sum, piece| sum.saturating_add(piece.bytes()));
+        let mut start = offloaded.start();
+        for piece in self.all_pieces(offloaded) {
+            let latest = piece.segment.latest;
+            if retention.is_exceeded(latest, left, None) {
+                start = piece.offsets.start;
+            }
             left = left.saturating_sub(piece.bytes());
-            retention.is_exceeded(piece.segment.latest, left, wall)
-        });
-        expired.last().map_or(offloaded.start(), |piece| piece.offsets.end)
+            if !retention.is_exceeded(latest, left, wall) {
+                break;
+            }
+            // A segment without records counts as ancient, which says nothing about a hole before it.
+            if start == piece.offsets.start || (is_complete && Timestamp(0) < latest) {
+                start = piece.offsets.end;
+            }
+        }
+        start
     }
 }
 
@@ -200,9 +244,20 @@ mod tests {
     }
 
     #[test]
+    fn a_hole_expires_only_if_it_is_certain_and_later_records_have_expired() {
+        let catalog = catalog("5_10_0_100_0_1 10_30_0_400_2000_1 20_40_2_100_3000_1");
+        let start = |ms, bytes, is_complete| {
+            catalog.decide_start(&lineage(), 0, Retention { ms, bytes }, Some(Timestamp(3001)), is_complete).0
+        };
+        assert_eq!([2000, 1000, 0].map(|ms| start(ms, -1, true)), [0, 15, 40]);
+        assert_eq!([-1, 300, 100].map(|bytes| start(5000, bytes, false)), [0, 5, 20]);
+        assert_eq!(start(0, -1, false), 0);
+    }
+
+    #[test]
     fn retention_counts_every_offset_once() {
         let catalog = catalog("0_10_0_100_1000_1 5_15_0_100_2000_1 15_50_2_350_3000_1");
-        let start = |ms, bytes, wall| catalog.decide_start(&lineage(), 100, Retention { ms, bytes }, wall).0;
+        let start = |ms, bytes, wall| catalog.decide_start(&lineage(), 100, Retention { ms, bytes }, wall, true).0;
         assert_eq!([-1, 401, 400, 350, 101, 100].map(|bytes| start(-1, bytes, None)), [0, 0, 10, 15, 15, 40]);
         assert_eq!([-1, 2000, 1999, 0].map(|ms| start(ms, -1, Some(Timestamp(3000)))), [0, 0, 10, 15]);
         assert_eq!(start(0, -1, None), 0);

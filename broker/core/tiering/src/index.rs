@@ -5,12 +5,14 @@
 
 use ottla_commit_log::AbortedTransaction;
 use ottla_commit_log::offload::{Offloaded, crc};
-use ottla_vocabulary::{Offset, ProducerId, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 use crate::plugin::Source;
 
 const VERSION: i64 = 0;
 const VERSION_WITH_SOURCE: i64 = 1;
+/// The first offset of a last row that holds the log end. Older builds see a transaction that overlaps no record.
+const NO_TRANSACTION: Offset = Offset(i64::MAX);
 
 /// The index of a remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +21,8 @@ pub struct Index {
     pub chunks: Vec<Chunk>,
     /// The aborted transactions that overlap the segment, wherever their markers are.
     pub aborted: Vec<AbortedTransaction>,
+    /// The last epoch and the end of the log whose markers decided `aborted`. Older builds do not write it.
+    pub log_end: Option<(LeaderEpoch, Offset)>,
     /// Where the chunks are, if they are parts of a segment that Kafka's plug-in wrote.
     pub source: Option<Source>,
     /// The leader epochs and the producers at its end.
@@ -55,14 +59,22 @@ impl Index {
     pub fn render(&self) -> Vec<u8> {
         let (version, source) =
             self.source.as_ref().map_or((VERSION, Vec::new()), |one| (VERSION_WITH_SOURCE, one.render()));
-        let header = [version, self.chunks.len() as i64, self.aborted.len() as i64, source.len() as i64];
+        let log_end = self.log_end.map(|(epoch, end)| [-1, NO_TRANSACTION.0, end.0, epoch.0.into()]);
+        let rows = self.aborted.len() + log_end.iter().len();
+        let header = [version, self.chunks.len() as i64, rows as i64, source.len() as i64];
         let chunks = self.chunks.iter().map(|one| [one.end.0, one.bytes.into(), one.latest.0, one.crc.into()]);
         let aborted = self
             .aborted
             .iter()
             .map(|one| [one.producer.0, one.first_offset.0, one.last_offset.0, one.last_stable_offset.0]);
-        let mut bytes: Vec<u8> =
-            [header].into_iter().chain(chunks).chain(aborted).flatten().flat_map(i64::to_be_bytes).collect();
+        let mut bytes: Vec<u8> = [header]
+            .into_iter()
+            .chain(chunks)
+            .chain(aborted)
+            .chain(log_end)
+            .flatten()
+            .flat_map(i64::to_be_bytes)
+            .collect();
         bytes.extend(source);
         bytes.extend(self.state.render());
         bytes.extend(crc(&bytes).to_be_bytes());
@@ -90,11 +102,13 @@ impl Index {
             last_stable_offset: Offset(stable),
         };
         let chunks: Vec<Chunk> = (0..chunks).map(|_| row().map(chunk)).collect::<Option<_>>()?;
-        let aborted = (0..aborted).map(|_| row().map(transaction)).collect::<Option<_>>()?;
+        let mut aborted: Vec<_> = (0..aborted).map(|_| row().map(transaction)).collect::<Option<_>>()?;
+        let log_end = aborted.pop_if(|last| last.first_offset == NO_TRANSACTION);
+        let log_end = log_end.map(|row| (LeaderEpoch(row.last_stable_offset.0 as i32), row.last_offset));
         let source = match rest.split_off(..usize::try_from(source).ok()?)? {
             [] => None,
             bytes => Some(Source::parse(bytes).filter(|source| source.positions.len() == chunks.len())?),
         };
-        Some(Index { chunks, aborted, source, state: Offloaded::parse(rest)? })
+        Some(Index { chunks, aborted, log_end, source, state: Offloaded::parse(rest)? })
     }
 }

@@ -3,7 +3,7 @@
 //! ```text
 //! <key prefix><cluster id>/<topic id>/exists                       a metadata offset at which the topic existed
 //!                                    /inherited                    the topic's name, if Kafka's plug-in has a folder for it
-//!                                    /<partition>/chunks/<run>/…   record batches, as in a log
+//!                                    /<partition>/chunks/<run>/…   record batches, as in a log, or a leader's state
 //!                                    /<partition>/segments/<run>_… the index, written after the chunks
 //!                                    /<partition>/segments/deleted_<epoch>_<offset>
 //! ```

@@ -103,6 +103,11 @@ impl Folder {
         format!("{}/chunks", self.0)
     }
 
+    /// Returns the key of a leader's state at the start of its local log. It is deleted like a chunk of the record before.
+    pub fn state(&self, epoch: LeaderEpoch, end: Offset) -> String {
+        format!("{}/{}/state", self.runs(), Run { epoch, base: Offset(end.0.saturating_sub(1)), end })
+    }
+
     /// Returns the key of a chunk. With the checksum in it, a broker with another chunk size overwrites nothing.
     pub fn chunk(&self, run: Run, chunk: &Chunk) -> String {
         format!("{}/{run}/{:020}_{:08x}.log", self.runs(), chunk.end.0, chunk.crc)

@@ -63,6 +63,7 @@ async fn bytes_and_spans_arrive_in_order_copied_encrypted_or_sent_from_the_file(
 struct Uncached {
     file: Arc<dyn Descriptor>,
     read_bytes: Arc<AtomicUsize>,
+    has_fd: bool,
 }
 
 impl Descriptor for Uncached {
@@ -80,7 +81,7 @@ impl Descriptor for Uncached {
     }
 
     fn fd(&self) -> Option<BorrowedFd<'_>> {
-        self.file.fd()
+        self.file.fd().filter(|_| self.has_fd)
     }
 }
 
@@ -91,11 +92,11 @@ async fn spans_that_are_not_cached_are_read_before_they_are_sent() {
     let file = disk.create(&folder.path().join("file")).unwrap();
     let content = vec![7; 100_000];
     file.write_at(0, &[io::IoSlice::new(&content)]).unwrap();
-    for length in [100u32, 100_000] {
+    for (length, has_fd) in [(100u32, true), (100_000, true), (100_000, false)] {
         for (mut near, mut far) in both_pairs().await {
             let read_bytes = Arc::new(AtomicUsize::new(0));
             let descriptor =
-                Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) });
+                Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes), has_fd });
             let splice = Splice { at: 0, descriptor, position: 0, length, disk: Disk(1) };
             let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
             let sending = async move {
@@ -147,7 +148,8 @@ async fn a_response_that_waits_for_a_hanging_disk_is_given_up_and_releases_its_f
     tokio::time::pause();
     for (mut near, _far) in pairs {
         let read_bytes = Arc::new(AtomicUsize::new(0));
-        let descriptor = Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes) });
+        let descriptor =
+            Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes), has_fd: true });
         let splice = Splice { at: 0, descriptor, position: 0, length: 100_000, disk: Disk(1) };
         let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
         let sent = tokio::time::timeout(2 * STALL_MAX, send(&mut near, &hanging, reply)).await;

@@ -14,6 +14,7 @@ use ottla_vocabulary::{NodeId, Offset, PartitionIndex, TopicId};
 use super::committed::{Belief, Committed, Replica};
 use super::groups::OFFSETS;
 use super::member::Member;
+use super::mixed::{self, Witness};
 use super::records::TOPIC;
 use super::transactions::{OUTPUT, TRANSACTIONS};
 use super::{Layout, Voting};
@@ -32,6 +33,8 @@ pub(super) struct Agreement {
     /// The number of controllers that must have each committed metadata record.
     majority: usize,
     partitions: BTreeMap<PartitionIndex, Committed>,
+    /// One for each topic of the mixed workload.
+    pub(super) witnesses: Vec<Witness>,
     /// The nodes that may have lost unsynced writes, each with whether the writing process has ended.
     lossy: BTreeMap<i32, bool>,
     /// Set once all replicas are in sync, until a node may lose records.
@@ -49,6 +52,7 @@ impl Agreement {
             metadata: Committed::new("the metadata log", &format!("{METADATA_TOPIC}-0")),
             majority: if layout.voting == Voting::Joining { 1 } else { layout.controllers / 2 + 1 },
             partitions: BTreeMap::new(),
+            witnesses: Vec::new(),
             lossy: BTreeMap::new(),
             is_whole_since_last_loss: true,
             is_void: false,
@@ -102,8 +106,7 @@ impl Agreement {
         if IN_SYNC_MIN - 1 <= lossy {
             return false;
         }
-        let topics = [TOPIC, OFFSETS, TRANSACTIONS, OUTPUT].into_iter().filter_map(|topic| image.topics.by_text(topic));
-        let may_lose = topics.flat_map(|topic| topic.partitions.values()).all(|partition| {
+        let may_lose = guarded(image).all(|partition| {
             let mut others = candidates(partition).filter(|other| other.0 != node);
             others.any(|other| !self.lossy.contains_key(&other.0))
         });
@@ -137,15 +140,14 @@ impl Agreement {
             }
         }
         if !self.is_whole_since_last_loss && self.lossy.is_empty() {
-            self.is_whole_since_last_loss = self.newest().is_some_and(|image| {
-                let mut partitions = [TOPIC, OFFSETS]
-                    .into_iter()
-                    .filter_map(|topic| image.topics.by_text(topic))
-                    .flat_map(|topic| topic.partitions.values());
-                partitions.all(|partition| partition.isr.len() == partition.replicas.len())
-            });
+            self.is_whole_since_last_loss = self
+                .newest()
+                .is_some_and(|image| guarded(image).all(|partition| partition.isr.len() == partition.replicas.len()));
         }
         self.check_metadata_log(members)?;
+        if let Some((_, image)) = self.images.last_key_value() {
+            self.witnesses.iter_mut().try_for_each(|witness| witness.check(members, image))?;
+        }
         self.check_partitions(members)
     }
 
@@ -223,6 +225,12 @@ impl Agreement {
 
 /// `min.insync.replicas` of the topic that clients write to.
 pub(super) const IN_SYNC_MIN: usize = 2;
+
+/// Returns the partitions whose last copy no fault may destroy.
+fn guarded(image: &Image) -> impl Iterator<Item = &Arc<Partition>> {
+    let names = [TOPIC, OFFSETS, TRANSACTIONS, OUTPUT].into_iter().chain(mixed::TOPICS);
+    names.filter_map(|name| image.topics.by_text(name)).flat_map(|topic| topic.partitions.values())
+}
 
 /// Returns the replicas that may be elected, now or later. Each of them must have everything that is committed.
 fn candidates(partition: &Partition) -> impl Iterator<Item = NodeId> {

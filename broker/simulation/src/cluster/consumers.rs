@@ -6,8 +6,11 @@
 
 mod classic;
 mod consumer;
+mod lease;
 mod member;
 mod ownership;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -133,7 +136,8 @@ impl Consumers {
     fn is_settled(&self, cluster: &Cluster) -> bool {
         let counts = self.members.iter().map(|member| member.owned(cluster.now().instant).len());
         let is_even = counts.clone().max() <= counts.clone().min().map(|least| least + 1);
-        is_even && counts.sum::<usize>() == PARTITIONS as usize
+        let is_leased = |member: &Member| member.lease.partitions == member.owned(cluster.now().instant);
+        is_even && counts.sum::<usize>() == PARTITIONS as usize && self.members.iter().all(is_leased)
     }
 
     fn add(&mut self, instance: Option<String>) {
@@ -145,9 +149,10 @@ impl Consumers {
 
     fn tick(&mut self, cluster: &mut Cluster) -> Kept {
         cluster.pass(TICK_MS)?;
+        self.review_leases(cluster);
         for index in (0..self.members.len()).rev() {
             let (coordinator, now) = (self.coordinator(cluster), cluster.now().instant);
-            let before = self.members[index].owned(now);
+            let before = self.members[index].lease.partitions.clone();
             let mut turn = Turn {
                 cluster,
                 coordinator,
@@ -156,6 +161,7 @@ impl Consumers {
                 ownership: &mut self.ownership,
             };
             self.members[index].act(&mut turn)?;
+            self.review_leases(cluster);
             self.ownership.observe(&self.members, index, &before, now, &mut self.tally)?;
             // A static member is restarted, perhaps with the other protocol. One that gave up is replaced.
             match self.members[index].life {
@@ -170,6 +176,12 @@ impl Consumers {
             }
         }
         Ok(())
+    }
+
+    fn review_leases(&mut self, cluster: &Cluster) {
+        for member in &mut self.members {
+            member.lease.review(cluster, &member.owned(cluster.now().instant));
+        }
     }
 
     /// Returns the coordinator according to a random broker.

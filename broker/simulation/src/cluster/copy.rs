@@ -42,11 +42,7 @@ struct Segment {
 impl Copy {
     /// Reads what was written since the last call. Returns how many of the previously known batches remain.
     pub(super) fn read(&mut self, image: &Image, folder: &Path) -> usize {
-        let segments = image.names_in(folder).filter_map(|(path, name)| {
-            let base = path.file_name()?.to_str()?.strip_suffix(".log")?.parse::<i64>().ok()?;
-            if let Name::File(inode) = name { Some((base, inode)) } else { None }
-        });
-        let (bases, segments): (Vec<i64>, Vec<Inode>) = segments.unzip();
+        let (bases, segments): (Vec<i64>, Vec<Inode>) = segments(image, folder).unzip();
         let same = |(known, inode): (&Segment, &Inode)| {
             known.inode == *inode
                 && known.rewrites == image.rewrites(*inode)
@@ -86,6 +82,14 @@ impl Copy {
             }
         }
     }
+}
+
+/// Iterates over the base offsets and files of a log's segments, in order.
+pub(super) fn segments(image: &Image, folder: &Path) -> impl Iterator<Item = (i64, Inode)> {
+    image.names_in(folder).filter_map(|(path, name)| {
+        let base = path.file_name()?.to_str()?.strip_suffix(".log")?.parse::<i64>().ok()?;
+        if let Name::File(inode) = name { Some((base, inode)) } else { None }
+    })
 }
 
 /// Returns the folder of a partition in either log directory. A failed disk may keep a deleted folder while the

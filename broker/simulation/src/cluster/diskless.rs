@@ -22,7 +22,7 @@ pub use self::routed::RoutedTally;
 use self::stream::Stream;
 use super::records::{self, Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
-use super::{Cluster, table, transactions};
+use super::{Cluster, transactions};
 use crate::broken;
 use crate::model::Kept;
 use crate::random::Random;
@@ -33,10 +33,10 @@ pub const STORE: &str = "remote.log.storage.system.enable=true\nrsm.config.stora
     rsm.config.storage.root=/unused\nrsm.config.chunk.size=300\nremote.log.manager.task.interval.ms=2000\n";
 
 /// The topics that may be diskless.
-const TOPICS: [&str; 5] = [records::TOPIC, table::TOPIC, transactions::OUTPUT, stream::TOPIC, routed::TOPIC];
+const TOPICS: [&str; 4] = [records::TOPIC, transactions::OUTPUT, stream::TOPIC, routed::TOPIC];
 
-const TOPIC_RESOURCE: i8 = 2;
-const BROKER_RESOURCE: i8 = 4;
+pub(super) const TOPIC_RESOURCE: i8 = 2;
+pub(super) const BROKER_RESOURCE: i8 = 4;
 
 /// A parcel's life of 30 s, after a last probe or a transaction that has timed out.
 const DELETED_WITHIN_MS: u64 = 90_000;
@@ -75,13 +75,17 @@ enum Fault {
     Damaging(Damage),
 }
 
+/// A store, with the faults that a seed enables.
+pub(super) struct FaultyStore {
+    pub(super) store: SimulatedStore,
+    faults: Vec<Fault>,
+}
+
 /// The store, and the clients that only these runs have.
 pub(super) struct Diskless {
-    store: SimulatedStore,
+    faulty: FaultyStore,
     random: Random,
     brokers: Range<usize>,
-    /// The enabled faults.
-    faults: Vec<Fault>,
     stream: Option<Stream>,
     routed: Option<Routed>,
     /// The downloads and failures that each broker had counted at the last step.
@@ -89,14 +93,14 @@ pub(super) struct Diskless {
     pub(super) tally: DisklessTally,
 }
 
-impl Diskless {
+impl FaultyStore {
     /// Gives the nodes of a new cluster their zones and a store.
-    pub(super) fn attach(cluster: &mut Cluster, brokers: Range<usize>, mut random: Random) -> Diskless {
+    pub(super) fn attach(cluster: &mut Cluster, random: &mut Random) -> FaultyStore {
         let store = SimulatedStore::new(random.number());
         store.bucket().is_like_s3 = random.percent(15);
         cluster.attach(&store);
         let zones = if random.percent(75) { 3 } else { 2 };
-        let settings = draw_settings(&mut random).map(|(key, value)| format!("{key}={value}\n")).concat();
+        let settings = draw_settings(random).map(|(key, value)| format!("{key}={value}\n")).concat();
         for place in 0..cluster.len() {
             let retention = "log.initial.task.delay.ms=1\nlog.retention.check.interval.ms=5000";
             cluster.configure(place, &format!("{STORE}{settings}broker.rack=zone-{}\n{retention}", place % zones));
@@ -105,8 +109,36 @@ impl Diskless {
         let faults = faults.into_iter().chain(Damage::ALL.map(Fault::Damaging)).filter(|_| random.percent(35));
         let faults: Vec<Fault> = faults.collect();
         tracing::info!(zones, settings, ?faults, "diskless");
+        FaultyStore { store, faults }
+    }
+
+    /// Begins one of the enabled faults. It may affect only the node at `place`.
+    pub(super) fn inject(&self, place: usize, random: &mut Random) {
+        if self.faults.is_empty() {
+            return;
+        }
+        let fault = self.faults[random.index(self.faults.len())];
+        let percent = [10, 40, 100][random.index(3)];
+        tracing::info!(?fault, percent, node = place + 1, "trouble of the store");
+        let bucket = &mut *self.store.bucket();
+        match fault {
+            Fault::Slow => bucket.delay_ms_max = 10 * percent,
+            Fault::Hanging => bucket.hanging_percent = percent,
+            Fault::Refusing => bucket.failing_percent = percent,
+            Fault::CutOff => _ = bucket.cut_off.insert(place as i32 + 1),
+            Fault::LateWrites => bucket.late_percent = percent,
+            Fault::Emptied => bucket.lose_parcels(),
+            Fault::Damaging(damage) => bucket.damage = Some((damage, percent)),
+        }
+    }
+}
+
+impl Diskless {
+    /// Gives the nodes of a new cluster their zones and a store.
+    pub(super) fn attach(cluster: &mut Cluster, brokers: Range<usize>, mut random: Random) -> Diskless {
+        let faulty = FaultyStore::attach(cluster, &mut random);
         let tally = DisklessTally::default();
-        Diskless { store, random, brokers, faults, stream: None, routed: None, counted: BTreeMap::new(), tally }
+        Diskless { faulty, random, brokers, stream: None, routed: None, counted: BTreeMap::new(), tally }
     }
 
     /// Makes the topics of the workloads diskless.
@@ -141,8 +173,8 @@ impl Diskless {
                     u64::from(set(cluster, asked, (TOPIC_RESOURCE, topic), &[(DISKLESS_KEY, value)])?);
             }
             7..9 => _ = set(cluster, asked, (BROKER_RESOURCE, ""), &draw_settings(&mut self.random))?,
-            9..17 if !self.faults.is_empty() => self.inject(asked),
-            17..27 => self.store.bucket().heal(),
+            9..17 => self.faulty.inject(asked, &mut self.random),
+            17..27 => self.heal(),
             _ => {}
         }
         for _ in 0..3 {
@@ -155,7 +187,7 @@ impl Diskless {
 
     /// Ends the faults of the store.
     pub(super) fn heal(&self) {
-        self.store.bucket().heal();
+        self.faulty.store.bucket().heal();
     }
 
     /// Checks a cluster that has recovered.
@@ -167,7 +199,7 @@ impl Diskless {
             self.tally.routed = routed.audit(cluster)?;
         }
         self.check_saving_returns(cluster, ledger)?;
-        let store = &self.store;
+        let store = &self.faulty.store;
         if !cluster.until(DELETED_WITHIN_MS, |_| store.bucket().undeleted.is_empty())? {
             broken!("running nodes have not deleted their parcels: {:?}", store.bucket().undeleted);
         }
@@ -199,22 +231,6 @@ impl Diskless {
             cluster.pass(300)?;
         }
         Ok(())
-    }
-
-    fn inject(&mut self, place: usize) {
-        let fault = self.faults[self.random.index(self.faults.len())];
-        let percent = [10, 40, 100][self.random.index(3)];
-        tracing::info!(?fault, percent, node = place + 1, "trouble of the store");
-        let bucket = &mut *self.store.bucket();
-        match fault {
-            Fault::Slow => bucket.delay_ms_max = 10 * percent,
-            Fault::Hanging => bucket.hanging_percent = percent,
-            Fault::Refusing => bucket.failing_percent = percent,
-            Fault::CutOff => _ = bucket.cut_off.insert(place as i32 + 1),
-            Fault::LateWrites => bucket.late_percent = percent,
-            Fault::Emptied => bucket.lose_parcels(),
-            Fault::Damaging(damage) => bucket.damage = Some((damage, percent)),
-        }
     }
 
     /// Adds what the brokers have counted since the last step. A new process counts from zero.
@@ -252,7 +268,7 @@ impl Diskless {
 fn draw_settings(random: &mut Random) -> [(&'static str, &'static str); 3] {
     [
         (WINDOW_MS, ["1", "20", "20", "80", "250"][random.index(5)]),
-        (PARCEL_MIN_BYTES, ["0", "0", "0", "1", "150", "500"][random.index(6)]),
+        (PARCEL_MIN_BYTES, ["0", "0", "0", "0", "0", "1", "150", "500", "2000", "131072"][random.index(10)]),
         (TIMEOUT_MS, ["20", "300", "300", "1000", "1000", "1000", "1000", "10000"][random.index(8)]),
     ]
 }
@@ -267,11 +283,16 @@ fn far_followers(cluster: &Cluster) -> Vec<usize> {
     far.map(|node| node.0 as usize - 1).collect()
 }
 
-/// Changes settings. Returns whether that was acknowledged.
-fn set(cluster: &mut Cluster, asked: usize, (resource_type, name): (i8, &str), configs: &[(&str, &str)]) -> Kept<bool> {
+/// Changes settings, and removes those with an empty value. Returns whether that was acknowledged.
+pub(super) fn set(
+    cluster: &mut Cluster,
+    asked: usize,
+    (resource_type, name): (i8, &str),
+    configs: &[(&str, &str)],
+) -> Kept<bool> {
     let configs = configs.iter().map(|(name, value)| AlterableConfig {
         name: (*name).into(),
-        config_operation: 0,
+        config_operation: value.is_empty().into(),
         value: Some((*value).into()),
     });
     let resource = AlterConfigsResource { resource_type, resource_name: name.into(), configs: configs.collect() };

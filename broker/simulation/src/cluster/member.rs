@@ -16,7 +16,7 @@ use ottla_waiting::{Disk, Runtime, Work};
 use ottla_wire::add_raft_voter_request::Listener;
 use parking_lot::Mutex;
 
-use super::mutant::Mutant;
+use super::mutant::{Mutant, snapshots};
 use super::network::{Endpoint, SimulatedNetwork};
 use super::{Cluster, Death, Layout, Voting};
 use crate::disk::{DishonestSyncs, SimulatedDisk};
@@ -244,6 +244,11 @@ impl Member {
         self.is_serving
     }
 
+    /// Returns whether the process serves, or did so before it began to stop.
+    pub(super) fn has_entered(&self) -> bool {
+        self.apis.is_some() && self.entering.is_none()
+    }
+
     pub(super) fn is_controller(&self) -> bool {
         self.config.roles.controller
     }
@@ -345,6 +350,9 @@ impl Member {
     fn plant_disk_bug(&self) {
         if self.mutant == Some(Mutant::MetadataUnsynced) {
             self.disk.set_dishonest(Some(DishonestSyncs::Skipped("__cluster_metadata")));
+        }
+        if self.mutant == Some(Mutant::EarlierBatchesForgotten) {
+            snapshots::keep_last_batches(&self.disk);
         }
         self.disk.set_drops_markers(self.mutant == Some(Mutant::MarkersDropped));
     }

@@ -2,6 +2,7 @@
 //! Instead a message or a disk write is altered, so that the cluster behaves as if a rule were missing.
 
 pub(super) mod pointers;
+pub(super) mod snapshots;
 
 use std::collections::BTreeSet;
 
@@ -62,11 +63,15 @@ pub enum Mutant {
     DeliveriesAcknowledged,
     /// A stand-in decides from its own log that a consumer's offset is out of range.
     OwnRangesTold,
+    /// A follower continues its log although its leader has removed tombstones or markers that it lacks.
+    RemovalsUnreported,
+    /// A restarted broker knows only the last batch of each producer.
+    EarlierBatchesForgotten,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 21] = [
+    pub const ALL: [Mutant; 23] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -88,6 +93,8 @@ impl Mutant {
         Mutant::DeliveriesSkipped,
         Mutant::DeliveriesAcknowledged,
         Mutant::OwnRangesTold,
+        Mutant::RemovalsUnreported,
+        Mutant::EarlierBatchesForgotten,
     ];
 
     /// Returns the name used on the command line.
@@ -114,6 +121,8 @@ impl Mutant {
             Mutant::DeliveriesSkipped => "deliveries-skipped",
             Mutant::DeliveriesAcknowledged => "deliveries-acknowledged",
             Mutant::OwnRangesTold => "own-ranges-told",
+            Mutant::RemovalsUnreported => "removals-unreported",
+            Mutant::EarlierBatchesForgotten => "earlier-batches-forgotten",
         }
     }
 

@@ -88,7 +88,7 @@ struct Asked {
     to: i32,
     answer: Outcome<Answer>,
     ballot: Option<Ballot>,
-    /// Set for a fetch that accepts pointers, while a bug is planted.
+    /// Set for a fetch that accepts pointers or asks for removals, while a bug is planted.
     accepting: Option<RequestHeader<'static>>,
     reply: Option<oneshot::Sender<Vec<u8>>>,
 }
@@ -209,11 +209,11 @@ impl SimulatedNetwork {
         None
     }
 
-    /// Lets the mutant alter a response with pointers, or send a further request in the name of its follower.
+    /// Lets the mutant alter the response to a fetch, or send a further request in the name of its follower.
     fn plant_in_response(&mut self, asked: &Asked, frame: &mut Vec<u8>, members: &[Member]) {
         let Some((mutant, header)) = self.mutant.zip(asked.accepting.as_ref()) else { return };
         let follower = members.iter().find(|member| member.id == asked.from);
-        if let Some(frame) = follower.and_then(|follower| mutant.on_pointers(follower, header, frame)) {
+        if let Some(frame) = follower.and_then(|follower| mutant.on_response(follower, header, frame)) {
             let (from, to, due) = (asked.from, asked.to, self.now + self.delay());
             self.packets.push(Packet { from, port: PORT, to, role: ListenerRole::Broker, due, frame, reply: None });
         }

@@ -83,6 +83,11 @@ const ELECTIONS: [&[(&str, i16)]; 4] =
     [&[], &[("eligible.leader.replicas.version", 0)], &[("metadata.version", 21)], &[("metadata.version", 14)]];
 
 impl Scenario {
+    /// Returns whether a request between nodes can arrive long after it was sent.
+    pub fn delays_requests(&self) -> bool {
+        self.troubles.iter().any(|trouble| matches!(trouble, Trouble::HeldMessages | Trouble::RepeatedMessages))
+    }
+
     /// Draws a scenario.
     pub fn of(random: &mut Random) -> Scenario {
         let layout = match random.below(6) {

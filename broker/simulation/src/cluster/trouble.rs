@@ -1,12 +1,13 @@
 //! Runs a cluster from a seed and checks the outcome.
 //!
 //! While processes die and the network fails, clients create topics, produce, consume and commit offsets, and an
-//! administrator moves partitions between brokers and disks. Some runs add transactions, a consumer group, a
-//! share group or a compacted topic. Others replace disks and recreate a topic, at any feature levels.
+//! administrator moves partitions between brokers and disks. Some runs add transactions, a consumer group or a
+//! share group. Others replace disks and recreate a topic, at any feature levels.
 //!
 //! Then the faults stop. Within a time limit every node must serve again and know every acknowledged topic, every
 //! reassignment must complete, every replica must return to sync, and every acknowledged batch must be at its offset.
 
+mod mixed;
 mod recovery;
 
 use std::collections::BTreeSet;
@@ -15,15 +16,16 @@ use ottla_vocabulary::Duration;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
+pub use self::mixed::run_mixed;
 use super::consumers::{Consumers, GroupTally};
 use super::diskless::{Diskless, DisklessTally};
 use super::groups::Commits;
 use super::member::DIRECTORIES;
+use super::mixed::MixedTally;
 use super::mutant::Mutant;
 use super::namesakes::Namesakes;
 use super::records::{Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
-use super::table::Table;
 use super::transactions::Copiers;
 use super::workers::Workers;
 use super::{Cluster, Death, NetworkFaults, Voting};
@@ -34,14 +36,6 @@ use crate::random::Random;
 /// One seed in this many has a consumer group. It has fewer steps, because each step also runs the group.
 const CONSUMERS_EVERY: u64 = 5;
 const CONSUMERS_STEPS: u32 = 80;
-
-/// One seed in this many has a compacted topic. Its writes and passes make a run several times as expensive.
-const COMPACTED_EVERY: u64 = 40;
-/// The first of these seeds. None of them has another workload, since their brokers do not verify transactions.
-const COMPACTED_FIRST: u64 = 15;
-
-/// With diskless topics, one seed in this many has it.
-const COMPACTED_DISKLESS_EVERY: u64 = 10;
 
 /// The most steps with diskless topics, whose steps write more.
 const DISKLESS_STEPS: u32 = 80;
@@ -81,14 +75,14 @@ pub struct Tally {
     pub voters: u64,
     /// Leaders that were elected.
     pub leaders: u64,
-    /// Records that compaction removed.
-    pub compacted: u64,
     /// Disks that were replaced by empty ones.
     pub replaced: u64,
     /// Offsets that were looked up after their topic had been recreated.
     pub outlived: u64,
     /// The activity of diskless topics.
     pub diskless: DisklessTally,
+    /// The activity of the mixed workload.
+    pub mixed: MixedTally,
     /// Virtual time, in milliseconds.
     pub millis: u64,
     /// The checksum of [`Cluster::trace`].
@@ -117,21 +111,13 @@ pub fn run_diskless(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violatio
 }
 
 fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
-    if let Some(mutant) = mutant {
-        run.cluster.plant(mutant);
-    }
-    run.cluster.start_all();
+    run.start(mutant)?;
     run.begin()?;
     let mut consumers = None;
     if run.commits.is_some() && seed % CONSUMERS_EVERY == 2 {
         let (brokers, random) = (run.brokers(), run.random.fork());
         consumers = Some(Consumers::begin(&mut run.cluster, brokers, random)?);
         run.scenario.steps = CONSUMERS_STEPS;
-    }
-    let compacted_every = if run.diskless.is_some() { COMPACTED_DISKLESS_EVERY } else { COMPACTED_EVERY };
-    if seed % compacted_every == COMPACTED_FIRST % compacted_every {
-        let (broker, replicas) = (run.brokers().start, run.scenario.layout.brokers.min(3) as i16);
-        run.table = Some(Table::begin(&mut run.cluster, broker, replicas)?);
     }
     let mut workers = None;
     if run.commits.is_some() && seed % WORKERS_EVERY == 9 {
@@ -147,7 +133,6 @@ fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>) -> Result<Tally, Vio
         }
         run.step(step)?;
         consumers.iter_mut().try_for_each(|consumers| consumers.step(&mut run.cluster))?;
-        run.use_table()?;
         run.use_namesakes()?;
         if let Some(copiers) = &mut run.copiers {
             copiers.step(&mut run.cluster)?;
@@ -168,10 +153,7 @@ fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>) -> Result<Tally, Vio
         diskless.audit(&mut run.cluster, &mut run.ledger)?;
         run.tally.diskless = diskless.tally;
     }
-    run.tally.leaders = run.cluster.leaders() as u64;
-    run.tally.millis = run.cluster.now().instant.as_millis();
-    run.tally.trace = run.cluster.trace();
-    Ok(run.tally)
+    Ok(run.finish())
 }
 
 struct Run {
@@ -184,7 +166,6 @@ struct Run {
     ledger: Ledger,
     /// `None` if a power loss could destroy the coordinators' unsynced writes on two replicas.
     commits: Option<Commits>,
-    table: Option<Table>,
     copiers: Option<Copiers>,
     namesakes: Option<Namesakes>,
     diskless: Option<Diskless>,
@@ -197,35 +178,54 @@ impl Run {
         let loses_disks = seed % DISKS_EVERY == 3;
         let scenario =
             if loses_disks { Scenario::of_disks(&mut random, seed / DISKS_EVERY) } else { Scenario::of(&mut random) };
-        tracing::info!(?scenario, "begin");
-        let mut run = Run {
-            cluster: Cluster::with_features(scenario.layout, seed, &scenario.features),
-            commits: (!scenario.syncs).then(Commits::default),
-            copiers: None,
-            namesakes: loses_disks.then(|| Namesakes::new(scenario.layout, random.fork())),
-            scenario,
-            random,
-            reported: BTreeSet::new(),
-            network_faults: NetworkFaults::default(),
-            ledger: Ledger::default(),
-            table: None,
-            diskless: None,
-            tally: Tally::default(),
-        };
+        let mut run = Run::of(seed, scenario, random);
+        run.commits = (!run.scenario.syncs).then(Commits::default);
+        run.namesakes = loses_disks.then(|| Namesakes::new(run.scenario.layout, run.random.fork()));
         if run.commits.is_some() && seed % COPIERS_EVERY == 1 {
-            let delays = |trouble: &Trouble| matches!(trouble, Trouble::HeldMessages | Trouble::RepeatedMessages);
-            run.copiers = Some(Copiers::new(seed, run.brokers(), run.scenario.troubles.iter().any(delays)));
+            run.copiers = Some(Copiers::new(seed, run.brokers(), run.scenario.delays_requests()));
             run.scenario.steps = COPIERS_STEPS;
         }
         run
     }
 
-    /// Waits until the cluster serves, and creates the topics of the workloads.
-    fn begin(&mut self) -> Kept {
+    /// Creates a run without the optional workloads.
+    fn of(seed: u64, scenario: Scenario, random: Random) -> Run {
+        tracing::info!(?scenario, "begin");
+        Run {
+            cluster: Cluster::with_features(scenario.layout, seed, &scenario.features),
+            commits: None,
+            copiers: None,
+            namesakes: None,
+            scenario,
+            random,
+            reported: BTreeSet::new(),
+            network_faults: NetworkFaults::default(),
+            ledger: Ledger::default(),
+            diskless: None,
+            tally: Tally::default(),
+        }
+    }
+
+    /// Starts the nodes, and waits until they serve.
+    fn start(&mut self, mutant: Option<Mutant>) -> Kept {
+        if let Some(mutant) = mutant {
+            self.cluster.plant(mutant);
+        }
+        self.cluster.start_all();
         let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));
         if !self.cluster.until(30_000, serve)? {
             broken!("a new cluster does not serve within 30 s");
         }
+        Ok(())
+    }
+
+    fn finish(self) -> Tally {
+        let millis = self.cluster.now().instant.as_millis();
+        Tally { leaders: self.cluster.leaders() as u64, millis, trace: self.cluster.trace(), ..self.tally }
+    }
+
+    /// Creates the topics of the workloads.
+    fn begin(&mut self) -> Kept {
         let (broker, replicas) = (self.brokers().start, self.scenario.layout.brokers.min(3) as i16);
         let until = self.cluster.now().instant + Duration::from_secs(30);
         while !self.ledger.create(&mut self.cluster, broker, replicas, self.scenario.syncs)? {
@@ -303,13 +303,6 @@ impl Run {
             }
         }
         Ok(())
-    }
-
-    fn use_table(&mut self) -> Kept {
-        let brokers = self.brokers();
-        let Some(table) = &mut self.table else { return Ok(()) };
-        let asked = brokers.start + self.random.index(brokers.len());
-        table.act(&mut self.cluster, asked, &mut self.random)
     }
 
     fn use_namesakes(&mut self) -> Kept {

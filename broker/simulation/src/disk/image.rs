@@ -76,10 +76,9 @@ impl NameChange {
             NameChange::Set { path, name } => {
                 names.insert(path.clone(), *name);
             }
-            NameChange::Remove { path } => names.retain(|name, _| !name.starts_with(path)),
+            NameChange::Remove { path } => subtree(names, path).iter().for_each(|name| _ = names.remove(name)),
             NameChange::Rename { from, to } => {
-                let moved: Vec<PathBuf> = names.keys().filter(|name| name.starts_with(from)).cloned().collect();
-                for old in moved {
+                for old in subtree(names, from) {
                     let Some(name) = names.remove(&old) else { continue };
                     let rest = old.strip_prefix(from).unwrap_or(Path::new(""));
                     let new = if rest.as_os_str().is_empty() { to.clone() } else { to.join(rest) };
@@ -88,6 +87,11 @@ impl NameChange {
             }
         }
     }
+}
+
+/// Returns a path and all paths below it, which follow it directly in the order of paths.
+fn subtree(names: &BTreeMap<PathBuf, Name>, root: &Path) -> Vec<PathBuf> {
+    names.range(root.to_owned()..).map(|(path, _)| path).take_while(|path| path.starts_with(root)).cloned().collect()
 }
 
 impl ContentChange {

@@ -1,6 +1,7 @@
 //! Diskless topics by example, in virtual time: what they save, what they cost, and what happens when the store fails.
 
 mod calls;
+mod librdkafka;
 mod routed_faults;
 mod routed_flows;
 mod routed_produces;

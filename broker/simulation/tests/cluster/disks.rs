@@ -83,6 +83,37 @@ fn deleted_records_do_not_come_back_with_another_leader() {
 }
 
 #[test]
+fn deleted_records_do_not_come_back_when_the_followers_are_killed() {
+    let (mut cluster, _) = started_apart(33);
+    let first = leader(&cluster, 3);
+    assert_eq!(delete_first(&mut cluster, first), ErrorCode::None);
+    (3..6).for_each(|place| cluster.end(place, Death::Kill));
+    let follower = 3 + (first + 1) % 3;
+    cluster.start(follower);
+    assert!(cluster.until(30_000, |cluster| cluster.serves(follower)).unwrap());
+    let node = cluster.node(follower).unwrap();
+    let topic = node.image().topics.by_text("flights").unwrap().id;
+    assert_eq!(node.replicas.partition_metrics(topic, PartitionIndex(0)).unwrap().log_start, Offset(1));
+}
+
+#[test]
+fn a_deletion_waits_for_an_eligible_replica_and_a_returning_one_follows_it_before_it_joins() {
+    let (mut cluster, _) = started_apart(33);
+    let first = leader(&cluster, 3);
+    let others = [1, 2].map(|step| 3 + (first + step) % 3);
+    others.into_iter().for_each(|place| cluster.end(place, Death::Kill));
+    cluster.pass(12_000).unwrap();
+    assert_eq!(delete_first(&mut cluster, first), ErrorCode::RequestTimedOut);
+    others.into_iter().for_each(|place| cluster.start(place));
+    for (hangs, in_sync) in [(true, 2), (false, 3)] {
+        (0..2).for_each(|directory| cluster.hang_upkeep(others[0], directory, hangs));
+        cluster.pass(10_000).unwrap();
+        assert_eq!(partition(&cluster.image(first).unwrap(), 0).isr.len(), in_sync);
+    }
+    assert_eq!(delete_first(&mut cluster, first), ErrorCode::None);
+}
+
+#[test]
 fn a_leader_whose_log_has_failed_on_a_read_gives_way() {
     let (mut cluster, mut ledger) = started_apart(34);
     // The first append after a start reads its segment.

@@ -99,28 +99,36 @@ fn commit(cluster: &mut Cluster, producer: &mut Producer, (member, generation): 
     code
 }
 
+fn fetch_stable() -> OffsetFetchRequest<'static> {
+    let topics = Some(vec![OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0].into() }].into());
+    OffsetFetchRequest { group_id: GROUP.into(), topics, require_stable: true, ..Default::default() }
+}
+
 /// Returns the group's offset, after the markers have had time to arrive.
 fn committed(cluster: &mut Cluster) -> i64 {
     cluster.pass(2000).unwrap();
-    let topics = Some(vec![OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0].into() }].into());
-    let request = OffsetFetchRequest { group_id: GROUP.into(), topics, require_stable: true, ..Default::default() };
-    let (_, _, bytes) = ask(cluster, &request, 7, |cluster, bytes| {
+    let (_, _, bytes) = ask(cluster, &fetch_stable(), 7, |cluster, bytes| {
         cluster.read::<OffsetFetchResponse<'_>>(bytes, 7).unwrap().error_code
     });
     let response: OffsetFetchResponse<'_> = cluster.read(&bytes, 7).unwrap();
     response.topics.iter().next().unwrap().partitions.iter().next().unwrap().committed_offset
 }
 
-#[test]
-fn a_zombie_commits_no_offset_before_or_after_a_failover() {
+/// Starts a cluster with both kinds of coordinator.
+fn started() -> Cluster {
     let (mut cluster, _) = started_with(3, false);
-    let cluster = &mut cluster;
     for key_type in [0, 1] {
         let find = FindCoordinatorRequest { key: GROUP.into(), key_type, ..Default::default() };
-        ask(cluster, &find, 3, |cluster, bytes| {
+        ask(&mut cluster, &find, 3, |cluster, bytes| {
             cluster.read::<FindCoordinatorResponse<'_>>(bytes, 3).unwrap().error_code
         });
     }
+    cluster
+}
+
+#[test]
+fn a_zombie_commits_no_offset_before_or_after_a_failover() {
+    let cluster = &mut started();
     let (mut zombie, mut successor) = (init(cluster, "zombie"), init(cluster, "successor"));
     let (_, expired) = join(cluster, 6000);
     assert_eq!(commit(cluster, &mut zombie, &expired, 1), ErrorCode::None);
@@ -137,4 +145,24 @@ fn a_zombie_commits_no_offset_before_or_after_a_failover() {
             cluster.end(coordinator, Death::Kill);
         }
     }
+}
+
+/// A copier that resumed at an outdated offset would commit its copies a second time.
+#[test]
+fn a_deposed_coordinator_returns_no_stable_offset() {
+    let cluster = &mut started();
+    let mut producer = init(cluster, "copier");
+    let (deposed, member) = join(cluster, 600_000);
+    assert_eq!(commit(cluster, &mut producer, &member, 1), ErrorCode::None);
+    assert_eq!(committed(cluster), 1);
+    for other in (0..3).filter(|other| *other != deposed) {
+        cluster.cut(deposed, other, true);
+        cluster.cut(other, deposed, true);
+    }
+    cluster.pass(20_000).unwrap();
+    let answering = Vec::from_iter((0..3).filter(|place| {
+        let bytes = cluster.ask(*place, &fetch_stable(), 7, 10_000).unwrap().unwrap();
+        cluster.read::<OffsetFetchResponse<'_>>(&bytes, 7).unwrap().error_code == 0
+    }));
+    assert!(answering.len() == 1 && answering != [deposed], "{answering:?} answer, and {deposed} is deposed");
 }

@@ -30,7 +30,8 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
         Mutant::LastEpochsIgnored => Some(4),
         Mutant::StaleCommitsAccepted | Mutant::RevocationsNotAwaited => Some(17),
-        Mutant::MarkersDropped => Some(15),
+        // These need the mixed workload, whose own tests plant them.
+        Mutant::MarkersDropped | Mutant::RemovalsUnreported | Mutant::EarlierBatchesForgotten => None,
         Mutant::FencedEpochsAccepted | Mutant::LateEndsAccepted => Some(51),
     }
 }

@@ -1,6 +1,10 @@
 //! Tiered storage keeps every acknowledged record, whatever happens to brokers and to the store. A segment has 16 records.
 
 mod archive;
+mod by_hand;
+mod defaults;
+mod outcomes;
+mod progress;
 
 use ottla_records::{BatchOptions, batches};
 use ottla_simulation::cluster::records::Ledger;
@@ -40,8 +44,15 @@ fn leave_only(archive: &mut Archive, place: usize) {
     archive.pass(2000);
 }
 
+fn replace_last_replica(archive: &mut Archive) {
+    for replicas in [vec![2, 3], vec![2, 3, 4]] {
+        assert!(Ledger::reassign_throttled(&mut archive.cluster, 1, (TOPIC, 0), Some(replicas), 1000).unwrap());
+        archive.pass(3000);
+    }
+}
+
 fn relocate(archive: &mut Archive, place: usize, path: &str) {
-    let topics = vec![AlterReplicaLogDirTopic { name: TOPIC.into(), partitions: vec![0].into() }].into();
+    let topics = vec![AlterReplicaLogDirTopic { name: archive.topic.into(), partitions: vec![0].into() }].into();
     let request = AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path: path.into(), topics }].into() };
     archive.cluster.ask(place, &request, 2, 1000).unwrap();
 }
@@ -101,10 +112,7 @@ fn a_new_replica_learns_the_producers_from_the_store() {
         let mut archive = Archive::start(2, "", &format!("follower.fetch.last.tiered.offset.enable={from_last}"));
         assert_eq!(archive.produce(producer(7, 0, 0)), Some(0));
         archive.write(59);
-        for replicas in [vec![2, 3], vec![2, 3, 4]] {
-            assert!(Ledger::reassign_throttled(&mut archive.cluster, 1, (TOPIC, 0), Some(replicas), 1000).unwrap());
-            archive.pass(3000);
-        }
+        replace_last_replica(&mut archive);
         archive.settle();
         archive.cluster.end(3, Death::PowerLoss);
         archive.settle();
@@ -229,9 +237,10 @@ fn a_hanging_disk_does_not_stop_tiering_on_another() {
     archive.pass(3000);
     archive.create("on-the-emptier-disk", "remote.storage.enable=true");
     archive.cluster.hang_upkeep(1, 1, true);
-    archive.pass(61_000);
+    archive.pass(1000);
     archive.write(60);
     assert_eq!((archive.leader(), archive.offset(EARLIEST_LOCAL)), (Some(1), 96));
+    archive.pass(60_000);
     archive.cluster.hang_upkeep(1, 1, false);
     let failures = [(); 2].map(|()| {
         archive.pass(2000);
@@ -245,32 +254,12 @@ fn with_transactions() -> Archive {
     let mut archive = Archive::start(3, "", "");
     archive.create("__transaction_state", "");
     for committed in [false, true] {
-        let mut id = (-1, -1);
-        archive.until(|archive| {
-            let request = InitProducerIdRequest {
-                transactional_id: Some(TOPIC.into()),
-                transaction_timeout_ms: 60_000,
-                ..Default::default()
-            };
-            let bytes = archive.ask(&request, 5).unwrap();
-            let response: InitProducerIdResponse = archive.cluster.read(&bytes, 5).unwrap();
-            id = (response.producer_id, response.producer_epoch);
-            response.error_code == 0
-        });
         let first = archive.offset(-1);
-        for batch in 0..20 {
-            archive.produce(BatchOptions { is_transactional: true, ..producer(id.0, id.1, 2 * batch) }).unwrap();
-        }
+        let id = outcomes::begin(&mut archive);
         archive.acknowledged.retain(|offset, _| committed || *offset < first);
         archive.write(20);
         assert!(archive.offset(-5) < first, "an open transaction is not copied");
-        archive
-            .ask(
-                &EndTxnRequest { transactional_id: TOPIC.into(), producer_id: id.0, producer_epoch: id.1, committed },
-                5,
-            )
-            .unwrap();
-        archive.pass(5000);
+        outcomes::end(&mut archive, id, committed);
         assert!(first + 40 < archive.offset(EARLIEST_LOCAL));
         archive.check_from(0);
     }

@@ -22,7 +22,6 @@ struct Sum {
     ends: u64,
     leaders: u64,
     reassigned: u64,
-    compacted: u64,
     transactions: u64,
     worked: u64,
     replaced: u64,
@@ -36,7 +35,6 @@ impl Sum {
             Ok(Ok(tally)) => {
                 (self.created, self.ends) = (self.created + tally.created, self.ends + tally.ends);
                 (self.leaders, self.reassigned) = (self.leaders + tally.leaders, self.reassigned + tally.reassigned);
-                self.compacted += tally.compacted;
                 self.transactions += tally.transactions;
                 self.worked += tally.worked;
                 self.replaced += tally.replaced;
@@ -74,8 +72,6 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     assert!(0 < created && 0 < ends && 0 < leaders && 0 < reassigned, "nothing happened");
     assert!(seeds() != SEEDS || 100 < transactions, "too few transactions were committed");
-    println!("{} records removed by compaction", all(|sum| sum.compacted));
-    assert!(seeds() != SEEDS || 100 < all(|sum| sum.compacted), "compaction did too little");
     println!("{} records acknowledged by share groups", all(|sum| sum.worked));
     assert!(seeds() != SEEDS || 100 < all(|sum| sum.worked), "share groups did too little");
     let (replaced, outlived) = (all(|sum| sum.replaced), all(|sum| sum.outlived));

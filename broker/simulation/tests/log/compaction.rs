@@ -5,6 +5,7 @@ mod faults;
 mod kafka;
 mod laws;
 mod relocation;
+mod removals;
 mod rules;
 
 use std::path::Path;

@@ -112,11 +112,30 @@ fn a_full_disk_can_offload() {
     let disk = SimulatedDisk::new(0);
     let (_directory, mut log) = filled(&disk, 12);
     log.offload(Offset(2), Now::default()).unwrap();
-    disk.set_capacity(Some(disk.used()));
+    disk.set_capacity(Some(0)); // others take whatever is freed
     let _may_lack_space = log.offload(Offset(8), Now::default());
     assert_eq!((log.segment_count(), log.failure()), (4, None));
     disk.set_capacity(None);
     assert_eq!(recovered(&disk.after_kill(0)), [0, 4, 12]);
+}
+
+#[test]
+fn a_full_disk_makes_room_for_its_first_offload_whenever_the_power_fails() {
+    for operation in 0.. {
+        let disk = SimulatedDisk::new(operation);
+        let (_directory, mut log) = filled(&disk, 12);
+        disk.set_capacity(Some(disk.used()));
+        disk.plan(disk.operations() + operation, Fault::PowerLoss);
+        let offloaded = log.offload(Offset(10), Now::default());
+        disk.set_capacity(None);
+        for seed in 0..10 {
+            let found = recovered(&disk.after_power_loss(seed));
+            assert!(found == [0, 10, 12] || (offloaded.is_err() && found == [0, 0, 12]), "{found:?} at {operation}");
+        }
+        if disk.has_power() {
+            return assert_eq!(offloaded, Ok(5));
+        }
+    }
 }
 
 #[test]

@@ -1,12 +1,17 @@
-//! When a log forgets an idempotent producer.
+//! What a log remembers of an idempotent producer, and for how long.
 
 use std::sync::Arc;
 
-use ottla_commit_log::{NewBatch, Origin};
+use ottla_commit_log::layout::{PRODUCER_SNAPSHOT, segment_path};
+use ottla_commit_log::{
+    AppendError, Appended, CompactionLimits, CompactionSettings, Files, Log, LogDirectory, LogSettings, NewBatch,
+    Origin,
+};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::SimulatedDisk;
-use ottla_vocabulary::{LeaderEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TopicId, Uuid};
 
+use crate::check::contents;
 use crate::script::{Machine, now, partition, settings};
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -14,18 +19,26 @@ const SENT_MS: u64 = 10 * DAY_MS;
 
 /// Sends the same batch each time, with a record that is ten days old. Returns whether it was appended.
 fn send(machine: &mut Machine) -> bool {
-    let (producer_id, producer_epoch, base_sequence) = (ProducerId(1), ProducerEpoch(0), Sequence(0));
-    let options = BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() };
+    append(&mut machine.log, 0).unwrap().duplicate_of.is_none()
+}
+
+fn append(log: &mut Log, sequence: i32) -> Result<Appended, AppendError> {
+    let options = BatchOptions {
+        producer_id: ProducerId(1),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(sequence),
+        ..BatchOptions::default()
+    };
     let mut builder = BatchBuilder::new(options);
-    builder.push(Timestamp(5), None, Some(b"old"), &[]);
+    builder.push(Timestamp(5), Some(b"key"), Some(b"old"), &[]);
     let bytes = builder.finish().unwrap();
     let batch = BatchView::parse(&bytes).unwrap();
     let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-    machine.log.append(batch, LeaderEpoch(0), Origin::Client, now(SENT_MS)).unwrap().duplicate_of.is_none()
+    log.append(batch, LeaderEpoch(0), Origin::Client, now(SENT_MS))
 }
 
 fn reopen(disk: &SimulatedDisk, millis: u64) -> Machine {
-    let mut directory = ottla_commit_log::LogDirectory::open(Arc::new(disk.clone()), "/data".as_ref()).unwrap();
+    let mut directory = LogDirectory::open(Arc::new(disk.clone()), "/data".as_ref()).unwrap();
     let (log, recovery) = directory.open_log(&partition(), settings(), now(millis)).unwrap();
     Machine { directory, log, recovery }
 }
@@ -52,4 +65,101 @@ fn a_producer_of_old_records_is_remembered_for_a_day_after_its_last_batch() {
             assert_eq!(send(&mut machine), is_forgotten, "after {event}, at {millis}");
         }
     }
+}
+
+/// Applies an event to a log that ends at offset 7. Returns that log, or the one that takes its place.
+fn apply(event: &str, disk: &mut SimulatedDisk, mut machine: Machine) -> Machine {
+    let log = &mut machine.log;
+    let points = machine.directory.recovery_points();
+    log.advance_high_watermark(Offset(7));
+    match event {
+        "stop" => return machine.stop().map(|()| reopen(disk, 0)).unwrap(),
+        "stop-without-snapshot" => {
+            let snapshot = segment_path(log.folder(), Offset(7), PRODUCER_SNAPSHOT);
+            machine.stop().unwrap();
+            disk.remove(&snapshot).unwrap();
+            return reopen(disk, 0);
+        }
+        "kill" => {
+            *disk = disk.after_kill(1);
+            return reopen(disk, 0);
+        }
+        "reopen" => points.reopen(&partition(), log, now(0)).unwrap(),
+        "roll" => assert!(log.roll(now(0)).unwrap()),
+        "checkpoint" => {
+            let work = log.begin_resumable_flush().unwrap().unwrap();
+            log.finish_flush(work.run()).unwrap();
+            assert!(machine.checkpoint());
+        }
+        "delete" => drop(log.delete_records(Offset(7)).unwrap()),
+        "offload" => assert_eq!(log.offload(Offset(7), now(0)), Ok(1)),
+        "truncate" => {
+            append(log, 7).unwrap();
+            points.truncate(&partition(), log, Offset(7), now(0)).unwrap();
+        }
+        "compact" => {
+            let compaction = Some(CompactionSettings::default());
+            log.set_settings(Arc::new(LogSettings { compaction, ..LogSettings::default() }));
+            let limits = CompactionLimits { map_bytes: 1 << 20, load_factor: 0.9, buffer_bytes: 1000 };
+            let mut pass = points.begin_compaction(&partition(), log, limits, None).unwrap().unwrap();
+            while log.advance_compaction(&mut pass).unwrap() {
+                pass.work().unwrap();
+            }
+        }
+        "move" => {
+            let other = LogDirectory::open(Arc::new(disk.clone()), "/other".as_ref()).unwrap();
+            let mut copy = other.begin_copy(&partition(), TopicId(Uuid::ONE), settings(), Uuid::ONE, now(0)).unwrap();
+            copy.log.reset_to_producers(log.producers().before(log.log_start()), now(0)).unwrap();
+            contents(log, event).iter().for_each(|batch| copy.append(&batch.bytes, now(0)).unwrap());
+            copy.replace(log, Uuid::ONE, now(0)).unwrap();
+            machine.directory = other;
+        }
+        "follow" | "skip" => {
+            *disk = SimulatedDisk::new(1);
+            let mut follower = Machine::start(disk).unwrap();
+            if event == "skip" {
+                follower.log.continue_after(log.state_at(Offset(7)).unwrap(), now(0)).unwrap();
+            } else {
+                let bytes: Vec<u8> = contents(log, event).into_iter().flat_map(|batch| batch.bytes).collect();
+                follower.log.append_replicated(&bytes, now(0)).unwrap();
+            }
+            return follower;
+        }
+        _ => panic!("unknown event {event}"),
+    }
+    machine
+}
+
+#[test]
+fn retries_of_the_last_five_batches_get_their_offsets_however_the_state_was_rebuilt() {
+    let mut failed = vec![
+        "stop",
+        "stop stop kill",
+        "stop truncate",
+        "stop-without-snapshot",
+        "checkpoint kill",
+        "checkpoint truncate",
+        "roll checkpoint kill",
+        "roll checkpoint reopen",
+        "roll truncate",
+        "delete stop",
+        "delete truncate",
+        "move",
+        "delete move",
+        "delete move reopen",
+        "roll checkpoint offload kill",
+        "roll checkpoint offload move reopen",
+        "roll skip",
+        "roll skip kill",
+        "roll checkpoint compact follow",
+        "roll checkpoint compact move reopen",
+    ];
+    failed.retain(|events| {
+        let mut disk = SimulatedDisk::new(1);
+        let mut machine = Machine::start(&disk).unwrap();
+        (0..7).for_each(|sequence| _ = append(&mut machine.log, sequence).unwrap());
+        let mut log = events.split(' ').fold(machine, |machine, event| apply(event, &mut disk, machine)).log;
+        !(2..8).all(|sequence| append(&mut log, sequence).is_ok_and(|found| found.base_offset.0 == i64::from(sequence)))
+    });
+    assert!(failed.is_empty(), "{failed:#?}");
 }

@@ -1,5 +1,7 @@
 //! Segments that are corrupt, partly unreadable or idle.
 
+mod damage;
+
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -170,8 +170,9 @@ impl Fetch {
             Scope { isolation, any_replica: is_routed || follower.is_none() && ANY_REPLICA <= context.version() };
         let reports_committed = is_rack_aware || request.wants_commits;
         let accepts_pointers = request.accepts_pointers && BY_ID <= context.version();
+        let reports_removals = request.include_removals;
         Fetch {
-            limits: Limits { scope, bytes_max, follower, reports_committed, accepts_pointers },
+            limits: Limits { scope, bytes_max, follower, reports_committed, accepts_pointers, reports_removals },
             bytes_min: u64::try_from(request.min_bytes).unwrap_or(0).min(u64::from(bytes_max)),
             wait_max: millis(request.max_wait_ms),
             rack: Some(request.rack_id.to_string())
@@ -249,7 +250,10 @@ impl Fetch {
 
     /// Takes the partitions of the response from the session, and counts their records as sent.
     fn take_answers(&self, apis: &Apis, context: &Context<'_>, session: &mut BorrowedSession) -> Vec<PartitionAnswer> {
-        let answers = session.answer(&apis.node.replicas);
+        let mut answers = session.answer(&apis.node.replicas);
+        if !self.limits.reports_removals {
+            answers.iter_mut().for_each(|answer| answer.read.removals = None);
+        }
         let follower = self.limits.follower.map(|follower| follower.node);
         apis.zone_traffic.add_fetched(context, follower, self.path, &answers);
         answers

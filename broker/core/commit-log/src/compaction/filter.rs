@@ -3,10 +3,10 @@
 //! - A record is kept if it is the last committed one of its key. Records without a key and aborted records are
 //!   removed.
 //! - The first pass that keeps a tombstone stores a delete horizon in its batch (KIP-534). The first pass after the
-//!   horizon removes it.
+//!   horizon removes it, unless a replica still needs it.
 //! - A transaction marker expires in the same way, starting with the first pass that finds no batch of the transaction.
-//! - A batch keeps its first and last offset. An empty batch is dropped, with two exceptions: the last batch of a live
-//!   producer holds that producer's sequence and epoch, and the last batch before the uncompacted part lets readers and
+//! - A batch keeps its first and last offset. An empty batch is dropped, with two exceptions: the last batches of a live
+//!   producer hold that producer's sequences and epoch, and the last batch before the uncompacted part lets readers and
 //!   followers reach the log end.
 //! - A message from before Kafka 0.11 stays as it is until it changes, and then becomes a batch.
 
@@ -19,9 +19,9 @@ use ottla_records::{
 };
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::CompactionError;
 use super::offset_map::{Fingerprint, OffsetMap};
 use super::source::{Source, Unpacker};
+use super::{CompactionError, Removals};
 use crate::producer_state::ProducerState;
 use crate::walk::marker_of;
 
@@ -45,6 +45,8 @@ pub(super) enum Disposition {
 pub(super) struct LastBatches {
     /// The last offsets of batches with records.
     data: BTreeSet<Offset>,
+    /// The last offsets of the batches before those, which an idempotent producer may resend too.
+    earlier: BTreeSet<Offset>,
     /// Producers that have only markers, and no records, in their current epoch.
     markers: BTreeSet<(ProducerId, ProducerEpoch)>,
 }
@@ -63,6 +65,10 @@ pub(super) struct Filter {
     pub(super) place: u32,
     wall: Option<Timestamp>,
     delete_retention_ms: i64,
+    /// Tombstones and markers from this offset on do not expire.
+    pub(super) removable_end: Offset,
+    /// The tombstones and markers that the current group loses.
+    pub(super) removed: Option<Removals>,
     /// Producers with a batch since their last marker.
     in_transaction: BTreeSet<ProducerId>,
     last_batches: LastBatches,
@@ -77,6 +83,8 @@ impl LastBatches {
     pub(super) fn of(producers: &ProducerState, offsets: Range<Offset>) -> LastBatches {
         let mut last = LastBatches::default();
         for (producer, entry) in producers.producers() {
+            let earlier = entry.earlier_batches().iter().map(|batch| batch.last_offset);
+            last.earlier.extend(earlier.filter(|offset| offsets.contains(offset)));
             match entry.last_batch() {
                 Some(batch) => last.data.extend(Some(batch.last_offset).filter(|offset| offsets.contains(offset))),
                 None => last.markers.extend([(producer, entry.epoch)]),
@@ -88,6 +96,8 @@ impl LastBatches {
     fn contain(&self, header: &BatchHeader) -> bool {
         match header.attributes.is_control() {
             true => self.markers.contains(&(header.producer_id, header.producer_epoch)),
+            // Only ended transactions are compacted, and their batches are not resent.
+            false if !header.attributes.is_transactional() && self.earlier.contains(&header.last_offset()) => true,
             false => self.data.contains(&header.last_offset()),
         }
     }
@@ -111,6 +121,8 @@ impl Filter {
             place: 0,
             wall,
             delete_retention_ms,
+            removable_end: Offset::ZERO,
+            removed: None,
             in_transaction: BTreeSet::new(),
             last_batches: LastBatches::default(),
             keys: Vec::new(),
@@ -211,9 +223,10 @@ impl Filter {
             return Ok(Disposition::KeepIndexed);
         }
         if self.has_expired(header) {
+            self.removed = Some(self.removed_with(header));
             return Ok(self.emptied(header));
         }
-        match self.new_horizon(header) {
+        match self.horizon().filter(|_| header.delete_horizon().is_none()) {
             Some(horizon) => rebuild(header, self.unpacker.visit(batch, |_| ())?, &[true], Some(horizon)),
             None => Ok(Disposition::Keep),
         }
@@ -225,6 +238,10 @@ impl Filter {
         self.stays.clear();
         if is_mapped {
             let count = u32::try_from(header.records_count).unwrap_or(0);
+            if self.map.next_place() <= self.place.saturating_add(count) {
+                let reason = "the segment or its transaction index changed during the pass";
+                return Err(CompactionError::batch(header.base_offset, reason));
+            }
             let has_tombstones = self.map.read_batch(&mut self.place, count, &mut self.stays);
             if !self.stays.contains(&true) {
                 return Ok(self.emptied(header));
@@ -233,7 +250,10 @@ impl Filter {
                 return Ok(Disposition::Keep);
             }
         }
-        let (has_expired, new_horizon) = (self.has_expired(header), self.new_horizon(header));
+        // A horizon in the dirty part was copied from a leader. This log has served the older values until now, so their
+        // readers need the whole retention.
+        let expired = (!is_mapped && self.has_expired(header)).then(|| self.removed_with(header));
+        let new_horizon = self.horizon().filter(|_| is_mapped || header.delete_horizon().is_none());
         self.keys.clear();
         self.is_tombstone.clear();
         let records = self.unpacker.visit(batch, |record| {
@@ -247,15 +267,15 @@ impl Filter {
             self.is_tombstone.push(record.value.is_none());
         })?;
         self.map.look_up(&self.keys, &mut self.stays);
-        if has_expired {
+        let has_tombstone = self.stays.iter().zip(&self.is_tombstone).any(|(stays, is_tombstone)| stays & is_tombstone);
+        if has_tombstone && expired.is_some() {
+            self.removed = expired;
             self.stays.iter_mut().zip(&self.is_tombstone).for_each(|(stays, is_tombstone)| *stays &= !is_tombstone);
         }
         if !self.stays.contains(&true) {
             return Ok(self.emptied(header));
         }
-        let keeps_tombstone =
-            self.stays.iter().zip(&self.is_tombstone).any(|(stays, is_tombstone)| stays & is_tombstone);
-        let new_horizon = new_horizon.filter(|_| keeps_tombstone);
+        let new_horizon = new_horizon.filter(|_| has_tombstone);
         if new_horizon.is_none() && !self.stays.contains(&false) {
             return Ok(Disposition::Keep);
         }
@@ -264,12 +284,16 @@ impl Filter {
 
     fn has_expired(&self, header: &BatchHeader) -> bool {
         header.delete_horizon().zip(self.wall).is_some_and(|(horizon, wall)| horizon <= wall)
+            && header.next_offset() <= self.removable_end
     }
 
-    /// Returns the horizon for a batch that has none yet.
-    fn new_horizon(&self, header: &BatchHeader) -> Option<Timestamp> {
-        let wall = self.wall.filter(|_| header.delete_horizon().is_none())?;
-        Some(Timestamp(wall.0.saturating_add(self.delete_retention_ms)))
+    fn removed_with(&self, header: &BatchHeader) -> Removals {
+        self.removed.unwrap_or_default().changed(header.next_offset(), self.wall.map_or(0, |wall| wall.0))
+    }
+
+    /// Returns the horizon for a batch that begins to expire now.
+    fn horizon(&self) -> Option<Timestamp> {
+        Some(Timestamp(self.wall?.0.saturating_add(self.delete_retention_ms)))
     }
 
     /// Decides the fate of a batch that has no records left.

@@ -9,10 +9,20 @@ use crate::producer_state::ProducerState;
 use crate::walk::WalkError;
 
 impl Log {
+    /// Empties a log that has no entry in the checkpoints, and restarts it with these producers, at their end.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn reset_to_producers(&mut self, producers: ProducerState, now: Now) -> Result<(), FileError> {
+        self.reset_to_unchecked(producers.end(), now)?;
+        self.producers = producers;
+        self.take_snapshot(self.log_end)
+    }
+
     /// Rebuilds the producer state at the log end from the latest snapshot or resume point, and the batches after it.
     pub(crate) fn reload_producers(&mut self, now: Now) -> Result<(), FileError> {
         let end = self.log_end;
-        let start = self.log_start.max(self.segments[0].base()).min(end);
+        let start = self.segments[0].base().min(end); // a producer may resend batches that DeleteRecords has removed
         let offloaded = self.offloaded.as_ref().and_then(|part| part.producers_before(end));
         let snapshot = offloaded.into_iter().chain(self.load_snapshot(end)?).max_by_key(ProducerState::end);
         self.producers = snapshot.unwrap_or(ProducerState::starting_at(start));

@@ -6,9 +6,6 @@
 //!               batches: last sequence, last offset, offset delta, timestamp
 //! unreplicated: transaction start, marker offset
 //! ```
-//!
-//! Kafka's producer snapshots have only the last batch of each producer. A producer may resend its last five after a
-//! crash, so this file has all of them.
 
 use ottla_records::crc::crc32c;
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};

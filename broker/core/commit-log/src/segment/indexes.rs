@@ -138,6 +138,14 @@ impl Segment {
         indexes.time.write_out(&*indexes.time_file)
     }
 
+    /// Frees the space of a sealed segment's indexes. Their next use rebuilds them.
+    pub(crate) fn remove_indexes(&mut self, place: Place<'_>) -> Result<(), FileError> {
+        self.indexes = None;
+        [OFFSET_INDEX, TIME_INDEX]
+            .iter()
+            .try_for_each(|suffix| place.files.remove(&segment_path(place.folder, self.base, suffix)))
+    }
+
     /// Rebuilds the indexes from the batch headers, without verifying checksums.
     pub(crate) fn rebuild_indexes(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let size = self.size;

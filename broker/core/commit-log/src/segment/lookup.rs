@@ -107,7 +107,9 @@ impl Segment {
         while let Some(batch) = walk.next()? {
             next = batch.header.next_offset();
         }
-        Ok(next)
+        // No checksum covers the base offset of a batch. A damaged one must not become the end of the log.
+        let is_within = self.size == 0 || (1..=1 << 31).contains(&next.0.saturating_sub(self.base.0));
+        if is_within { Ok(next) } else { Err(WalkError::Misdirected { position: from }) }
     }
 
     /// Returns the maximum timestamp of the first batch, or `NONE` for an empty segment.

@@ -13,6 +13,7 @@ use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord}
 use super::diskless::check_diskless;
 use super::group_settings::{GroupBudget, check_group};
 use super::subscription::check_client_metrics;
+use super::tiered::check_default_policy;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Resource, ResourceType, Settings};
 
@@ -294,7 +295,7 @@ fn check_whole(
             validate_topic_configs(before, after, &context.config.values)
                 .map_err(|problem| Refusal::new(ErrorCode::InvalidConfig, problem.message))
         }
-        ResourceType::BROKER => broker_id(&resource.name).map(drop),
+        ResourceType::BROKER => broker_id(&resource.name).and_then(|_| check_default_policy(context, before, after)),
         ResourceType::CLIENT_METRICS => check_client_metrics(&resource.name, after),
         ResourceType::GROUP if resource.name.is_empty() => {
             Err(invalid_request("Default group resources are not allowed.".to_owned()))

@@ -28,6 +28,7 @@ pub mod reassign;
 pub mod register;
 pub mod scram;
 mod subscription;
+mod tiered;
 pub mod tokens;
 pub mod unregister;
 

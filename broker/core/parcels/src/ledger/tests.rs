@@ -55,6 +55,10 @@ fn pointers_never_pass_a_run_that_is_not_stored() {
     assert_eq!(routes(&ledger, EPOCH, start()), "012 012 12 12 2 2 .");
     ledger.on_uploaded(parcel(1), None);
     assert_eq!(routes(&ledger, EPOCH, start()), "0 0 b b 2 2 .");
+    assert_eq!(
+        [1, 2, 4, 6].map(|offset| ledger.end_of_bytes(EPOCH, Offset(offset))),
+        [None, Some(Offset(4)), None, None]
+    );
 }
 
 #[test]

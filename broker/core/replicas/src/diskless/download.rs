@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_channel::oneshot;
 use ottla_parcels::{Direction, Download, ParcelId, Pointer, Stocked, ranges};
 use ottla_store::StoreError;
 use ottla_vocabulary::Offset;
@@ -30,14 +31,17 @@ impl Courier {
         stocked.into_iter().map(run).collect()
     }
 
-    /// Begins to download batches that a stand-in has announced.
-    pub fn prefetch(self: &Arc<Self>, mut pointers: Vec<Pointer>) {
+    /// Begins to download batches that a stand-in has announced. The future ends with the downloads, and may be dropped.
+    pub fn prefetch(self: &Arc<Self>, mut pointers: Vec<Pointer>) -> BoxFuture<()> {
         self.stock.update(|stock| pointers.retain(|pointer| stock.reserve(pointer)));
         let this = Arc::clone(self);
+        let (running, ended) = oneshot::channel::<()>();
         self.disks.runtime().spawn(Box::pin(async move {
             let runs = this.download(&pointers).await;
             this.fill(pointers, runs);
+            drop(running);
         }));
+        Box::pin(async { _ = ended.await })
     }
 
     /// Keeps batches that this broker has uploaded as a stand-in, and will need as a follower.

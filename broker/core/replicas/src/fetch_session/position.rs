@@ -77,6 +77,7 @@ impl Position {
         if read.code != ErrorCode::None {
             return self.fail(read, progress);
         }
+        let span = if self.restart_follower(&partition, limits, &mut read) { None } else { span };
         // Records that were appended since the look for pointers would cross zones.
         if span.is_some()
             && let Some(stays) = self.read_pointers(replicas, &partition, limits, progress, (inbox, of_committed, key))
@@ -106,6 +107,17 @@ impl Position {
         has_records || must_wait
     }
 
+    /// Reports a divergence at the log start of a follower that has missed a removal and cannot tell. Returns whether it did.
+    fn restart_follower(&self, partition: &Partition, limits: Limits, read: &mut Read) -> bool {
+        let follower = limits.follower.filter(|_| !limits.reports_removals && read.diverging.is_none());
+        let has_missed = follower.is_some_and(|one| partition.has_missed_removals(one.node, &self.asked, read));
+        if has_missed {
+            read.diverging = Some((self.asked.last_fetched_epoch, self.asked.log_start));
+            read.length = 0;
+        }
+        has_missed
+    }
+
     /// Ends [`Position::read`] with an error.
     fn fail(&mut self, read: Read, progress: &mut Progress) -> bool {
         progress.is_urgent = true;
@@ -128,6 +140,8 @@ impl Position {
         let last_sent = self.last_sent.map_or(first, |(high_watermark, _)| high_watermark);
         let seen = partition.on_follower(disks, follower, &self.asked);
         read.high_watermark = seen.mark;
+        // The watch begins at `seen`, so it would miss a log start that has moved since the read.
+        read.log_start = read.log_start.max(partition.status().log_start.min(self.asked.offset));
         if self.watch_committed.is_none() {
             self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
         }

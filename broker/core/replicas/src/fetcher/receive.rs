@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_commit_log::compaction::Removals;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
 use ottla_waiting::MaybeReady;
 use ottla_wire::fetch_response::PartitionData;
@@ -51,6 +52,7 @@ impl Replicas {
             log_start: Offset(received.log_start_offset),
             diverging: Some(diverging).filter(|(epoch, _)| LeaderEpoch(0) <= *epoch),
             is_out_of_range,
+            removals: Removals::reported(received.removed_before, received.removal_stamp),
             records,
         };
         let now = self.disks.runtime().now();
@@ -58,7 +60,7 @@ impl Replicas {
             self.moves.receiving.on_copied(records.len() as u64, charged, now.instant);
         }
         let take = |_: &_| partition.take_copies(&self.disks, &asked, copied, now);
-        match (!partition.may_sync(&copied)).then(|| partition.now(&self.disks, take)).flatten() {
+        match (!partition.may_sync(&asked, &copied)).then(|| partition.now(&self.disks, take)).flatten() {
             Some(is_healthy) => MaybeReady::Now(is_healthy),
             None => partition
                 .take_copies_later(&self.disks, asked, copied, now)

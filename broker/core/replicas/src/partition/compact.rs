@@ -1,11 +1,19 @@
 //! Compacts a partition's log, on leaders and followers alike. The log is locked only between the steps of a pass.
 
+use std::sync::Arc;
+
 use ottla_commit_log::{Compaction, CompactionBacklog, CompactionError, CompactionLimits, FileError};
-use ottla_vocabulary::{Now, Timestamp};
+use ottla_vocabulary::{Duration, Instant, Now, Offset, Timestamp};
 
 use super::Partition;
 
 impl Partition {
+    /// Keeps all tombstones and markers until the result is dropped, for a reader of the whole log. Returns `None` if the
+    /// log is not open. May block on the disk.
+    pub fn keep_tombstones(&self) -> Option<Arc<()>> {
+        self.log.with(|slot| Some(Arc::clone(&slot.as_ref()?.readers)))
+    }
+
     /// Returns the log's backlog, after rolling the active segment if it is due for compaction.
     pub(crate) fn compaction_backlog(&self, wall: Option<Timestamp>, now: Now) -> Result<CompactionBacklog, FileError> {
         let (backlog, _woken) = self.log.with(|slot| {
@@ -35,12 +43,23 @@ impl Partition {
 
     /// Runs the next step of a pass, given the free space of the volume if that is known. Returns whether there are
     /// more steps.
-    pub(crate) fn compact(&self, pass: &mut Compaction, free_bytes: Option<u64>) -> Result<bool, CompactionError> {
+    pub(crate) fn compact(
+        &self,
+        pass: &mut Compaction,
+        free_bytes: Option<u64>,
+        lag_max: Duration,
+        now: Instant,
+    ) -> Result<bool, CompactionError> {
         let mut step = || {
             if self.directory().health.failure().is_some() {
                 return Err(CompactionError::Interrupted);
             }
-            let has_more = self.with_log(|log| log.advance_compaction(pass)).ok_or(CompactionError::Interrupted)??;
+            let has_more = self.log.with(|slot| {
+                let state = slot.as_mut().ok_or(CompactionError::Interrupted)?;
+                let reader = (1 < Arc::strong_count(&state.readers)).then_some(Offset::ZERO);
+                pass.keep_from(reader.or_else(|| self.followers.with(|followers| followers.slowest(lag_max, now))));
+                state.log.advance_compaction(pass)
+            })?;
             if has_more {
                 free_bytes.map_or(Ok(()), |bytes| pass.check_room(bytes))?;
                 pass.work()?;

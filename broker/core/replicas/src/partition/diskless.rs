@@ -12,6 +12,7 @@ use ottla_waiting::{Seen, Woken};
 use ottla_wire::ErrorCode;
 
 use super::{Partition, PartitionRequest, Phase, Read};
+use crate::diskless::Courier;
 use crate::produce::Relayed;
 use crate::replicas::Replicas;
 use crate::settings::TopicSettings;
@@ -78,6 +79,32 @@ impl Partition {
         let pointer = pointer.map(|pointer| Pointer { header: Some(header.to_bytes()), ..pointer });
         let offsets = base_offset..header.next_offset();
         self.with_ledger(|ledger| ledger.on_relayed(epoch, offsets, pointer, log.high_watermark(), now));
+    }
+
+    /// Lets the records that wait for a packing travel at once, if the allowance covers them all. Blocks on the disk.
+    pub(crate) fn offer_waiting(&self, courier: &Courier) {
+        let offered = self.serve(LeaderEpoch::NONE, |state, role| {
+            let log = &mut state.log;
+            let from = self.with_ledger(|ledger| ledger.first_waiting(role.epoch, log.high_watermark()));
+            let limits = ReadLimits { upper_bound: log.log_end(), bytes_max: PARCEL_BYTES_MAX, at_least_one: true };
+            // The read of a follower's fetch reports an error.
+            let span = log.read(from, limits).ok().flatten();
+            let is_covered = span.is_some_and(|span| !span.has_more && courier.take_allowance(span.length));
+            if is_covered {
+                self.with_ledger(|ledger| ledger.end_packing(role.epoch, limits.upper_bound));
+            }
+            Ok::<_, ErrorCode>(is_covered)
+        });
+        if matches!(offered, Ok(true)) {
+            drop(self.wake_followers());
+        }
+    }
+
+    /// Returns the end of a follower's read. Records that travel as bytes must not take those of parcels along.
+    pub(super) fn end_for_follower(&self, log: &Log, epoch: LeaderEpoch, offset: Offset) -> Offset {
+        let is_recent = self.settings.load().is_diskless && log.high_watermark() <= offset;
+        let end = is_recent.then(|| self.with_ledger(|ledger| ledger.end_of_bytes(epoch, offset)));
+        end.flatten().unwrap_or(log.log_end())
     }
 
     /// Returns whether the topic is diskless, or has been since this broker started.

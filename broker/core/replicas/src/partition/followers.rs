@@ -5,9 +5,11 @@
 //! committed records.
 
 mod added;
+mod removals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_commit_log::compaction::Removals;
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_metadata::image::{LeaderRecovery, Partition as Described};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
@@ -46,6 +48,8 @@ pub(crate) struct Followers {
     /// The log end at which all replicas came to rest. They stay caught up until the next check, however late that is.
     rested_at: Option<Offset>,
     accounts: BTreeMap<NodeId, Account>,
+    /// The removals at which followers that do not track them began to copy the log.
+    copies: BTreeMap<NodeId, Removals>,
     /// The number of lagging replicas in the last partition record, and how often it has risen.
     lagging: usize,
     shrinks: usize,
@@ -56,8 +60,12 @@ struct Progress {
     epoch: Option<BrokerEpoch>,
     /// The log start offset of the replica.
     start: Offset,
+    /// Whether it still had records that the leader had deleted, at its last fetch.
+    has_deleted_records: bool,
     /// The log end offset of the replica.
     end: Offset,
+    /// When that offset last changed.
+    moved_at: Instant,
     /// When the replica was last at the end of the leader's log.
     caught_up_at: Instant,
     /// Time of the last fetch, and the leader's log end offset at that time.
@@ -81,6 +89,7 @@ impl Followers {
             progress: BTreeMap::new(),
             rested_at: None,
             accounts: BTreeMap::new(),
+            copies: BTreeMap::new(),
         }
     }
 
@@ -93,6 +102,7 @@ impl Followers {
             (self.progress, self.since) = (BTreeMap::new(), now);
             self.joining.clear();
             self.accounts.clear();
+            self.copies.clear();
             self.committed = Offset::ZERO;
             self.rested_at = None;
             // If two changes arrive together, the first may have made another broker the leader.
@@ -122,6 +132,7 @@ impl Followers {
         follower: Follower,
         asked: &PartitionRequest,
         (led_from, log_end): (Option<Offset>, Offset),
+        log_start: Offset,
         now: Instant,
     ) {
         let (node, offset) = (follower.node, asked.offset);
@@ -144,7 +155,9 @@ impl Followers {
         let progress = Progress {
             epoch: follower.epoch,
             start: asked.log_start,
+            has_deleted_records: (Offset::ZERO..log_start).contains(&asked.log_start),
             end: offset,
+            moved_at: self.progress.get(&node).filter(|known| known.end == offset).map_or(now, |known| known.moved_at),
             caught_up_at,
             fetched_at: now,
             log_end_then: log_end,
@@ -158,9 +171,10 @@ impl Followers {
     }
 
     /// Returns whether a replica outside of the ISR has all committed records: it must have reached the start of the leader epoch, and
-    /// the high watermark.
+    /// the high watermark. It must have followed the log start too.
     fn has_all(&self, node: NodeId, led_from: Option<Offset>) -> bool {
-        let has_all = |from: Offset| self.progress.get(&node).is_some_and(|one| from <= one.end);
+        let has_all =
+            |from: Offset| self.progress.get(&node).is_some_and(|one| from <= one.end && !one.has_deleted_records);
         !self.described.isr.contains(&node) && led_from.is_some_and(|from| has_all(from.max(self.committed)))
     }
 
@@ -288,9 +302,10 @@ impl Followers {
         followers.max_by_key(|(node, one)| (one.end, one.caught_up_at, **node)).map(|(node, _)| *node)
     }
 
-    /// Returns the lowest log start offset in the ISR, given the leader's own.
+    /// Returns the lowest log start offset in the maximal ISR and among the eligible replicas, given the leader's own.
     pub(crate) fn start_in_sync(&self, own: Offset) -> Offset {
-        let others = self.described.isr.iter().filter(|node| **node != self.own);
+        let may_lead = |node: NodeId| self.has_in_sync(node) || self.described.elr.contains(&node);
+        let others = self.described.replicas.iter().filter(|node| **node != self.own && may_lead(**node));
         let starts = others.map(|node| self.progress.get(node).map_or(Offset::ZERO, |progress| progress.start));
         starts.fold(own, Offset::min)
     }
@@ -358,7 +373,7 @@ mod tests {
             current_epoch: followers.role().epoch,
             last_fetched_epoch: LeaderEpoch::NONE,
         };
-        followers.on_fetch(from, &asked, (Some(Offset(10)), Offset(end)), at(millis));
+        followers.on_fetch(from, &asked, (Some(Offset(10)), Offset(end)), Offset(5), at(millis));
     }
 
     fn proposed(followers: &mut Followers, end: i64, millis: u64, lives: [i64; 3]) -> Option<Vec<i32>> {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use ottla_commit_log::offload::Offloaded;
 use ottla_commit_log::{FileError, Log, ReadLimits};
-use ottla_tiering::Lineage;
-use ottla_vocabulary::{LeaderEpoch, Now, Offset};
+use ottla_tiering::{Lineage, Retention};
+use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 use ottla_waiting::Inbox;
 use ottla_wire::ErrorCode;
 
@@ -35,7 +35,7 @@ impl Partition {
         limits: ReadLimits,
         notify: (&Arc<Inbox>, u32),
     ) -> Result<Option<Outline>, ErrorCode> {
-        let found = match self.read_offloaded(Offset(wanted.start), limits, notify) {
+        let found = match self.read_offloaded(Offset(wanted.start), isolation, limits, notify) {
             Ok(Some(found)) => found,
             Ok(None) | Err(Miss::Loading) => return Ok(None),
             Err(Miss::Failed(code)) => return Err(code),
@@ -71,7 +71,7 @@ impl Partition {
         let mut read = status.empty(seen.mark);
         let upper_bound = self.upper_bound(&read, isolation);
         let limits = ReadLimits { upper_bound, bytes_max: bytes_max.min(asked.bytes_max), at_least_one };
-        let found = match self.read_offloaded(asked.offset, limits, notify) {
+        let found = match self.read_offloaded(asked.offset, isolation, limits, notify) {
             Ok(found) => found,
             Err(Miss::Loading) => return None,
             Err(Miss::Failed(code)) => return Some(Fetched { read: Read::failed(code), span: None, seen }),
@@ -85,13 +85,14 @@ impl Partition {
     fn read_offloaded(
         self: &Arc<Self>,
         offset: Offset,
+        isolation: Isolation,
         limits: ReadLimits,
         notify: Notify<'_>,
     ) -> Result<Option<Batches>, Miss> {
         if offset < self.status().log_start {
             return Err(Miss::Failed(ErrorCode::OffsetOutOfRange));
         }
-        Tiered::of(self).ok_or(Miss::UNAVAILABLE)?.read(offset, limits, notify)
+        Tiered::of(self).ok_or(Miss::UNAVAILABLE)?.read(offset, isolation, limits, notify)
     }
 
     /// Returns whether the partition may have objects in tiered storage.
@@ -124,8 +125,44 @@ impl Partition {
     /// Returns the first offset that is not known to be in tiered storage, if the topic is tiered.
     pub(crate) fn first_unstored(&self, log: &Log) -> Option<Offset> {
         let remote = self.remote.as_ref().filter(|_| self.settings.load().tiering.is_enabled)?;
-        let end = log.high_watermark();
-        Some(remote.catalog().stored_end(&Lineage { epochs: log.epochs_before(end), end }, log.log_start()))
+        Some(remote.catalog().stored_end(&Lineage::of(log, log.high_watermark()), log.log_start()))
+    }
+
+    /// Gives up a leader's offloaded records that are beyond the retention. It needs no store. `is_complete` says that
+    /// the store lacks whatever the catalog lacks.
+    pub(crate) fn retain_offloaded(
+        &self,
+        log: &mut Log,
+        wall: Option<Timestamp>,
+        is_complete: bool,
+    ) -> Result<(), FileError> {
+        let settings = self.settings.load();
+        if !(log.has_offloaded() && self.is_leader() && settings.log.cleanup_deletes) {
+            return Ok(());
+        }
+        let retention = Retention { ms: settings.log.retention_ms, bytes: settings.log.retention_bytes };
+        let catalog = self.remote.as_ref().map(|remote| remote.catalog()).unwrap_or_default();
+        let offloaded = Lineage::of(log, log.log_start());
+        let latest = log.offloaded_latest().or_else(|| catalog.latest(&offloaded)).unwrap_or_else(|| {
+            // The records arrived before the local ones. Those that may still be readable get the benefit of the doubt.
+            let ahead_ms = if is_complete { 0 } else { settings.rules.timestamp_after_max_ms };
+            let arrived = Timestamp(log.first_written().0.saturating_add(ahead_ms));
+            catalog.all_pieces(&offloaded).fold(arrived, |latest, piece| latest.max(piece.segment.latest))
+        });
+        log.advance_log_start(match retention.is_exceeded(latest, log.bytes(), wall) {
+            true => offloaded.end,
+            false => catalog.decide_start(&offloaded, log.bytes(), retention, wall, is_complete),
+        })
+    }
+
+    /// Drops the offloaded part of a topic that is not tiered: its segments were removed by hand. The metadata must be
+    /// current, and no store may have objects of the partition.
+    pub(crate) fn drop_false_offloaded(&self, log: &mut Log) -> Result<(), FileError> {
+        if !log.has_offloaded() || self.settings.load().tiering.is_enabled {
+            return Ok(());
+        }
+        tracing::warn!(partition = %self.name, start = log.log_start().0, "the oldest segments are missing, and the topic is not tiered; starting at the first segment");
+        log.advance_log_start(log.log_start())
     }
 
     /// Continues a follower's log after the offloaded part of its leader's, unless the fetch is outdated.

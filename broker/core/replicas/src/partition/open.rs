@@ -17,7 +17,10 @@ impl Partition {
     /// Opens the log with a function, unless the partition was opened or closed meanwhile.
     pub(crate) fn open_with(&self, open: impl FnOnce() -> Result<Log, FileError>) {
         self.opening.with(|()| match self.needs_log().then(open) {
-            Some(Ok(log)) => self.open(log),
+            Some(Ok(log)) => {
+                self.report_recovery(&log);
+                self.open(log);
+            }
             Some(Err(error)) => {
                 // Opening is retried every second, but logged only once.
                 if self.status().phase != Phase::Refused {
@@ -54,8 +57,10 @@ impl Partition {
                 unsynced_since: None,
                 rolled: false,
                 guards: Guards::default(),
+                readers: Arc::default(),
+                is_copy_stale: false,
             });
-            self.show(state).0
+            self.show_cut(state).0
         });
         while is_due {
             is_due = self.sync();

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_commit_log::compaction::Removals;
 use ottla_commit_log::producer_state::ProducerEntry;
 use ottla_commit_log::{Log, ReadError, ReadLimits, Span};
 use ottla_parcels::Pointer;
@@ -98,6 +99,8 @@ pub struct Read {
     pub length: u32,
     /// The runs of parcels that a follower downloads instead of receiving records.
     pub pointers: Vec<Pointer>,
+    /// The tombstones and markers that the log had lost when it was read.
+    pub removals: Option<Removals>,
 }
 
 impl Read {
@@ -256,7 +259,8 @@ impl Partition {
                 return Fetched { read: Read { leader, ..Read::failed(code) }, span: None, seen };
             }
             let Some(state) = slot else { return Fetched { read: Read::failed(status.absence()), span: None, seen } };
-            let (read, span) = read(&mut state.log, role.epoch, asked, isolation, bytes_max, at_least_one)
+            let end = self.end_for_follower(&state.log, role.epoch, asked.offset);
+            let (read, span) = read(&mut state.log, role.epoch, asked, isolation, end, bytes_max, at_least_one)
                 .unwrap_or_else(|error| {
                     // A follower whose log ends before our log start needs to know where to continue.
                     let log_start =
@@ -400,7 +404,8 @@ impl PartitionStatus {
 
     /// Returns a read without records.
     pub(super) fn empty(&self, high_watermark: Offset) -> Read {
-        Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, ..Read::default() }
+        let removals = (self.phase == Phase::Open).then_some(self.removals);
+        Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, removals, ..Read::default() }
     }
 }
 
@@ -417,12 +422,14 @@ fn read(
     current: LeaderEpoch,
     asked: &PartitionRequest,
     isolation: Isolation,
+    end_for_follower: Offset,
     bytes_max: u32,
     at_least_one: bool,
 ) -> Result<(Read, Option<Span>), ReadError> {
     let last_stable = log.last_stable_offset();
     let mut told =
         Read { high_watermark: log.high_watermark(), last_stable, log_start: log.partition_start(), ..Read::default() };
+    told.removals = Some(log.removals());
     if asked.last_fetched_epoch != LeaderEpoch::NONE {
         let Some((epoch, end)) = end_of_epoch(log, asked.last_fetched_epoch, current) else {
             return Ok((Read::failed(ErrorCode::OffsetOutOfRange), None));
@@ -438,7 +445,7 @@ fn read(
     let upper_bound = match isolation {
         Isolation::ReadUncommitted => told.high_watermark,
         Isolation::ReadCommitted => last_stable,
-        Isolation::Replicate => log.log_end(),
+        Isolation::Replicate => end_for_follower,
     };
     let limits = ReadLimits { upper_bound, bytes_max: bytes_max.min(asked.bytes_max), at_least_one };
     let span = log.read(asked.offset, limits)?;

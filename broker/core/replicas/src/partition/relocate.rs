@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_commit_log::producer_state::ProducerState;
 use ottla_commit_log::{AppendError, FileError, Log, LogCopy, ReadError, ReadLimits, Replaced, Span};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Uuid};
 
 use super::read::end_of_epoch;
 use super::replicate::divergence_point;
-use super::{Partition, Phase};
+use super::{LogState, Partition, Phase};
 use crate::directory::Directory;
 
 /// The next step that brings a copy closer to the log.
@@ -20,8 +21,8 @@ pub(crate) enum Lacking<R> {
     Records(R),
     /// Truncate, because an epoch ends earlier in the log.
     Cut(LeaderEpoch, Offset),
-    /// Restart at this offset, because the copy has nothing in common with the log.
-    Start(Offset),
+    /// Restart at the end of this state, because the copy has nothing in common with the log.
+    Start(ProducerState),
 }
 
 /// Why a relocation failed.
@@ -40,16 +41,25 @@ pub(crate) enum NotRelocated {
 }
 
 /// Returns the next step for a copy that ends at `end` with a record of `epoch`.
-fn lacking(log: &mut Log, (epoch, end): (LeaderEpoch, Offset), bytes_max: u32) -> Result<Lacking<Span>, ReadError> {
+fn lacking(
+    state: &mut LogState,
+    (epoch, end): (LeaderEpoch, Offset),
+    bytes_max: u32,
+) -> Result<Lacking<Span>, ReadError> {
+    let log = &mut state.log;
+    let restart = |log: &Log| Lacking::Start(log.producers().before(log.log_start()));
+    if std::mem::take(&mut state.is_copy_stale) {
+        return Ok(restart(log));
+    }
     if epoch != LeaderEpoch::NONE {
         match end_of_epoch(log, epoch, LeaderEpoch(i32::MAX)) {
             Some((known, known_end)) if known < epoch || known_end < end => return Ok(Lacking::Cut(known, known_end)),
             Some(_) => {}
-            None => return Ok(Lacking::Start(log.log_start())),
+            None => return Ok(restart(log)),
         }
     }
     if !(log.log_start()..=log.log_end()).contains(&end) {
-        return Ok(Lacking::Start(log.log_start()));
+        return Ok(restart(log));
     }
     let limits = ReadLimits { upper_bound: log.log_end(), bytes_max, at_least_one: true };
     Ok(log.read(end, limits)?.map_or(Lacking::Nothing, Lacking::Records))
@@ -80,7 +90,7 @@ pub(crate) fn follow(copy: &mut LogCopy, lacking: &Lacking<Vec<u8>>, now: Now) -
             let end = divergence_point(&copy.log, (*epoch, *end));
             copy.log.truncate_unchecked(end, now)?;
         }
-        Lacking::Start(start) => copy.log.reset_to_unchecked(*start, now)?,
+        Lacking::Start(producers) => copy.log.reset_to_producers(producers.clone(), now)?,
     }
     Ok(())
 }
@@ -88,10 +98,11 @@ pub(crate) fn follow(copy: &mut LogCopy, lacking: &Lacking<Vec<u8>>, now: Now) -
 impl Partition {
     /// Reads the next step for a copy. May block on the disk.
     pub(crate) fn lacking(&self, end: (LeaderEpoch, Offset), bytes_max: u32) -> Result<Lacking<Vec<u8>>, NotRelocated> {
-        let found = self.with_log(|log| {
+        let found = self.log.with(|slot| {
+            let state = slot.as_mut()?;
             // A pass could remove a tombstone whose older value is in the copy already. No pass begins during a move.
-            log.interrupt_compaction();
-            lacking(log, end, bytes_max)
+            state.log.interrupt_compaction();
+            Some(lacking(state, end, bytes_max))
         });
         Ok(found.ok_or(NotRelocated::Closed)??.read()?)
     }
@@ -127,7 +138,7 @@ impl Partition {
             }
             let bytes_max = state.log.settings().segment_bytes;
             loop {
-                match lacking(&mut state.log, end_of(&copy.log), bytes_max)?.read()? {
+                match lacking(state, end_of(&copy.log), bytes_max)?.read()? {
                     Lacking::Nothing => break,
                     lacking => follow(&mut copy, &lacking, now)?,
                 }
@@ -144,7 +155,7 @@ impl Partition {
             }
             self.entries.forget();
             (state.unsynced_since, state.rolled) = (None, false);
-            Ok((replaced, self.show(state).1))
+            Ok((replaced, self.show_cut(state).1))
         })?;
         drop(woken);
         Ok(replaced)

@@ -47,9 +47,7 @@ impl Partition {
         let directory = self.directory();
         let recovery_points = directory.recovery_points.as_ref().expect("the directory of an open log was opened");
         recovery_points.reopen(&self.name, &mut state.log, now)?;
-        state.found_end = state.found_end.min(state.log.log_end());
-        let (_, woken) = self.show(state);
         // The recovery may have completed a truncation.
-        Ok(woken.and(self.status.reset_and_wake(state.log.high_watermark(), |_| ()).1))
+        Ok(self.show_cut(state).1)
     }
 }

@@ -5,12 +5,13 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{AppendError, Log};
+use ottla_commit_log::compaction::{Removals, Replication};
+use ottla_commit_log::{AppendError, Log, RecoveryPoints};
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
 use ottla_waiting::{BoxFuture, Disks, Seen, Work};
 
-use super::{Follower, Partition, PartitionRequest, Phase};
+use super::{Follower, LogState, Partition, PartitionRequest, Phase, Read};
 use crate::agenda::Chore;
 
 /// A follower's fetch position.
@@ -34,6 +35,7 @@ pub(crate) struct Copied<'a> {
     pub(crate) diverging: Option<(LeaderEpoch, Offset)>,
     /// The fetch offset is outside the leader's log.
     pub(crate) is_out_of_range: bool,
+    pub(crate) removals: Option<Removals>,
     pub(crate) records: &'a [u8],
 }
 
@@ -59,7 +61,7 @@ impl Partition {
             leader_epoch: role.epoch,
             offset: status.log_end,
             last_epoch: status.last_epoch,
-            log_start: status.log_start,
+            log_start: status.log_start.min(Offset(self.durable_start.load(Ordering::Acquire))),
         })
     }
 
@@ -80,7 +82,7 @@ impl Partition {
         let records = self.directory().health.fetched_backlog.hold_request(copied.records)?;
         self.is_taking.store(true, Ordering::Release);
         let (this, later) = (Arc::clone(self), disks.clone());
-        let work = if self.may_sync(&copied) { Work::Sync } else { Work::Serve };
+        let work = if self.may_sync(&asked, &copied) { Work::Sync } else { Work::Serve };
         let copied = Copied { records: &[], ..copied };
         Some(disks.later(self.disk(), work, move || {
             let is_healthy = this.take_copies(&later, &asked, Copied { records: &records, ..copied }, now);
@@ -90,59 +92,39 @@ impl Partition {
     }
 
     /// Returns whether applying a response may have to wait for a sync.
-    pub(crate) fn may_sync(&self, copied: &Copied<'_>) -> bool {
-        copied.is_cut() || (!copied.records.is_empty() && self.settings.load().syncs_writes())
+    pub(crate) fn may_sync(&self, asked: &Wanted, copied: &Copied<'_>) -> bool {
+        let settings = self.settings.load();
+        let may_be_compacted = (settings.log.compaction.is_some() && asked.offset < copied.high_watermark)
+            || copied.removals.is_some_and(|removals| asked.offset < removals.end);
+        copied.is_cut() || (!copied.records.is_empty() && (settings.syncs_writes() || may_be_compacted))
     }
 
     /// Applies a fetch response: appends records, or truncates the log. If `flush.messages` requires it, records are
     /// synced before this returns, because the next fetch acknowledges them. Returns false on an error.
     pub(crate) fn take_copies(self: &Arc<Self>, disks: &Disks, asked: &Wanted, copied: Copied<'_>, now: Now) -> bool {
-        let mut needs_write_back = false;
         let taken = self.log.with(|slot| {
             let directory = self.directory();
-            let Some(recovery_points) = &directory.recovery_points else { return Ok(None) };
+            let recovery_points = directory.recovery_points.as_ref()?;
             let role = self.status().role;
-            let Some(state) = slot.as_mut().filter(|state| {
+            // The leader or the log may have changed since the fetch.
+            let state = slot.as_mut().filter(|state| {
                 !role.is_leader && role.epoch == asked.leader_epoch && state.log.log_end() == asked.offset
-            }) else {
-                return Ok(None); // the leader or the log has changed since the fetch
-            };
-            let log = &mut state.log;
-            if let Some(diverging) = copied.diverging {
-                let end = divergence_point(log, diverging);
-                tracing::info!(partition = %self.name, end = end.0, from = asked.offset.0, "truncating the log to match the leader");
-                recovery_points.truncate(&self.name, log, end, now)?;
-                state.found_end = state.found_end.min(state.log.log_end());
-            } else if copied.is_out_of_range {
-                tracing::info!(partition = %self.name, start = copied.log_start.0, "restarting the log at the leader's log start offset");
-                recovery_points.reset_to(&self.name, log, copied.log_start, now)?;
-                state.found_end = Offset::ZERO;
-            } else {
-                if let Some(start) = log.start_for(copied.records) {
-                    recovery_points.reset_to(&self.name, log, start, now)?;
-                }
-                state.rolled |= log.append_replicated(copied.records, now)?;
-                if !copied.records.is_empty() {
-                    self.load.on_appended(copied.records.len());
-                    state.unsynced_since.get_or_insert(now.instant);
-                }
-                log.advance_high_watermark(copied.high_watermark);
-                if log.partition_start() < copied.log_start {
-                    log.advance_log_start(copied.log_start.min(log.log_end()))?;
-                }
-                needs_write_back = log.needs_write_back();
-            }
-            let (is_due, woken) = self.show(state);
-            if !copied.is_cut() {
-                return Ok(Some((is_due, woken)));
-            }
-            // Truncated offsets may be reused for other records, so the mark that producers wait on must move back.
+            })?;
             let committed = state.log.high_watermark();
-            Ok(Some((is_due, woken.and(self.status.reset_and_wake(committed, |_| ()).1))))
+            let applied = match copied.is_cut() {
+                true => self.cut(recovery_points, state, &copied, now),
+                false => self.append_copies(recovery_points, state, &copied, role.is_in_sync, now),
+            };
+            // An error may have come after a part of the work.
+            let is_cut =
+                copied.is_cut() || state.log.log_end() < asked.offset || state.log.high_watermark() < committed;
+            let shown = if is_cut { self.show_cut(state) } else { self.show(state) };
+            Some((applied.map(|()| state.log.needs_write_back()), shown))
         });
-        match taken {
-            Ok(Some((mut is_due, woken))) => {
-                drop(woken);
+        let Some((applied, (mut is_due, woken))) = taken else { return true };
+        drop(woken);
+        match applied {
+            Ok(needs_write_back) => {
                 while is_due {
                     is_due = self.sync();
                 }
@@ -151,7 +133,6 @@ impl Partition {
                 }
                 true
             }
-            Ok(None) => true,
             Err(error) => {
                 self.directory().health.refusals.write(now.instant, |omitted_before| {
                     tracing::error!(partition = %self.name, omitted_before, "copy the partition from its leader: {error}");
@@ -159,10 +140,37 @@ impl Partition {
                 if let AppendError::Storage(error) = &error {
                     self.directory().health.on_refusal(error);
                 }
-                self.refresh(); // some batches may have been appended
                 false
             }
         }
+    }
+
+    fn append_copies(
+        &self,
+        recovery_points: &RecoveryPoints,
+        state: &mut LogState,
+        copied: &Copied<'_>,
+        is_in_sync: bool,
+        now: Now,
+    ) -> Result<(), AppendError> {
+        let log = &mut state.log;
+        if let Some(start) = log.start_for(copied.records) {
+            recovery_points.reset_to(&self.name, log, start, now)?;
+        }
+        let replication = Replication { removals: copied.removals, high_watermark: copied.high_watermark, is_in_sync };
+        if !copied.records.is_empty() && !log.prepare_copy(copied.records, replication, now.wall)? {
+            return Ok(self.start_afresh(recovery_points, state, now)?);
+        }
+        state.rolled |= log.append_replicated(copied.records, now)?;
+        if !copied.records.is_empty() {
+            self.load.on_appended(copied.records.len());
+            state.unsynced_since.get_or_insert(now.instant);
+        }
+        log.advance_high_watermark(copied.high_watermark);
+        if log.partition_start() < copied.log_start {
+            log.advance_log_start(copied.log_start.min(log.log_end()))?;
+        }
+        Ok(())
     }
 }
 
@@ -179,7 +187,13 @@ impl Partition {
         let (status, seen) = self.read_and_mark();
         let now = disks.runtime().now().instant;
         let (committed, start) = self.followers.with(|followers| {
-            followers.on_fetch(follower, asked, (status.led_from(), status.log_end.min(offered_end)), now);
+            followers.on_fetch(
+                follower,
+                asked,
+                (status.joins_from(), status.log_end.min(offered_end)),
+                status.log_start,
+                now,
+            );
             let committed = followers.committed(status.accepted, self.settings.load().in_sync_min);
             (committed, followers.start_in_sync(status.log_start))
         });
@@ -189,6 +203,14 @@ impl Partition {
             self.refresh_later(disks);
         }
         self.status.seen()
+    }
+
+    /// Returns whether a follower that does not ask for removals, such as Apache Kafka, may have missed one.
+    pub(crate) fn has_missed_removals(&self, node: NodeId, asked: &PartitionRequest, read: &Read) -> bool {
+        let Some(removals) = read.removals.filter(|removals| asked.offset < removals.end) else { return false };
+        // A copy that continues after tiered storage never looks empty, so it would start afresh forever.
+        let can_restart = Offset::ZERO <= asked.log_start && !self.is_offloaded(read.log_start);
+        can_restart && self.followers.with(|followers| followers.has_missed(node, asked, removals))
     }
 
     /// Returns the follower that a consumer near these nodes should read from instead, if there is one.
@@ -218,20 +240,21 @@ impl Partition {
         if !status.role.is_leader || status.role.replicas < 2 || status.phase != Phase::Open {
             return None;
         }
-        let (place, ends) = ((topic, self.index()), (status.led_from(), status.log_end));
-        let (proposed, is_at_rest, committed) = self.followers.with(|followers| {
+        let (place, ends) = ((topic, self.index()), (status.joins_from(), status.log_end));
+        let (proposed, is_at_rest, committed, start) = self.followers.with(|followers| {
             let proposed = followers.propose(place, ends, lag_max, now, is_eligible);
             (
                 proposed,
                 followers.rest(status.log_end),
                 followers.committed(status.accepted, self.settings.load().in_sync_min),
+                followers.start_in_sync(status.log_start),
             )
         });
         if !is_at_rest {
             self.schedule(Chore::InSync);
         }
-        // A replica that no longer joins may have held back the high watermark.
-        if committed.is_some_and(|committed| seen.mark < committed) {
+        // A replica that no longer joins may have held back the high watermark, or a deletion.
+        if committed.is_some_and(|committed| seen.mark < committed) || status.start_in_sync < start {
             self.refresh_later(disks);
         }
         proposed

@@ -93,3 +93,58 @@ fn refreshes_do_not_pile_up_while_the_disk_hangs() {
         runtime.run();
     }
 }
+
+#[test]
+fn each_invariant_catches_a_planted_corruption() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_, _, partition) = open(folder.path());
+    let check = |rule: &str, act: &dyn Fn()| {
+        let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(act)).expect_err(rule);
+        assert!(panic.downcast::<String>().unwrap().contains(rule), "{rule}");
+    };
+    let sound = partition.status();
+    for (rule, status) in [
+        ("log start <= last stable offset", PartitionStatus { last_stable: Offset(-1), ..sound }),
+        ("last stable offset <= high watermark", PartitionStatus { last_stable: Offset(1), ..sound }),
+        ("accepted offset <= log end", PartitionStatus { accepted: Offset(1), ..sound }),
+        ("leader epoch <= log end", PartitionStatus { led_from: (LeaderEpoch(0), Offset(1)), ..sound }),
+    ] {
+        check(rule, &|| partition.check(&status, Offset::ZERO));
+    }
+    drop(partition.status.advance(Offset(1), |_| ()));
+    check("high watermark <= log end", &|| _ = partition.refresh());
+}
+
+#[test]
+fn no_offset_from_a_leader_makes_a_follower_panic() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let leader = NodeId(2);
+    partition.describe(&disks, &ottla_metadata::image::Partition { leader: Some(leader), ..Default::default() });
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    (0..3).for_each(|_| _ = builder.push(runtime.now().wall, Some(b"key"), None, &[]));
+    let mut batch = builder.finish().unwrap();
+    let mut seed = 1_u64;
+    let mut below = |bound: u64| {
+        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        ((seed >> 33) % bound) as usize
+    };
+    for _ in 0..300 {
+        let asked = partition.wanted(leader).unwrap();
+        let end = asked.offset.0;
+        let odd = [i64::MIN, -1, 0, end - 1, end, end, end.saturating_add(2), 1 << 40, i64::MAX - 1, i64::MAX];
+        let [base, high_watermark, log_start, cut, removed] = [(); 5].map(|()| Offset(odd[below(10)]));
+        batch[..8].copy_from_slice(&base.0.to_be_bytes());
+        batch[12..16].copy_from_slice(&(below(4) as i32 - 1).to_be_bytes());
+        let copied = Copied {
+            high_watermark,
+            log_start,
+            diverging: (below(5) == 0).then_some((LeaderEpoch(below(3) as i32), cut)),
+            is_out_of_range: below(8) == 0 && Offset::ZERO <= log_start,
+            removals: Removals::reported(removed.0, 1),
+            records: &batch,
+        };
+        partition.take_copies(&disks, &asked, copied, runtime.now());
+        assert!(Offset::ZERO <= partition.status().log_start);
+    }
+}

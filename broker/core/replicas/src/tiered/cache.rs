@@ -11,15 +11,15 @@ use ottla_commit_log::Descriptor;
 use ottla_records::BatchHeader;
 use ottla_tiering::Index;
 use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::{Inbox, Work};
+use ottla_waiting::{Disk, Inbox, Work};
 use ottla_wire::ErrorCode;
 
-use super::{Failure, RETRY, Tiered};
+use super::{Failure, RETRY, Tier, Tiered};
 
 /// Each chunk holds a file descriptor.
 const ENTRIES_MAX: u64 = 512;
-/// The memory for the headers of chunks and for indexes.
-const MEMORY_MAX: u64 = 64 << 20;
+/// The memory for indexes, the headers of chunks, and the chunks of full disks.
+pub(super) const MEMORY_MAX: u64 = 64 << 20;
 /// How long an unused entry keeps its space.
 const IDLE_MAX: Duration = Duration::from_secs(600);
 /// How long after its last use an entry is protected from reading ahead.
@@ -51,6 +51,8 @@ pub(super) enum Loaded {
 
 pub(super) struct CachedChunk {
     pub(super) file: Arc<dyn Descriptor>,
+    /// The disk with the file, unless that is in memory.
+    pub(super) disk: Option<Disk>,
     pub(super) headers: Vec<BatchHeader>,
     /// The position of each batch, and then the file's length.
     pub(super) positions: Vec<u32>,
@@ -59,8 +61,8 @@ pub(super) struct CachedChunk {
 pub(super) struct Cache {
     bytes_max: u64,
     entries: BTreeMap<String, Entry>,
-    /// The running loads, each with its expected share.
-    loading: BTreeMap<String, u64>,
+    /// The running loads, each with its disk and its expected share.
+    loading: BTreeMap<String, (Disk, u64)>,
     waiters: Vec<(Weak<Inbox>, u32)>,
     /// The waiters by address, so that none is registered twice.
     waiting: BTreeSet<(usize, u32)>,
@@ -88,10 +90,6 @@ impl Cache {
         }
     }
 
-    pub(super) fn expire(&mut self, now: Instant) {
-        self.entries.retain(|_, entry| now < entry.used + IDLE_MAX);
-    }
-
     pub(super) fn on_spent(&mut self, key: &str) {
         if let Some(entry) = self.entries.get_mut(key) {
             entry.is_spent = true;
@@ -117,13 +115,16 @@ impl Cache {
     /// Returns whether reading ahead would evict nothing that is about to be read.
     fn has_room(&self, now: Instant) -> bool {
         let active = self.entries.values().filter(|entry| !entry.is_spent && now < entry.used + ACTIVE);
-        active.map(|entry| &entry.share).chain(self.loading.values()).sum::<u64>() < FULL / 2
+        active.map(|entry| &entry.share).chain(self.loading.values().map(|(_, share)| share)).sum::<u64>() < FULL / 2
     }
 
     /// Stores the outcome of a load, and returns the evicted entries.
     fn insert(&mut self, key: String, loaded: Loaded, now: Instant) -> Vec<Entry> {
         let share = match &loaded {
-            Loaded::Chunk(chunk) => self.share(chunk.positions[chunk.headers.len()], size_of_val(&*chunk.headers)),
+            Loaded::Chunk(chunk) => {
+                let bytes = chunk.positions[chunk.headers.len()];
+                self.share(bytes, size_of_val(&*chunk.headers) + chunk.disk.map_or(bytes as usize, |_| 0))
+            }
             Loaded::Index(index) => self.share(0, index.memory_bytes()),
             Loaded::Nothing => self.share(0, 0),
         };
@@ -135,6 +136,26 @@ impl Cache {
         self.loading.remove(&key);
         self.entries.insert(key, Entry { loaded, share, used: now, is_spent: false });
         evicted
+    }
+}
+
+impl Tier {
+    pub(super) fn expire_cached(&self) {
+        let now = self.now().instant;
+        let is_idle = |_: &String, entry: &mut Entry| entry.used + IDLE_MAX <= now;
+        let expired = self.cache.lock().entries.extract_if(.., is_idle).map(|(_, entry)| entry).collect();
+        self.close(expired);
+    }
+
+    /// Closes files on the threads of their disks, because freeing their blocks can wait for the disk.
+    fn close(&self, entries: Vec<Entry>) {
+        for entry in entries {
+            if let Loaded::Chunk(chunk) = entry.loaded
+                && let Some(disk) = chunk.disk
+            {
+                self.disks.queue(disk, Work::Serve, move || drop(chunk));
+            }
+        }
     }
 }
 
@@ -160,14 +181,23 @@ impl Tiered {
         {
             cache.waiters.push((Arc::downgrade(inbox), key));
         }
-        // Reading ahead leaves one load to readers that wait.
-        let has_turn = cache.loading.len() + usize::from(notify.is_none()) < reads_max;
+        // Reading ahead leaves one load to readers that wait. Each disk gets one, in case another hangs with all others.
+        let disk = self.partition.disk();
+        let has_turn = cache.loading.len() + usize::from(notify.is_none()) < reads_max
+            || (notify.is_some() && cache.loading.values().all(|(other, _)| *other != disk));
         if has_turn && !cache.loading.contains_key(&key) && (notify.is_some() || cache.has_room(now)) {
             let share = cache.share(bytes, 0);
-            cache.loading.insert(key.clone(), share);
+            cache.loading.insert(key.clone(), (disk, share));
             drop(cache);
             let (this, load) = (self.clone(), load(self.clone()));
-            self.tier.disks.runtime().spawn(Box::pin(async move { this.on_loaded(key, load.await) }));
+            self.tier.disks.runtime().spawn(Box::pin(async move {
+                let loaded = load.await;
+                if matches!(loaded, Err(Failure::Damaged(_))) && key != this.remote.folder.segments() {
+                    // A replica may have copied the records again, under another name.
+                    drop(this.remote.list().await);
+                }
+                this.on_loaded(key, loaded);
+            }));
         }
         Err(Miss::Loading)
     }
@@ -184,9 +214,6 @@ impl Tiered {
         for (inbox, key) in waiters {
             inbox.upgrade().inspect(|inbox| inbox.put(key));
         }
-        if !evicted.is_empty() {
-            // Closing a file frees its blocks, which can wait for the disk.
-            self.tier.disks.queue(self.partition.disk(), Work::Serve, move || drop(evicted));
-        }
+        self.tier.close(evicted);
     }
 }

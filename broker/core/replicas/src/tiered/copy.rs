@@ -1,24 +1,52 @@
-//! Copying a leader's closed segments to the store: first the chunks, then the index that makes them count.
+//! Copying closed segments to the store: first the chunks, then the index that makes them count.
 //!
 //! An interrupted copy needs no cleaning up. The next attempt writes the same objects again.
+//!
+//! Followers copy only what the leader has passed: a lost segment, or a gap from compaction that has another epoch in
+//! their logs.
 
 use ottla_commit_log::offload::{LocalSegment, crc};
 use ottla_commit_log::{Log, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, stored_batches};
-use ottla_tiering::{Chunk, Index, Lineage, Retention, Run, Segment};
+use ottla_tiering::{Chunk, Index, Lineage, Piece, Retention, Run, Segment};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_waiting::all;
 
+use super::upkeep::committed;
 use super::{Failure, Tiered};
 
 /// How many chunks of a partition are in memory and in flight at a time.
 const CHUNKS_AT_ONCE: usize = 2;
 
 impl Tiered {
-    /// Copies the next segment as the leader of an epoch, and returns whether there was one.
-    pub(super) async fn copy_next(&self, epoch: LeaderEpoch) -> Result<bool, Failure> {
-        let next = self.on_disk(|this| this.with_log(|log| this.decide_copy(log))).await?;
-        let Some((run, written, mut index)) = next else { return Ok(false) };
+    /// Copies the next segment in a leader epoch, and returns whether there was one.
+    pub(super) async fn copy_next(&self, epoch: LeaderEpoch, leads: bool) -> Result<bool, Failure> {
+        let next = self.on_disk(move |this| this.with_log(|log| this.decide_copy(log, leads))).await?;
+        let Some((run, written, index)) = next else { return Ok(false) };
+        self.copy(run, written, index, epoch).await?;
+        self.on_copied(run);
+        Ok(true)
+    }
+
+    /// Copies the records of a damaged piece again.
+    pub(super) async fn replace(&self, Piece { segment, offsets }: Piece) -> Result<(), Failure> {
+        let epoch = self.partition.status().role.epoch;
+        let run = Run { base: offsets.start, end: offsets.end, ..segment.run };
+        let index = self.on_disk(move |this| this.with_log(|log| begin_index(log, run))).await?;
+        let copied = self.copy(run, segment.latest, index.ok_or(Failure::Outdated)?, epoch).await?;
+        if run == segment.run && copied != segment {
+            self.tier.store.delete(&self.remote.folder.index(&segment)).await?;
+        }
+        Ok(())
+    }
+
+    async fn copy(
+        &self,
+        run: Run,
+        written: Timestamp,
+        mut index: Index,
+        epoch: LeaderEpoch,
+    ) -> Result<Segment, Failure> {
         let (tier, folder) = (&self.tier, &self.remote.folder);
         let mark = tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
         mark().await?;
@@ -32,10 +60,12 @@ impl Tiered {
                 latest: latest.unwrap_or(written),
                 has_producers: !index.state.producers.is_empty(),
             };
-            tier.store.put(&folder.index(&segment), index.render()).await?;
+            let put = tier.store.put(&folder.index(&segment), index.render()).await;
+            // It may exist nevertheless, and an immutable bucket would refuse the next one for its later log end.
+            put.inspect_err(|_| *self.remote.listed_in.lock() = None)?;
             self.remote.change_catalog(|catalog| catalog.insert(segment));
             tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
-            Ok(true)
+            Ok(segment)
         };
         let copied = copied.await;
         // If the topic was deleted and swept meanwhile, this has the new objects swept too.
@@ -44,23 +74,18 @@ impl Tiered {
     }
 
     /// Returns the next run that is due, the time of its segment, and its index without the chunks.
-    fn decide_copy(&self, log: &mut Log) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
+    fn decide_copy(&self, log: &mut Log, leads: bool) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
         let Some(from) = self.partition.first_unstored(log) else { return Ok(None) };
-        let Some(segment) = log.local_segment(from)? else { return Ok(None) };
-        let end = segment.offsets.end;
-        // All transactions in it must have ended, and a power failure must not let other records take its offsets.
-        if segment.is_active || log.last_stable_offset().min(log.recovery_point()) < end || !self.is_due(&segment) {
+        if !leads && self.remote.catalog().next_stored(&committed(log), from).is_none() {
             return Ok(None);
         }
-        let run = Lineage { epochs: log.epochs_before(end), end }.run_from(from);
+        let Some(segment) = log.local_segment(from)? else { return Ok(None) };
+        if segment.is_active || settled_end(log) < segment.offsets.end || !self.is_due(&segment) {
+            return Ok(None);
+        }
+        let run = Lineage::of(log, segment.offsets.end).run_from(from);
         let run = run.ok_or_else(|| Failure::Damaged(format!("the leader epoch of offset {from}")))?;
-        let index = Index {
-            chunks: Vec::new(),
-            aborted: log.aborted_transactions(from, run.end)?,
-            source: None,
-            state: log.state_at(run.end)?,
-        };
-        Ok(Some((run, segment.latest, index)))
+        Ok(begin_index(log, run)?.map(|index| (run, segment.latest, index)))
     }
 
     fn is_due(&self, segment: &LocalSegment) -> bool {
@@ -90,13 +115,19 @@ impl Tiered {
 
     /// Reads and verifies the first chunk of a run. Its copy will replace those of all replicas.
     fn read_chunk(&self, run: Run, epoch: LeaderEpoch) -> Result<(Chunk, Vec<u8>), Failure> {
-        let damaged = || Failure::Damaged(format!("a local batch at or after offset {}", run.base));
+        let damaged = || Failure::DamagedLog(run.base);
         let bytes_max = self.tier.config(|config| config.store.chunk_bytes);
         let limits = ReadLimits { upper_bound: run.end, bytes_max, at_least_one: true };
         let (span, may_be_gap) =
-            self.with_log(|log| Ok((log.read(run.base, limits)?, log.explains_gap(run.base..run.end))))?;
+            self.with_log(|log| Ok((log.read(run.base, limits)?, log.explains_gap(run.base..run.end)?)))?;
         let bytes = span.map(|span| span.read()).transpose().map_err(|error| Failure::Log(error.into()));
-        self.check_leads(epoch)?;
+        // Within one leader epoch, a log never gets the records back that it has truncated.
+        let has_run = self.with_log(|log| {
+            Ok(run.end <= log.log_end() && Lineage::of(log, run.end).run_from(run.base) == Some(run))
+        })?;
+        if !has_run || self.partition.status().role.epoch != epoch || self.partition.is_closed() {
+            return Err(Failure::Outdated);
+        }
         let bytes = match bytes? {
             Some(bytes) => bytes,
             None => empty_batch(run).filter(|_| may_be_gap).ok_or_else(damaged)?,
@@ -110,6 +141,25 @@ impl Tiered {
         }
         if run.base < chunk.end && chunk.end <= run.end { Ok((chunk, bytes)) } else { Err(damaged()) }
     }
+}
+
+/// Returns the offset before which all transactions have ended, and no power failure lets other records take an offset.
+fn settled_end(log: &Log) -> Offset {
+    log.last_stable_offset().min(log.recovery_point())
+}
+
+/// Returns the index of a run without its chunks, if the run can be copied.
+fn begin_index(log: &mut Log, run: Run) -> Result<Option<Index>, Failure> {
+    if settled_end(log) < run.end {
+        return Ok(None);
+    }
+    Ok(Some(Index {
+        chunks: Vec::new(),
+        aborted: log.aborted_transactions(run.base, run.end)?,
+        log_end: log.last_epoch().map(|epoch| (epoch, log.log_end())),
+        source: None,
+        state: log.state_at(run.end)?,
+    }))
 }
 
 /// Returns a batch that leads readers to the end of a run that ends in a gap.

@@ -1,9 +1,13 @@
 //! A follower that needs records which its leader has offloaded. It continues at the end of a remote segment instead,
 //! with the leader epochs and the producers from that segment's index.
+//!
+//! That index may be lost, or an unclean election may have cut its segment. So while a replica is out of sync, the leader
+//! also stores the state at the start of its local log.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_commit_log::offload::Offloaded;
 use ottla_peers::PeerError;
 use ottla_tiering::{Lineage, Segment};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
@@ -38,21 +42,18 @@ impl Replicas {
         let (remote, partition) = (&tiered.remote, &tiered.partition);
         let (local_start, _) = self.ask_leader(partition, asked.leader_epoch, EARLIEST_LOCAL).await?;
         let (last, epoch) = self.ask_leader(partition, asked.leader_epoch, LATEST_TIERED).await?;
-        let catalog = remote.list().await?;
-        let missing = || Failure::Damaged(format!("a segment up to offset {last} in {}", remote.folder.segments()));
-        // Logs that share a record share all before it, so this segment has the leader's epochs.
-        let has_last = |one: &&Segment| one.run.epoch == epoch && (one.run.base..one.run.end).contains(&last);
-        let latest = catalog.segments().iter().find(has_last).ok_or_else(missing)?;
-        let lineage = Lineage { epochs: remote.read_index(latest).await?.state.epochs, end: last.next() };
-        let segment = match tiered.tier.config(|config| config.follows_from_last_tiered) {
-            true => catalog.continuations(&lineage, local_start).next_back(),
-            false => catalog.continuations(&lineage, local_start).next(),
+        let mut part = match tiered.find_continuation(local_start, last, epoch).await {
+            Err(failure @ Failure::Damaged(_)) => {
+                let state = tiered.tier.store.get(&remote.folder.state(asked.leader_epoch, local_start)).await?;
+                state.and_then(|bytes| Offloaded::parse(&bytes)).ok_or(failure)?
+            }
+            found => found?,
         };
-        let mut part = remote.read_index(segment.ok_or_else(missing)?).await?.state;
         if part.end <= start {
             return Err(Failure::Outdated);
         }
         part.epochs.truncate_from_start(start);
+        part.latest = part.latest.or(remote.catalog().latest(&Lineage { epochs: part.epochs.clone(), end: part.end }));
         tiered.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.now())?)).await
     }
 
@@ -80,5 +81,45 @@ impl Replicas {
             Some(listed) => Err(PeerError::Refused(ErrorCode::from_code(listed.error_code))),
             None => Err(PeerError::Refused(ErrorCode::UnknownTopicOrPartition)),
         }
+    }
+}
+
+impl Tiered {
+    /// Returns the state at the end of a segment in the leader's local log, given the leader's last stored record.
+    async fn find_continuation(
+        &self,
+        local_start: Offset,
+        last: Offset,
+        epoch: LeaderEpoch,
+    ) -> Result<Offloaded, Failure> {
+        let remote = &self.remote;
+        let catalog = remote.list().await?;
+        let missing = || Failure::Damaged(format!("a segment up to offset {last} in {}", remote.folder.segments()));
+        // Logs that share a record share all before it, so this segment has the leader's epochs.
+        let has_last = |one: &&Segment| one.run.epoch == epoch && (one.run.base..one.run.end).contains(&last);
+        let latest = catalog.segments().iter().find(has_last).ok_or_else(missing)?;
+        let lineage = Lineage { epochs: remote.read_index(latest).await?.state.epochs, end: last.next() };
+        let segment = match self.tier.config(|config| config.follows_from_last_tiered) {
+            true => catalog.continuations(&lineage, local_start).next_back(),
+            false => catalog.continuations(&lineage, local_start).next(),
+        };
+        Ok(remote.read_index(segment.ok_or_else(missing)?).await?.state)
+    }
+
+    /// Stores the state at the local start as the leader of an epoch, if a follower may need it.
+    pub(super) async fn share_state(&self, epoch: LeaderEpoch) -> Result<(), Failure> {
+        let status = self.partition.status();
+        let is_needed = status.role.in_sync < status.role.replicas && status.log_start < status.local_start;
+        if !is_needed || *self.remote.shared_at.lock() == Some((epoch, status.local_start)) {
+            return Ok(());
+        }
+        let state = self.on_disk(|this| this.with_log(|log| Ok(log.state_at_start()?))).await?;
+        let Some(state) = state else { return Ok(()) };
+        self.check_leads(epoch)?;
+        let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        self.tier.store.put(&self.remote.folder.state(epoch, state.end), state.render()).await?;
+        mark().await?;
+        *self.remote.shared_at.lock() = Some((epoch, state.end));
+        Ok(())
     }
 }

@@ -6,8 +6,8 @@
 
 use ottla_commit_log::AbortedTransaction;
 use ottla_commit_log::offload::Offloaded;
-use ottla_tiering::plugin::{self, INDEXES, Indexes, LOG, Listed, MANIFEST, Manifest, Source};
-use ottla_tiering::{Chunk, Index, Lineage, Run};
+use ottla_tiering::plugin::{self, INDEXES, Indexes, LOG, MANIFEST, Manifest, Source};
+use ottla_tiering::{Chunk, Deletion, Index, Lineage, Run};
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_waiting::Work;
 
@@ -24,7 +24,7 @@ impl Tiered {
         if *self.remote.inherited_in.lock() == Some(epoch) {
             return Ok(false);
         }
-        let listed = self.list_inherited().await?;
+        let listed = plugin::parse_listing(&self.tier.store.list(&self.plugin_folder()).await?);
         let lineage = self.on_disk(|this| this.with_log(|log| Ok(committed(log)))).await?;
         let offloaded = self.remote.offloaded();
         // No record from here on needs an index. Local ones get one too, which saves copying them again.
@@ -51,12 +51,24 @@ impl Tiered {
         }
         let missing = self.remote.catalog().stored_end(&offloaded, offloaded.start());
         if missing < offloaded.end {
+            *self.remote.listed_in.lock() = None; // someone may restore the objects
             return Err(
                 failure.unwrap_or_else(|| Failure::Absent(missing, self.remote.folder.0.clone(), self.plugin_folder()))
             );
         }
         *self.remote.inherited_in.lock() = Some(epoch);
         Ok(false)
+    }
+
+    /// Drops the offloaded part of a topic that is not tiered, unless the store has segments of the partition.
+    pub(super) async fn verify_offloaded(&self) -> Result<(), Failure> {
+        if !self.remote.catalog().segments().is_empty()
+            || !self.remote.list().await?.segments().is_empty()
+            || !self.tier.store.list(&self.plugin_folder()).await?.is_empty()
+        {
+            return Ok(());
+        }
+        self.on_disk(|this| this.with_log(|log| Ok(this.partition.drop_false_offloaded(log)?))).await
     }
 
     fn is_stored(&self, lineage: &Lineage, base: Offset, end: Offset) -> bool {
@@ -88,11 +100,11 @@ impl Tiered {
             let overlaps = |one: &AbortedTransaction| run.base <= one.last_offset && one.first_offset < run.end;
             let has_producers = run.end == manifest.offsets.end;
             let producers = if has_producers { indexes.producers.clone() } else { Vec::new() };
-            let mut state = Offloaded { epochs: lineage.epochs.clone(), end: run.end, producers };
+            let mut state = Offloaded::new(lineage.epochs.clone(), run.end, producers);
             state.epochs.truncate_from_end(run.end);
             let source = Some(Source { name: name.to_owned(), framing: manifest.framing.clone(), positions });
-            let index =
-                Index { chunks, aborted: indexes.aborted.iter().copied().filter(overlaps).collect(), source, state };
+            let aborted = indexes.aborted.iter().copied().filter(overlaps).collect();
+            let index = Index { chunks, aborted, log_end: None, source, state };
             let segment = manifest.segment(run, has_producers);
             tier.store.put(&self.remote.folder.index(&segment), index.render()).await?;
             self.remote.change_catalog(|catalog| catalog.insert(segment));
@@ -140,34 +152,47 @@ impl Tiered {
             true => Some(Vec::new()),
             false => self.tier.store.get_range(&key, framing.stored(&span)).await?,
         };
-        let extracted = self.tier.disks.later(self.partition.disk(), Work::Serve, move || {
+        let extract = move || {
             let (mut bytes, end) = framing.extract(&stored?, &span, &offsets)?;
             if end < chunk.end {
                 bytes.extend(empty_batch(Run { end: chunk.end, ..run })?);
             }
             Some(bytes)
-        });
-        extracted.await.ok_or(Failure::Damaged(key))
+        };
+        self.tier.on_disk(self.partition.disk(), Work::Serve, || extract().ok_or(Failure::Damaged(key))).await
     }
 
-    /// Deletes the plug-in's segments that end at or before an offset. Those without a readable manifest stay.
-    pub(super) async fn delete_inherited(&self, before: Offset) -> Result<(), Failure> {
-        for one in self.list_inherited().await?.iter().take_while(|one| one.base < before) {
+    /// Deletes the plug-in's segments that a deletion covers. Objects without a readable manifest go with the last of them.
+    pub(super) async fn delete_inherited(&self, names: &[String], deletion: Deletion) -> Result<(), Failure> {
+        let listed = plugin::parse_listing(names);
+        let mut is_needed = listed.last().is_some_and(|last| deletion.before <= last.base);
+        for one in listed.iter().take_while(|one| one.base < deletion.before) {
             match self.read_manifest(&one.name).await {
-                Ok(manifest) if manifest.offsets.end <= before => {
+                Ok(manifest) if deletion.before < manifest.offsets.end => is_needed = true,
+                Ok(_) => {
                     for suffix in [LOG, INDEXES, MANIFEST] {
                         self.tier.store.delete(&self.plugin_key(&one.name, suffix)).await?;
                     }
                 }
                 Err(failure @ Failure::Store(_)) => return Err(failure),
-                _ => {}
+                Err(_) => {}
             }
+        }
+        if !names.is_empty() && !is_needed && self.is_past_inherited(deletion).await? {
+            self.tier.store.delete_folder(&self.plugin_folder()).await?;
         }
         Ok(())
     }
 
-    async fn list_inherited(&self) -> Result<Vec<Listed>, Failure> {
-        Ok(plugin::parse_listing(&self.tier.store.list(&self.plugin_folder()).await?))
+    /// Returns whether the records that a deletion leaves need none of the plug-in's objects.
+    async fn is_past_inherited(&self, deletion: Deletion) -> Result<bool, Failure> {
+        let catalog = self.remote.catalog();
+        let offloaded = self.remote.offloaded();
+        if catalog.stored_end(&offloaded, deletion.before) < offloaded.end {
+            return Ok(false);
+        }
+        let Some(first) = catalog.segments().iter().find(|one| !deletion.covers(one.run)) else { return Ok(true) };
+        Ok(self.remote.read_index(first).await?.source.is_none())
     }
 
     async fn read_manifest(&self, name: &str) -> Result<Manifest, Failure> {
@@ -176,12 +201,12 @@ impl Tiered {
         Manifest::parse(&bytes).map_err(|why| Failure::Unreadable(key, why))
     }
 
-    fn plugin_folder(&self) -> String {
+    pub(super) fn plugin_folder(&self) -> String {
         let name = &self.partition.name;
         format!("{}/{}", self.tier.plugin_folder(name.topic.as_str(), self.remote.topic), name.partition)
     }
 
-    fn plugin_key(&self, name: &str, suffix: &str) -> String {
+    pub(super) fn plugin_key(&self, name: &str, suffix: &str) -> String {
         format!("{}/{name}{suffix}", self.plugin_folder())
     }
 }

@@ -5,14 +5,16 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_commit_log::offload::crc;
-use ottla_commit_log::{AbortedTransaction, ReadLimits, Span};
+use ottla_commit_log::{AbortedTransaction, Descriptor, FileError, ReadLimits, Span};
 use ottla_records::{BatchHeader, stored_batches};
 use ottla_tiering::{Chunk, Index, Lineage, Piece, Run, Segment};
 use ottla_vocabulary::Offset;
 use ottla_waiting::Work;
 
 use super::cache::{CachedChunk, Loaded};
+use super::memory::MemoryFile;
 use super::{Failure, Miss, Notify, Tiered};
+use crate::partition::Isolation;
 
 /// Bounds the work of each read if chunks are tiny.
 const CHUNKS_AHEAD_MAX: u64 = 32;
@@ -39,13 +41,19 @@ impl Batches {
 
 impl Tiered {
     /// Returns the batches from an offloaded offset on, or `None` if there are none within the limits.
-    pub(crate) fn read(&self, offset: Offset, limits: ReadLimits, notify: Notify<'_>) -> Result<Option<Batches>, Miss> {
+    pub(crate) fn read(
+        &self,
+        offset: Offset,
+        isolation: Isolation,
+        limits: ReadLimits,
+        notify: Notify<'_>,
+    ) -> Result<Option<Batches>, Miss> {
         if limits.bytes_max == 0 && !limits.at_least_one {
             return Ok(None);
         }
         let offloaded = self.remote.offloaded();
         let Piece { segment, offsets } = self.piece(&offloaded, offset, notify)?;
-        let index = self.index(segment, Some(notify))?;
+        let mut index = self.index(segment, Some(notify))?;
         let stored = *index.chunks_from(offset).first().ok_or(Miss::UNAVAILABLE)?;
         let chunk = self.chunk(segment.run, &index, stored, Some(notify));
         self.read_ahead(&offloaded, stored.end.min(offsets.end));
@@ -59,6 +67,11 @@ impl Tiered {
         let end = fitting.max(first + usize::from(limits.at_least_one)).min(of_piece).min(visible);
         if end <= first {
             return Ok(None);
+        }
+        if isolation == Isolation::ReadCommitted
+            && headers[first..end].iter().any(|one| one.attributes.is_transactional())
+        {
+            index = self.with_outcomes(index, segment, offsets.end, notify)?;
         }
         if end == headers.len() {
             self.tier.cache.lock().on_spent(&self.remote.folder.chunk(segment.run, &stored));
@@ -140,7 +153,7 @@ impl Tiered {
         if let Loaded::Chunk(chunk) = loaded { Ok(chunk) } else { Err(Miss::UNAVAILABLE) }
     }
 
-    /// Writes a chunk to the partition's disk. If a crash leaves the file's name behind, the next start removes it.
+    /// Keeps a chunk on the partition's disk, or in memory if that is full.
     fn save(&self, name: &str, bytes: &[u8]) -> Result<CachedChunk, Failure> {
         let (mut headers, mut positions) = (Vec::new(), vec![0]);
         for batch in stored_batches(bytes) {
@@ -148,10 +161,21 @@ impl Tiered {
             positions.push(positions[headers.len()] + header.batch_bytes() as u32);
             headers.push(header);
         }
+        let (file, disk) = match self.write_unnamed(name, bytes) {
+            Err(error) if error.may_be_transient() => {
+                (MemoryFile::hold(bytes, &self.tier.memory_bytes).ok_or(error)?, None)
+            }
+            file => (file?, Some(self.partition.disk())),
+        };
+        Ok(CachedChunk { file, disk, headers, positions })
+    }
+
+    /// If a crash leaves the file's name behind, the next start removes it.
+    fn write_unnamed(&self, name: &str, bytes: &[u8]) -> Result<Arc<dyn Descriptor>, FileError> {
         let path = self.partition.directory().path.join(format!("{}/chunk_{name}.deleted", self.partition.name));
         let file = self.tier.files.create(&path)?;
         let file = file.write_at(0, &[IoSlice::new(bytes)]).and_then(|()| file.descriptor());
         self.tier.files.remove(&path)?;
-        Ok(CachedChunk { file: file?, headers, positions })
+        file
     }
 }

@@ -4,8 +4,11 @@
 //! A topic that an image lacks may also be newer than the image. So its folder has a mark with a metadata offset at
 //! which it existed, and only an image from there on proves that it was deleted.
 
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
 use ottla_store::{StoreError, Stored};
-use ottla_vocabulary::{Offset, TopicId, TopicName};
+use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 
 use super::Tier;
 use crate::diskless;
@@ -43,35 +46,68 @@ impl Tier {
         })
     }
 
-    pub(super) async fn sweep(&self) -> Result<(), StoreError> {
+    /// Notes that a topic exists. It may be deleted before any broker has marked it as inherited.
+    pub(super) fn remember(&self, topic: TopicId, name: &TopicName) {
+        let image = self.view.image();
+        if image.topics.get(topic).is_some() {
+            self.topics.lock().entry(topic).or_insert_with(|| (name.clone(), image.end));
+        }
+    }
+
+    pub(super) async fn keep_sweeping(self: Arc<Self>, interval: Duration) {
+        loop {
+            self.disks.sleep(interval).await;
+            self.expire_cached();
+            if let Err(error) = self.sweep().await {
+                self.failures.fetch_add(1, Ordering::Relaxed);
+                tracing::warn!("look for deleted topics in tiered storage: {error}");
+            }
+        }
+    }
+
+    /// Returns the first failure. A topic whose objects are locked does not keep those of others.
+    async fn sweep(&self) -> Result<(), StoreError> {
         let image = self.view.image();
         let names = self.store.list(&self.root).await?;
+        let mut swept = Ok(());
+        let topics = self.topics.lock().clone();
+        for (id, (name, existed)) in topics {
+            if image.topics.get(id).is_none() && existed <= image.end {
+                let deleted = self.store.delete_folder(&self.plugin_folder(name.as_str(), id)).await;
+                swept = swept.and(deleted.inspect(|()| _ = self.topics.lock().remove(&id)));
+            }
+        }
         for name in &names {
-            let Some(id) = name.parse().ok().map(TopicId).filter(|id| image.topics.get(*id).is_none()) else {
-                continue;
-            };
-            let folder = format!("{}/{name}", self.root);
-            let mark = self.store.get(&format!("{folder}/{MARK}")).await?;
-            let existed = mark.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
-            if existed.is_none_or(|existed| image.end < Offset(existed)) {
-                continue;
+            if let Some(id) = name.parse().ok().map(TopicId).filter(|id| image.topics.get(*id).is_none()) {
+                swept = swept.and(self.sweep_topic(id, image.end).await);
             }
-            let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;
-            if let Some(topic) = inherited.and_then(|bytes| TopicName::new(str::from_utf8(&bytes).ok()?).ok()) {
-                self.store.delete_folder(&self.plugin_folder(topic.as_str(), id)).await?;
-            }
-            // The mark goes last, so that an interrupted sweep is repeated.
-            for partition in self.store.list(&folder).await? {
-                if partition != MARK && partition != INHERITED {
-                    self.store.delete_folder(&format!("{folder}/{partition}")).await?;
-                }
-            }
-            self.store.delete_folder(&folder).await?;
-            tracing::info!(topic = name, "deleted the objects of a deleted topic from tiered storage");
         }
         if names.iter().any(|name| name == ottla_parcels::FOLDER) {
             diskless::sweep(self.store.as_ref(), &self.root, self.now().wall).await?;
         }
+        swept
+    }
+
+    /// Deletes the objects of a topic that is absent at a metadata offset, if it existed before.
+    async fn sweep_topic(&self, id: TopicId, absent: Offset) -> Result<(), StoreError> {
+        let folder = format!("{}/{id}", self.root);
+        let mark = self.store.get(&format!("{folder}/{MARK}")).await?;
+        let existed = mark.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
+        if existed.is_none_or(|existed| absent < Offset(existed)) {
+            return Ok(());
+        }
+        let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;
+        if let Some(topic) = inherited.and_then(|bytes| TopicName::new(str::from_utf8(&bytes).ok()?).ok()) {
+            self.store.delete_folder(&self.plugin_folder(topic.as_str(), id)).await?;
+        }
+        // The mark goes last, so that an interrupted sweep is repeated.
+        for partition in self.store.list(&folder).await? {
+            if partition != MARK && partition != INHERITED {
+                self.store.delete_folder(&format!("{folder}/{partition}")).await?;
+            }
+        }
+        self.store.delete_folder(&folder).await?;
+        tracing::info!(topic = id.to_string(), "deleted the objects of a deleted topic from tiered storage");
         Ok(())
     }
 }

@@ -2,77 +2,17 @@
 //!
 //! An idle partition causes no request to the store.
 
-use std::collections::VecDeque;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
-
 use ottla_commit_log::Log;
 use ottla_tiering::{Deletion, Lineage, Retention, Run};
-use ottla_vocabulary::{Instant, LeaderEpoch, Offset, Timestamp};
-use ottla_waiting::{BoxFuture, all};
-use parking_lot::Mutex;
+use ottla_vocabulary::{LeaderEpoch, Timestamp};
 
 use super::{Failure, Tiered};
 use crate::partition::Phase;
-use crate::replicas::Replicas;
-
-/// The most segments that one turn inspects while it holds the log's lock.
-const EXPIRED_MAX: usize = 1024;
-
-impl Replicas {
-    /// Starts the tasks of tiered storage, if the broker has it.
-    pub fn start_tiering(self: &Arc<Self>) {
-        let Some(tier) = self.tier.clone() else { return };
-        let (this, interval) = (Arc::clone(self), tier.config(|config| config.interval));
-        let sweeping = Arc::clone(&tier);
-        self.disks.runtime().spawn(Box::pin(async move {
-            loop {
-                sweeping.disks.sleep(interval).await;
-                let now = sweeping.now().instant;
-                sweeping.cache.lock().expire(now);
-                if let Err(error) = sweeping.sweep().await {
-                    sweeping.failures.fetch_add(1, Ordering::Relaxed);
-                    tracing::warn!("look for deleted topics in tiered storage: {error}");
-                }
-            }
-        }));
-        self.disks.runtime().spawn(Box::pin(async move {
-            loop {
-                let next = tier.now().instant + interval;
-                // Until then, the image may be from before a topic's tiering was enabled.
-                if this.view.is_registered(&this.view.image()) {
-                    this.tiering_round(tier.config(|config| config.copies_max), next).await;
-                }
-                this.disks.runtime().sleep_until(next).await;
-            }
-        }));
-    }
-
-    /// Gives each partition a turn, and those with a backlog further ones until the next round is due.
-    async fn tiering_round(self: &Arc<Self>, workers_max: usize, until: Instant) {
-        let turns: VecDeque<_> = self.all().iter().filter_map(Tiered::of).collect();
-        let (workers, turns) = (workers_max.min(turns.len()), Arc::new(Mutex::new(turns)));
-        let workers = (0..workers).map(|_| {
-            let (this, turns) = (Arc::clone(self), Arc::clone(&turns));
-            Box::pin(async move {
-                let next = || turns.lock().pop_front();
-                while let Some(tiered) = next() {
-                    let now = tiered.tier.now();
-                    let has_more = tiered.take_turn(this.wall_clock.is_trusted(now).then_some(now.wall)).await;
-                    if has_more && tiered.tier.now().instant < until {
-                        turns.lock().push_back(tiered);
-                    }
-                }
-            }) as BoxFuture<()>
-        });
-        all(workers.collect()).await;
-    }
-}
 
 impl Tiered {
     /// Does the work that is due, and returns whether more may be waiting. The steps fail separately, so a store
     /// that forbids deletions can still be filled.
-    async fn take_turn(&self, wall: Option<Timestamp>) -> bool {
+    pub(super) async fn take_turn(&self, wall: Option<Timestamp>) -> bool {
         let (status, tiering) = (self.partition.status(), self.partition.settings.load().tiering);
         if status.phase != Phase::Open || self.partition.directory().health.failure().is_some() {
             return false;
@@ -81,25 +21,39 @@ impl Tiered {
             result.inspect_err(|failure| self.report(attempted, failure)).is_ok()
         };
         let (epoch, mut has_more) = (status.role.epoch, false);
+        if !tiering.is_enabled && !tiering.deletes_on_disable {
+            succeeds("list", self.verify_offloaded().await);
+        }
         let leads = status.role.is_leader && succeeds("list", self.list_once_in(epoch).await);
+        let mut is_complete = false;
         if leads && (tiering.is_enabled || !tiering.deletes_on_disable) {
-            succeeds("find the records in", self.inherit(epoch).await.map(|more| has_more = more));
+            let inherited = self.inherit(epoch).await;
+            is_complete = matches!(
+                inherited,
+                Ok(false) | Err(Failure::Absent(..) | Failure::Damaged(_) | Failure::Unreadable(..))
+            );
+            succeeds("find the records in", inherited.map(|more| has_more = more));
         }
         succeeds(
             "apply retention to",
-            self.on_disk(move |this| this.with_log(|log| this.advance_start(log, wall))).await,
+            self.on_disk(move |this| this.with_log(|log| this.advance_start(log, wall, is_complete))).await,
         );
         if leads {
             succeeds("delete from", self.delete_before_start().await);
-            if tiering.is_enabled && !tiering.is_copy_disabled && !has_more {
-                succeeds("copy to", self.copy_next(epoch).await.map(|copied| has_more = copied));
-            }
+            succeeds("save the state in", self.share_state(epoch).await);
         }
-        if tiering.is_enabled && !tiering.is_copy_disabled {
-            succeeds(
-                "offload to",
-                self.offload(Retention { ms: tiering.local_ms, bytes: tiering.local_bytes }, wall).await,
-            );
+        if !tiering.is_enabled || tiering.is_copy_disabled {
+            return has_more;
+        }
+        if (leads || !status.role.is_leader) && !has_more {
+            succeeds("copy to", self.copy_next(epoch, leads).await.map(|copied| has_more = copied));
+        }
+        match self.offload(Retention { ms: tiering.local_ms, bytes: tiering.local_bytes }, wall).await {
+            Ok(0) => {}
+            Ok(segments) => {
+                tracing::info!(partition = %self.partition.name, segments, "removed local segments that are in tiered storage");
+            }
+            Err(failure) => self.report("offload to", &failure),
         }
         has_more
     }
@@ -113,17 +67,15 @@ impl Tiered {
     }
 
     /// Gives up the offloaded records that have expired or were deleted. Followers learn of retention from their leader.
-    fn advance_start(&self, log: &mut Log, wall: Option<Timestamp>) -> Result<(), Failure> {
+    fn advance_start(&self, log: &mut Log, wall: Option<Timestamp>, is_complete: bool) -> Result<(), Failure> {
         let (catalog, settings) = (self.remote.catalog(), self.partition.settings.load());
         // A replica that was elected from outside the ISR may not know what its predecessor deleted.
         let mut start = catalog.deleted_end(&committed(log));
         if !settings.tiering.is_enabled && settings.tiering.deletes_on_disable {
             start = log.log_start();
-        } else if self.partition.is_leader() && settings.log.cleanup_deletes {
-            let retention = Retention { ms: settings.log.retention_ms, bytes: settings.log.retention_bytes };
-            start = start.max(catalog.decide_start(&self.remote.offloaded(), log.bytes(), retention, wall));
         }
-        Ok(log.advance_log_start(start)?)
+        let advanced = log.advance_log_start(start);
+        Ok(advanced.and(self.partition.retain_offloaded(log, wall, is_complete))?)
     }
 
     /// Deletes the objects whose records all in-sync replicas have given up. A deposed leader cannot make them do that.
@@ -131,20 +83,33 @@ impl Tiered {
         let (store, folder) = (&self.tier.store, &self.remote.folder);
         let status = self.partition.status();
         let deletion = Deletion { epoch: status.role.epoch, before: status.start_in_sync };
-        if !status.role.is_leader
-            || !self.remote.catalog().segments().iter().any(|segment| deletion.covers(segment.run))
-        {
+        let has_index = self.remote.catalog().segments().iter().any(|segment| deletion.covers(segment.run));
+        if !status.role.is_leader || !(has_index || *self.remote.deleted_end.lock() < deletion.before) {
             return Ok(());
         }
-        store.put(&folder.deletion(deletion), Vec::new()).await?;
-        let catalog = self.remote.list().await?;
-        // This includes the chunks of interrupted copies. The indexes go last, so that a failure leads to another attempt.
-        for name in store.list(&folder.runs()).await? {
-            if Run::parse(&name).is_some_and(|run| deletion.covers(run)) {
-                store.delete_folder(&format!("{}/{name}", folder.runs())).await?;
-            }
+        // This includes the chunks of interrupted copies and of lost indexes.
+        let mut runs = store.list(&folder.runs()).await?;
+        runs.retain(|name| Run::parse(name).is_some_and(|run| deletion.covers(run)));
+        let inherited = store.list(&self.plugin_folder()).await?;
+        if has_index || !runs.is_empty() || !inherited.is_empty() {
+            self.delete(deletion, &runs, &inherited).await?;
         }
-        self.delete_inherited(deletion.before).await?;
+        *self.remote.deleted_end.lock() = deletion.before;
+        Ok(())
+    }
+
+    /// Leaves a notice, and deletes some folders of chunks, the plug-in's objects that it covers, and last the indexes.
+    async fn delete(&self, deletion: Deletion, runs: &[String], inherited: &[String]) -> Result<(), Failure> {
+        let store = &self.tier.store;
+        let folder = &self.remote.folder;
+        let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        store.put(&folder.deletion(deletion), Vec::new()).await?;
+        mark().await?;
+        let catalog = self.remote.list().await?;
+        for name in runs {
+            store.delete_folder(&format!("{}/{name}", folder.runs())).await?;
+        }
+        self.delete_inherited(inherited, deletion).await?;
         let mut notices = catalog.deletions().to_vec();
         notices.sort_unstable();
         for earlier in notices.into_iter().filter(|earlier| *earlier < deletion && earlier.before <= deletion.before) {
@@ -161,57 +126,8 @@ impl Tiered {
         self.remote.change_catalog(|catalog| catalog.remove(deletion));
         Ok(())
     }
-
-    /// Removes the local segments beyond the local retention, as far as a new listing shows their records in the store.
-    async fn offload(&self, retention: Retention, wall: Option<Timestamp>) -> Result<(), Failure> {
-        let expired = self.on_disk(move |this| {
-            let (end, synced) =
-                this.with_log(|log| Ok((this.seal_expired(log, retention, wall)?, log.recovery_point())))?;
-            if end.is_some_and(|end| synced < end) {
-                this.partition.sync_all()?;
-            }
-            Ok(end)
-        });
-        let Some(expired) = expired.await? else { return Ok(()) };
-        let catalog = self.remote.list().await?;
-        let offload = move |this: &Tiered, log: &mut Log| {
-            // Whichever replica leads, a new follower must find a segment after which it can continue.
-            let stored =
-                catalog.continuations(&committed(log), log.log_start()).next_back().map(|segment| segment.run.end);
-            let stored = stored.filter(|_| this.partition.settings.load().tiering.is_enabled);
-            Ok(log.offload(expired.min(stored.unwrap_or(Offset::NONE)), this.tier.now())?)
-        };
-        let segments = self.on_disk(move |this| this.with_log(|log| offload(this, log))).await?;
-        if 0 < segments {
-            tracing::info!(partition = %self.partition.name, segments, "removed local segments that are in tiered storage");
-        }
-        Ok(())
-    }
-
-    /// Returns the end of the segments beyond the local retention. Rolls if the active one is among them.
-    fn seal_expired(
-        &self,
-        log: &mut Log,
-        retention: Retention,
-        wall: Option<Timestamp>,
-    ) -> Result<Option<Offset>, Failure> {
-        let (mut end, mut turns) = (None, 0..EXPIRED_MAX);
-        while turns.next().is_some()
-            && let Some(segment) = log.local_segment(end.unwrap_or(log.log_start()))?
-            && retention.is_exceeded(segment.latest, segment.bytes_after, wall)
-        {
-            match segment.is_active.then(|| log.roll(self.tier.now())) {
-                // A full disk cannot roll until the earlier segments are gone.
-                Some(Err(error)) if error.may_be_transient() => break,
-                Some(Err(error)) => return Err(error.into()),
-                Some(Ok(_)) | None => {}
-            }
-            end = Some(segment.offsets.end);
-        }
-        Ok(end)
-    }
 }
 
 pub(super) fn committed(log: &Log) -> Lineage {
-    Lineage { epochs: log.epochs_before(log.high_watermark()), end: log.high_watermark() }
+    Lineage::of(log, log.high_watermark())
 }

@@ -24,6 +24,8 @@ impl StandIns {
             let (produced, appending) = self.timed(self.append(&produce)).await;
             let missing = produced.iter().filter(|batch| !batch.is_appended);
             let flags = Vec::from_iter(missing.map(|batch| batch.is_appended_later.clone().unwrap_or_default()));
+            let urgent = produce.batches.first().filter(|_| produce.is_urgent);
+            let urgent = urgent.and_then(|batch| self.replicas.get(batch.topic, batch.index).ok());
             let openings = Vec::from_iter(produce.batches.into_iter().map(|batch| batch.opening()));
             let (this, intake) = (Arc::clone(&self), Arc::clone(&intake));
             let mut finish = Box::pin(async move {
@@ -40,12 +42,15 @@ impl StandIns {
             });
             if awaits_commit.await {
                 self.spawn(finish);
+                if let Some(partition) = urgent {
+                    self.courier.expedite(&partition);
+                }
             }
             yield_now().await;
         }
     }
 
-    async fn append(&self, Produce { fields, batches }: &Produce) -> Vec<Produced> {
+    async fn append(&self, Produce { fields, batches, .. }: &Produce) -> Vec<Produced> {
         let now = self.disks.runtime().now();
         let (mut admitted, mut relayed) = (Vec::new(), BTreeMap::<TopicPartition, Relayed>::new());
         let checks = Vec::from_iter(batches.iter().map(|batch| {

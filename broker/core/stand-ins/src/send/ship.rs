@@ -10,18 +10,23 @@ use ottla_vocabulary::{Duration, NodeId};
 use ottla_waiting::{BoxFuture, all, before};
 
 use crate::outbox::{Outbox, Ticket};
+use crate::pace::REACTION_MAX;
 use crate::produce::Batch;
 use crate::stand_ins::StandIns;
 use crate::{choice, messages};
 
-/// How long deliveries wait for the announcements. A pointer that arrives first costs a second download. The leader's own
-/// download takes about this long, so a replica that does not answer delays little.
-const ANNOUNCEMENT_WAIT: Duration = Duration::from_millis(50);
+/// Deliveries wait for the answers to the announcements, which follow the downloads, for as long as the upload took or for
+/// this long. A pointer that arrives earlier holds up the records behind it, or even costs a second download. Downloads are
+/// faster than uploads, so a replica that does not answer delays little.
+const ANNOUNCEMENT_WAIT_MIN: Duration = Duration::from_millis(50);
 
 impl StandIns {
-    pub(super) async fn ship_until_idle(self: Arc<Self>) {
+    /// The first window is short if its producer is blocked. The last task has ended with an empty window, so uploads are
+    /// still a window apart.
+    pub(super) async fn ship_until_idle(self: Arc<Self>, mut is_blocked: bool) {
         loop {
-            self.disks.sleep(self.view.config().ottla.diskless.window).await;
+            let window = self.view.config().ottla.diskless.window;
+            self.disks.sleep(if std::mem::take(&mut is_blocked) { window.min(REACTION_MAX) } else { window }).await;
             let Some(batches) = self.outbox.update(Outbox::take_collected) else { return };
             self.spawn(Arc::clone(&self).ship(batches));
         }
@@ -33,6 +38,7 @@ impl StandIns {
         let mut batches = Vec::from_iter(addressed);
         // The batches that one broker needs then lie together, and it downloads few ranges.
         batches.sort_by(|one, other| one.0.cmp(&other.0));
+        let began = self.now();
         let pointers = self.courier.ship(batches.iter().map(|(.., bytes)| bytes.clone()).collect()).await;
         let (mut shipped, mut kept, mut announced) = (Vec::new(), Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for ((receivers, ticket, bytes), pointer) in batches.into_iter().zip(pointers) {
@@ -45,7 +51,7 @@ impl StandIns {
         }
         self.courier.keep(kept);
         let announcements = announced.iter().map(|(node, pointers)| self.announce(*node, pointers)).collect();
-        before(self.disks.sleep(ANNOUNCEMENT_WAIT), all(announcements)).await;
+        before(self.disks.sleep(self.now().since(began).max(ANNOUNCEMENT_WAIT_MIN)), all(announcements)).await;
         drop(self.outbox.update_and_wake(|outbox| outbox.on_shipped(shipped)));
     }
 
@@ -54,7 +60,7 @@ impl StandIns {
         let (this, request) = (Arc::clone(self), messages::announcement(self.own(), pointers));
         let (running, ended) = oneshot::channel::<()>();
         self.spawn(async move {
-            if let Err(error) = this.ask(node, &request, this.view.config().ottla.diskless.timeout).await {
+            if let Err(error) = this.ask(node, &request, this.view.config().ottla.diskless.timeout * 2).await {
                 tracing::debug!("announce a parcel to broker {node}: {error}");
             }
             drop(running);

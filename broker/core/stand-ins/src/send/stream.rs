@@ -50,6 +50,8 @@ impl StandIns {
 
     /// Passes outcomes to the client. The batches without one are lost.
     fn reply(&self, Entry { produce, replies, account, .. }: Entry, Receipt { outcomes, busy, .. }: Receipt) {
+        let now = self.now();
+        self.paces.with(|paces| paces.on_answer(produce.fields.connection, now));
         if let Some(account) = account {
             account.charge(Instant { nanos: self.now().nanos.saturating_sub(busy.as_nanos() as u64) });
         }

@@ -93,7 +93,7 @@ impl Member {
             _ => {
                 let code = turn.cluster.read::<HeartbeatResponse>(bytes, HEARTBEAT)?.error_code;
                 if code == 0 {
-                    self.renew_session(turn, sent_at);
+                    self.renew_session(sent_at);
                     self.due = sent_at + HEARTBEAT_INTERVAL;
                 }
                 code
@@ -135,7 +135,7 @@ impl Member {
             let assignment = read_assignment(&response.assignment);
             // The next generation hands out the partitions that this one takes away.
             self.next = reported.is_subset(&assignment).then_some(Asked::Heartbeat);
-            self.renew_session(turn, sent_at);
+            self.renew_session(sent_at);
             self.assign(turn, assignment);
         }
         response.error_code

@@ -77,7 +77,7 @@ impl Member {
         assignment.topic_partitions.iter().for_each(|topic| partitions.extend(&topic.partitions));
         self.epoch = response.member_epoch;
         self.due = sent_at + Duration::from_millis(response.heartbeat_interval_ms.unsigned_abs().into());
-        self.renew_session(turn, sent_at);
+        self.renew_session(sent_at);
         self.assign(turn, partitions);
         Ok(())
     }

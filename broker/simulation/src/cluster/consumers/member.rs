@@ -9,9 +9,9 @@ use ottla_vocabulary::{Duration, Instant, Uuid};
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::{Message, OffsetCommitRequest, OffsetCommitResponse};
 
+use super::lease::Lease;
 use super::ownership::{Claim, Ownership};
-use super::{GROUP, Partitions, SESSION, TOPIC, shard};
-use crate::cluster::groups::Commits;
+use super::{GROUP, Partitions, SESSION, TOPIC};
 use crate::cluster::{Cluster, Sent};
 use crate::model::Kept;
 use crate::random::Random;
@@ -86,6 +86,8 @@ pub(super) struct Member {
     paused_until: Instant,
     in_flight: Option<InFlight>,
     pub(super) life: Life,
+    /// For the checks alone. The member never acts on it.
+    pub(super) lease: Lease,
 }
 
 impl Member {
@@ -105,6 +107,7 @@ impl Member {
             paused_until: Instant::default(),
             in_flight: None,
             life: Life::Running,
+            lease: Lease::default(),
         }
     }
 
@@ -171,9 +174,6 @@ impl Member {
             self.in_flight = Some(in_flight);
             return Ok(());
         };
-        // A deposed coordinator that does not know it yet still answers heartbeats, as in Kafka. No client can detect
-        // that.
-        let response = response.filter(|_| Commits::knows_latest(turn.cluster, in_flight.sent.place));
         match (in_flight.asked, response) {
             (Asked::Leave, _) => self.life = Life::Stopped,
             (Asked::Commit { partition, offset }, Some(bytes)) if is_committed(turn.cluster, &bytes)? => {
@@ -187,19 +187,18 @@ impl Member {
                     Protocol::Classic => self.on_classic_response(turn, asked, &bytes, in_flight.at)?,
                     Protocol::Consumer => self.on_consumer_response(turn, &bytes, in_flight.at)?,
                 }
+                if self.session_end == in_flight.at + SESSION {
+                    let assigned = self.revoking.as_ref().map_or(&self.owned, |(assigned, _)| assigned);
+                    self.lease.renew(turn.cluster, in_flight.sent.place, assigned, self.session_end);
+                }
             }
         }
         Ok(())
     }
 
-    /// Extends the session from `sent_at`, unless the group's partition has an eligible leader outside the ISR.
-    ///
-    /// That replica may hold an uncommitted removal of this member, which takes effect if it is elected. The heartbeat does
-    /// not prevent that, because it is answered without a write, as in Kafka.
-    pub(super) fn renew_session(&mut self, turn: &Turn<'_>, sent_at: Instant) {
-        if !has_eligible_outsider(turn.cluster) {
-            self.session_end = sent_at + SESSION;
-        }
+    /// Records that a coordinator has renewed the session, no earlier than `sent_at`.
+    pub(super) fn renew_session(&mut self, sent_at: Instant) {
+        self.session_end = sent_at + SESSION;
     }
 
     /// Applies an assignment: immediately if it only adds partitions, and otherwise after a delay.
@@ -232,10 +231,6 @@ impl Member {
         let offset = turn.ownership.try_commit(partition);
         self.send(turn, Asked::Commit { partition, offset }, &commit_request(&self.claim(partition), offset), 9);
     }
-}
-
-fn has_eligible_outsider(cluster: &Cluster) -> bool {
-    cluster.newest_image().and_then(|image| shard(image)).is_some_and(|shard| !shard.elr.is_empty())
 }
 
 pub(super) fn commit_request(claim: &Claim, offset: i64) -> OffsetCommitRequest<'_> {

@@ -38,7 +38,7 @@ pub(super) struct Ownership {
 }
 
 impl Ownership {
-    /// Checks and records the partitions of a member that has just acted. `before` has those that it owned until then.
+    /// Checks and records the partitions of a member that has just acted. `before` has those of its lease until then.
     pub(super) fn observe(
         &mut self,
         members: &[Member],
@@ -48,9 +48,9 @@ impl Ownership {
         tally: &mut GroupTally,
     ) -> Kept {
         let member = &members[index];
-        for partition in member.owned(now).difference(before).copied() {
+        for partition in member.lease.partitions.difference(before).copied() {
             let mut others = members.iter().filter(|other| other.name != member.name);
-            if let Some(other) = others.find(|other| other.owned(now).contains(&partition)) {
+            if let Some(other) = others.find(|other| other.lease.partitions.contains(&partition)) {
                 broken!("partition {partition} was given to {member:?} while {other:?} owns it");
             }
             tracing::info!(ms = now.as_millis(), partition, ?member, "takes");

@@ -8,13 +8,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ottla_records::{BatchBuilder, BatchOptions, batches};
-use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_vocabulary::{Duration, Instant, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_wire::{
-    CreateTopicsRequest, ErrorCode, FetchRequest, FetchResponse, ProduceRequest, ProduceResponse, Records,
-};
+use ottla_wire::{CreateTopicsRequest, FetchRequest, FetchResponse, ProduceRequest, ProduceResponse, Records};
 
 use crate::broken;
 use crate::cluster::records::Ledger;
@@ -119,11 +117,7 @@ impl Stream {
             };
             let response: ProduceResponse<'_> = cluster.read(&bytes, VERSION)?;
             let reported = response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
-            let out_of_order = ErrorCode::OutOfOrderSequenceNumber.code();
-            let is_out_of_order = reported.as_ref().is_some_and(|reported| reported.error_code == out_of_order);
             match reported.filter(|reported| reported.error_code == 0).map(|reported| reported.base_offset) {
-                // A restarted broker remembers only the last batch of a producer, as in Kafka, and refuses older ones.
-                None if is_out_of_order && is_committed(cluster, sequence) => {}
                 None => _ = self.pending.insert(sequence, None),
                 Some(offset) if offset == i64::from(sequence) => {}
                 Some(offset) => broken!("the batch with sequence {sequence} is acknowledged at {TOPIC}-0@{offset}"),
@@ -155,13 +149,6 @@ pub(super) fn create(
         broken!("a new cluster creates no topic {name}");
     }
     Ok(())
-}
-
-/// Returns whether any replica knows that the offset of a batch is committed.
-fn is_committed(cluster: &Cluster, sequence: i32) -> bool {
-    let Some(topic) = cluster.newest_image().and_then(|image| image.topics.by_text(TOPIC)) else { return false };
-    let metrics = |place| cluster.node(place)?.replicas.partition_metrics(topic.id, PartitionIndex(0));
-    (0..cluster.len()).filter_map(metrics).any(|metrics| i64::from(sequence) < metrics.high_watermark.0)
 }
 
 fn send(cluster: &Cluster, leader: usize, sequence: i32) -> Option<Sent> {

@@ -1,4 +1,4 @@
-//! The planted bugs of followers that get pointers into parcels.
+//! The planted bugs in responses to followers, most of which concern pointers into parcels.
 
 use ottla_records::batches;
 use ottla_records::crc::crc32c;
@@ -12,17 +12,17 @@ use super::{Mutant, api_of, for_each, read};
 use crate::asking;
 use crate::cluster::member::Member;
 
-/// Returns the header of a fetch that accepts pointers.
+/// Returns the header of a fetch that accepts pointers or asks for removals.
 pub(in crate::cluster) fn accepting(frame: &[u8]) -> Option<RequestHeader<'static>> {
     let (header, request): (_, FetchRequest<'_>) = (api_of(frame) == ApiKey::Fetch).then(|| read(frame))?;
     let RequestHeader { request_api_key, request_api_version, correlation_id, .. } = header;
     let header = RequestHeader { request_api_key, request_api_version, correlation_id, client_id: None };
-    request.accepts_pointers.then_some(header)
+    (request.accepts_pointers || request.include_removals).then_some(header)
 }
 
 impl Mutant {
-    /// Alters the response to a fetch that accepts pointers. Returns a further request that its follower sends.
-    pub(in crate::cluster) fn on_pointers(
+    /// Alters the response to such a fetch. Returns a further request that its follower sends.
+    pub(in crate::cluster) fn on_response(
         self,
         follower: &Member,
         header: &RequestHeader<'_>,
@@ -35,6 +35,16 @@ impl Mutant {
             Mutant::RangesNotVerified => {
                 for_each(&mut response.pointers, |pointer| {
                     pointer.checksum = stored(follower, pointer).map_or(pointer.checksum, |bytes| crc32c(&bytes));
+                });
+                *frame = response_frame(&response, version, correlation).ok()?.into_bytes();
+                None
+            }
+            Mutant::RemovalsUnreported => {
+                for_each(&mut response.responses, |topic| {
+                    for_each(&mut topic.partitions, |partition| {
+                        partition.removed_before = 0;
+                        partition.removal_stamp = 0;
+                    });
                 });
                 *frame = response_frame(&response, version, correlation).ok()?.into_bytes();
                 None

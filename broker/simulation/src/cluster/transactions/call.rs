@@ -17,7 +17,7 @@ use ottla_wire::{
 
 use super::{OUTPUT, PARTITIONS, TRANSACTIONS};
 use crate::broken;
-use crate::cluster::groups::{Commits, OFFSETS};
+use crate::cluster::groups::OFFSETS;
 use crate::cluster::records::TOPIC;
 use crate::cluster::{Client, Cluster};
 use crate::model::Kept;
@@ -146,10 +146,6 @@ impl Caller<'_> {
     }
 
     fn fetch_offset(&mut self, to: usize) -> Kept<Answer> {
-        // A deposed coordinator that does not know it yet returns stale offsets, as in Kafka.
-        if !Commits::knows_latest(self.cluster, to) {
-            return UNANSWERED;
-        }
         let topics =
             Some(vec![OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0].into() }].into());
         let request = OffsetFetchRequest { group_id: NAME.into(), topics, require_stable: true, ..Default::default() };

@@ -15,6 +15,13 @@ const SERVED_WITHIN_MS: u64 = 120_000;
 impl Run {
     /// Ends all faults, and checks that the cluster recovers with everything that it acknowledged.
     pub(super) fn heal(&mut self) -> Kept {
+        self.recover()?;
+        self.audit()?;
+        self.await_sync()
+    }
+
+    /// Ends all faults, and waits until all nodes serve.
+    pub(super) fn recover(&mut self) -> Kept {
         self.cluster.heal();
         self.cluster.pass(2000)?; // until the nodes have noticed their disk failures
         self.cluster.restart_refused();
@@ -41,7 +48,11 @@ impl Run {
         if !self.cluster.until(60_000, completes)? {
             broken!("a partition is still being reassigned a minute after all trouble ended");
         }
-        self.audit()?;
+        Ok(())
+    }
+
+    /// Waits until all replicas are in sync, and all nodes know all topics.
+    pub(super) fn await_sync(&mut self) -> Kept {
         let asked = self.brokers().start;
         if !self.cluster.until(SERVED_WITHIN_MS, |cluster| Ledger::is_in_sync(cluster, asked))? {
             broken!("a replica stays out of sync after all trouble ended, although no node reported a failure");
@@ -107,10 +118,6 @@ impl Run {
         if let Some(namesakes) = &mut self.namesakes {
             namesakes.check(&mut self.cluster, asked)?;
             self.tally.outlived = namesakes.outlived;
-        }
-        if let Some(table) = &mut self.table {
-            table.audit(&mut self.cluster, asked, &mut self.random)?;
-            self.tally.compacted = table.removed;
         }
         if let Some(copiers) = &mut self.copiers {
             copiers.audit(&mut self.cluster)?;

@@ -27,7 +27,6 @@ fn diskless_topics_keep_every_guarantee_despite_faults_of_nodes_and_store() {
             ("batches from stand-ins", all(|one| one.diskless.routed.served), 300),
             ("repeated first batches", all(|one| one.diskless.routed.reopened), 20),
             ("transactions", all(|one| one.transactions), 3),
-            ("compacted records", all(|one| one.compacted), 3),
             ("moves", all(|one| one.reassigned), 3),
             ("ended processes", all(|one| one.ends), 3),
         ]

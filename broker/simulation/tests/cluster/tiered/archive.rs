@@ -34,6 +34,12 @@ pub(super) struct Archive {
     pub(super) cluster: Cluster,
     pub(super) store: SimulatedStore,
     pub(super) acknowledged: Times,
+    /// The topic that is written and read.
+    pub(super) topic: &'static str,
+    /// The key of new records. With one, the log may have gaps.
+    pub(super) key: Option<&'static [u8]>,
+    /// The lowest timestamp of new records. At first, they are about 1,000 seconds old.
+    pub(super) time: i64,
     count: i64,
 }
 
@@ -50,7 +56,15 @@ impl Archive {
         (0..4).for_each(|place| cluster.configure(place, &format!("{PROPERTIES}{properties}")));
         cluster.start_all();
         assert!(cluster.until(30_000, |cluster| (0..4).all(|place| cluster.serves(place))).unwrap());
-        let mut archive = Archive { cluster, store, acknowledged: Times::new(), count: 0 };
+        let mut archive = Archive {
+            cluster,
+            store,
+            acknowledged: Times::new(),
+            topic: TOPIC,
+            key: None,
+            time: 1_699_999_000_000,
+            count: 0,
+        };
         archive.create(TOPIC, &format!("{CONFIGS} {configs}"));
         archive
     }
@@ -127,8 +141,8 @@ impl Archive {
         let times = [(); 2].map(|()| {
             self.count += 1;
             // The timestamps go up and down.
-            let time = 1_699_999_000_000 + self.count * 7919 % 100_003;
-            builder.push(Timestamp(time), None, Some(b"a record"), &[]);
+            let time = self.time + self.count * 7919 % 100_003;
+            builder.push(Timestamp(time), self.key, Some(b"a record"), &[]);
             time
         });
         let mut batch = builder.finish().unwrap();
@@ -137,7 +151,8 @@ impl Archive {
             batch = import::encode(view.header(), view.records_bytes(), Offset::ZERO);
         }
         let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) };
-        let topic = TopicProduceData { name: TOPIC.into(), partition_data: vec![data].into(), ..Default::default() };
+        let topic =
+            TopicProduceData { name: self.topic.into(), partition_data: vec![data].into(), ..Default::default() };
         let bytes = self.ask(
             &ProduceRequest { transactional_id, acks: -1, timeout_ms: 1000, topic_data: vec![topic].into() },
             12,
@@ -161,7 +176,7 @@ impl Archive {
         let (mut found, mut fetch_offset) = (Times::new(), from);
         loop {
             let asked = FetchPartition { fetch_offset, partition_max_bytes: 200, ..Default::default() };
-            let topic = FetchTopic { topic: TOPIC.into(), partitions: vec![asked].into(), ..Default::default() };
+            let topic = FetchTopic { topic: self.topic.into(), partitions: vec![asked].into(), ..Default::default() };
             let request = FetchRequest { isolation_level: 1, topics: vec![topic].into(), ..Default::default() };
             let bytes = self.cluster.ask(place, &request, 12, 6000).unwrap().unwrap();
             let response: FetchResponse<'_> = self.cluster.read(&bytes, 12).unwrap();
@@ -178,7 +193,7 @@ impl Archive {
                 data.aborted_transactions.iter().flatten().map(|one| one.first_offset).collect();
             for batch in batches(records).map(Result::unwrap) {
                 let header = batch.header();
-                assert!(header.base_offset.0 <= fetch_offset, "offset {fetch_offset} is skipped");
+                assert!(self.key.is_some() || header.base_offset.0 <= fetch_offset, "offset {fetch_offset} is skipped");
                 fetch_offset = header.next_offset().0;
                 if header.attributes.is_control() {
                     aborted.retain(|first| fetch_offset <= *first);

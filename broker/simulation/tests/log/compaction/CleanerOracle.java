@@ -50,6 +50,16 @@ public final class CleanerOracle {
             RecordBatch batch = log.read(next, 1, FetchIsolation.LOG_END, true).records.batches().iterator().next();
             batch.ensureValid();
             next = batch.nextOffset();
+            // Only Ottla keeps the emptied batches before the last one of an idempotent producer.
+            var producer = log.producerStateManager().lastEntry(batch.producerId());
+            if (producer.isPresent() && !batch.isTransactional()) {
+                if (producer.get().lastDataOffset() < batch.lastOffset()) {
+                    throw new IllegalStateException("Kafka has loaded an outdated entry of the snapshot: " + producer);
+                }
+                if (batch.countOrNull() == 0 && batch.lastOffset() < producer.get().lastDataOffset()) {
+                    continue;
+                }
+            }
             var found = log.fetchOffsetByTimestamp(batch.maxTimestamp(), Optional.empty()).timestampAndOffsetOpt();
             text.append(String.format("[%d-%d %s producer %d/%d/%d txn %b control %b max %d found %s horizon %s", batch.baseOffset(),
                 batch.lastOffset(), batch.compressionType(), batch.producerId(), batch.producerEpoch(), batch.baseSequence(),

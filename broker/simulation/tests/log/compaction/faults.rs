@@ -1,5 +1,6 @@
 //! A temporary lack of space or descriptors must leave a log undamaged.
 
+use ottla_commit_log::layout::REMOVALS;
 use ottla_commit_log::{CompactionError, Files, NewBatch, Origin};
 use ottla_records::control::control_batch;
 use ottla_records::{BatchOptions, BatchView, ControlRecordType, EndTransactionMarker};
@@ -45,7 +46,7 @@ fn replaced_segments_are_removed_even_if_the_swap_cannot_be_synced_yet() {
     table.disk.set_unopenable(Some(".snapshot"));
     assert!(matches!(table.pass(), Err(CompactionError::Storage(error)) if error.may_be_transient()));
     let files = table.disk.list(table.log.folder()).unwrap();
-    assert!(!files.iter().any(|file| file.name.ends_with(".deleted")), "{files:?}");
+    assert!(!files.iter().any(|file| file.name.ends_with(".deleted") && file.name != REMOVALS), "{files:?}");
     table.log.advance_high_watermark(table.log.log_end());
     assert_eq!(table.check("after the swap"), 2);
 }

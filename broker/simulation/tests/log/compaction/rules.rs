@@ -17,7 +17,7 @@ const FOLDER: &str = "/data/flights-0";
 
 impl Table {
     /// Writes batches like `a=1 b | c=2`, in which `b` is a tombstone.
-    fn put(&mut self, writer: Writer, batches: &str) {
+    pub(super) fn put(&mut self, writer: Writer, batches: &str) {
         for batch in batches.split('|') {
             let records =
                 batch.split_whitespace().map(|one| one.split_once('=').map_or((one, None), |(k, v)| (k, Some(v))));
@@ -25,7 +25,7 @@ impl Table {
         }
     }
 
-    fn show(&mut self) -> String {
+    pub(super) fn show(&mut self) -> String {
         let mut shown = String::new();
         for batch in contents(&mut self.log, "shown") {
             let (header, text) = (batch.header, |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned());
@@ -45,7 +45,7 @@ impl Table {
     }
 
     /// Dirties the log with a record for the key `z`, and compacts it. Returns the batches before that record.
-    fn again(&mut self) -> String {
+    pub(super) fn again(&mut self) -> String {
         self.put(Anonymous, "z=0");
         self.compact();
         let shown = self.show();
@@ -134,8 +134,8 @@ fn the_last_batch_of_a_live_producer_and_that_of_the_pass_stay_empty() {
     let mut table = Table::new(settings());
     table.put(Idempotent(1), "a=1 | a=2 a=3");
     table.put(Anonymous, "a=4");
-    assert_eq!(table.again(), "[1-2][3-3 a=4]");
-    let last = contents(&mut table.log, "empty")[0].header;
+    assert_eq!(table.again(), "[0-0][1-2][3-3 a=4]");
+    let last = contents(&mut table.log, "empty")[1].header;
     assert_eq!((last.producer_id.0, last.last_sequence().0), (1, 2));
     table.put(Anonymous, "z");
     table.compact();

@@ -140,5 +140,7 @@ fn partition_data(version: i16, index: PartitionIndex, read: Read, tag: u32) -> 
             0 => Records::Bytes(&[]),
             length => Records::Elsewhere { length, tag },
         }),
+        removed_before: read.removals.map_or(-1, |removals| removals.end.0),
+        removal_stamp: read.removals.map_or(0, |removals| removals.stamp),
     }
 }

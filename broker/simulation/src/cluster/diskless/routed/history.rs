@@ -81,11 +81,6 @@ impl History {
         self.on_committed(offset, value)
     }
 
-    /// Returns whether a record of an idempotent producer was consumed.
-    pub(super) fn has_consumed(&self, value: Value) -> bool {
-        self.sequences.get(&(value.producer, value.port)).is_some_and(|last| value.sequence <= *last)
-    }
-
     /// Describes an acknowledged record that was not consumed.
     pub(super) fn unread(&self) -> Option<String> {
         let (offset, value) = self.committed.range(self.end..).next()?;

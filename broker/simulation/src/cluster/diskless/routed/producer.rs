@@ -155,8 +155,6 @@ impl Producer {
                 shared.tally.relayed += u64::from(follows(cluster, place, self.partition));
                 history.on_acknowledged(cluster, offset, value)?;
             }
-            // A broker that has loaded a producer snapshot knows only the last batch, as in Kafka.
-            ErrorCode::OutOfOrderSequenceNumber if history.has_consumed(value) => {}
             code if code.is_retriable() || code == ErrorCode::OutOfOrderSequenceNumber => {
                 self.leader = None;
                 if !matches!(self.kind, Kind::Plain { .. }) {

@@ -49,6 +49,8 @@ pub struct FetchRequest<'a> {
     pub announced: Array<'a, ParcelRange>,
     /// Versions 12+, tag 10005 in 12+, ignorable.
     pub delivery: Delivery<'a>,
+    /// Versions 12+, tag 10006 in 12+, ignorable.
+    pub include_removals: bool,
 }
 
 impl Default for FetchRequest<'_> {
@@ -72,6 +74,7 @@ impl Default for FetchRequest<'_> {
             wants_commits: false,
             announced: Array::default(),
             delivery: Delivery::default(),
+            include_removals: false,
         }
     }
 }
@@ -97,6 +100,7 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             wants_commits: false,
             announced: Array::default(),
             delivery: Delivery::default(),
+            include_removals: false,
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -109,6 +113,7 @@ impl<'a> Element<'a> for FetchRequest<'a> {
                     10003 => value.wants_commits = reader.bool()?,
                     10004 => value.announced = reader.array(form)?,
                     10005 => value.delivery = Delivery::decode(reader, form)?,
+                    10006 => value.include_removals = reader.bool()?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -179,6 +184,12 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             }
             if self.delivery != Delivery::default() {
                 tags.field(10005, |writer| self.delivery.encode(writer, form))?;
+            }
+            if self.include_removals {
+                tags.field(10006, |writer| {
+                    writer.bool(self.include_removals);
+                    Ok(())
+                })?;
             }
         }
         Ok(())

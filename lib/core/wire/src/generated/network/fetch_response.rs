@@ -200,6 +200,10 @@ pub struct PartitionData<'a> {
     pub preferred_read_replica: i32,
     /// Versions 0+, null in 0+.
     pub records: Option<Records<'a>>,
+    /// Versions 12+, tag 10000 in 12+, default -1, ignorable.
+    pub removed_before: i64,
+    /// Versions 12+, tag 10001 in 12+, ignorable.
+    pub removal_stamp: i64,
 }
 
 impl Default for PartitionData<'_> {
@@ -216,6 +220,8 @@ impl Default for PartitionData<'_> {
             aborted_transactions: Some(Array::default()),
             preferred_read_replica: -1,
             records: None,
+            removed_before: -1,
+            removal_stamp: 0,
         }
     }
 }
@@ -234,6 +240,8 @@ impl<'a> Element<'a> for PartitionData<'a> {
             aborted_transactions: reader.nullable_array(form)?,
             preferred_read_replica: if form.version >= 11 { reader.int32()? } else { -1 },
             records: reader.nullable_records(form)?,
+            removed_before: -1,
+            removal_stamp: 0,
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -241,6 +249,8 @@ impl<'a> Element<'a> for PartitionData<'a> {
                     0 => value.diverging_epoch = EpochEndOffset::decode(reader, form)?,
                     1 => value.current_leader = LeaderIdAndEpoch::decode(reader, form)?,
                     2 => value.snapshot_id = SnapshotId::decode(reader, form)?,
+                    10000 => value.removed_before = reader.int64()?,
+                    10001 => value.removal_stamp = reader.int64()?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -283,6 +293,18 @@ impl<'a> Element<'a> for PartitionData<'a> {
             }
             if self.snapshot_id != SnapshotId::default() {
                 tags.field(2, |writer| self.snapshot_id.encode(writer, form))?;
+            }
+            if self.removed_before != -1 {
+                tags.field(10000, |writer| {
+                    writer.int64(self.removed_before);
+                    Ok(())
+                })?;
+            }
+            if self.removal_stamp != 0 {
+                tags.field(10001, |writer| {
+                    writer.int64(self.removal_stamp);
+                    Ok(())
+                })?;
             }
         }
         Ok(())

@@ -1,0 +1,33 @@
+//! Which tombstones and markers a leader keeps for its followers, and which followers have missed one.
+
+use ottla_commit_log::compaction::Removals;
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Offset};
+
+use super::{Followers, PartitionRequest};
+
+/// For how many times `replica.lag.time.max.ms` a replica without progress postpones removals. The default of five
+/// minutes outlasts a restart. Without a bound, a dead or stuck replica would fill the disks of the others.
+const GRACE_LAGS: u32 = 10;
+
+impl Followers {
+    /// Returns the lowest log end of the followers that are worth waiting for, if this node leads.
+    pub(crate) fn slowest(&self, lag_max: Duration, now: Instant) -> Option<Offset> {
+        let is_leader = self.described.leader == Some(self.own);
+        let followers = self.described.replicas.iter().filter(|node| is_leader && **node != self.own);
+        let awaited = followers.filter_map(|node| {
+            let progress = self.progress.get(node);
+            let active_at = progress.map_or(self.since, |one| one.moved_at.max(one.caught_up_at));
+            let end = progress.map_or(Offset::ZERO, |one| one.end);
+            (now.since(active_at) <= lag_max.saturating_mul(GRACE_LAGS)).then_some(end)
+        });
+        awaited.min()
+    }
+
+    /// Returns whether a follower may have missed a removal, and notes when it begins a new copy.
+    pub(crate) fn has_missed(&mut self, node: NodeId, asked: &PartitionRequest, removals: Removals) -> bool {
+        if asked.offset <= asked.log_start || asked.last_fetched_epoch == LeaderEpoch::NONE {
+            self.copies.insert(node, removals);
+        }
+        removals.are_missed(asked.offset, self.copies.get(&node).copied().unwrap_or_default())
+    }
+}

@@ -1,0 +1,116 @@
+//! The order in which partitions take their turns at [`super::upkeep`].
+//!
+//! Each disk has its own queue and workers, so one that hangs holds up no other. A partition gets a turn in every
+//! interval, and further ones while it has a backlog. Those that are written faster than they are copied go first.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ottla_tiering::Run;
+use ottla_vocabulary::Duration;
+use ottla_waiting::Disk;
+use parking_lot::Mutex;
+
+use super::{RETRY, Tier, Tiered};
+use crate::replicas::Replicas;
+
+/// One of this many turns goes to a partition that is not behind, so that its retention and its backlog advance too.
+const TURNS_PER_OTHER: u64 = 4;
+
+/// The partitions of a disk that wait for a turn.
+#[derive(Default)]
+struct Queue {
+    behind: VecDeque<Tiered>,
+    others: VecDeque<Tiered>,
+    turns: u64,
+    workers: usize,
+    workers_max: usize,
+}
+
+impl Replicas {
+    /// Starts the tasks of tiered storage, if the broker has it.
+    pub fn start_tiering(self: &Arc<Self>) {
+        let Some(tier) = self.tier.clone() else { return };
+        let interval = tier.config(|config| config.interval);
+        self.disks.runtime().spawn(Box::pin(Arc::clone(&tier).keep_sweeping(interval)));
+        self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_queueing(tier, interval)));
+    }
+
+    async fn keep_queueing(self: Arc<Self>, tier: Arc<Tier>, interval: Duration) {
+        let mut queues = BTreeMap::<Disk, Arc<Mutex<Queue>>>::new();
+        loop {
+            // Until then, the image may be from before a topic's tiering was enabled.
+            while !self.view.is_registered(&self.view.image()) {
+                self.disks.sleep(interval.min(RETRY)).await;
+            }
+            let mut by_disk = BTreeMap::<Disk, Vec<Tiered>>::new();
+            for tiered in self.all().iter().filter_map(Tiered::of) {
+                tier.remember(tiered.remote.topic, &tiered.partition.name.topic);
+                by_disk.entry(tiered.partition.disk()).or_default().push(tiered);
+            }
+            let workers_max = (tier.config(|config| config.copies_max) / by_disk.len().max(1)).max(1);
+            for (disk, partitions) in by_disk {
+                let queue = queues.entry(disk).or_default();
+                let missing = queue.lock().refill(partitions, workers_max);
+                for _ in 0..missing {
+                    self.disks.runtime().spawn(Box::pin(Arc::clone(&self).take_turns(Arc::clone(queue))));
+                }
+            }
+            self.disks.sleep(interval).await;
+        }
+    }
+
+    async fn take_turns(self: Arc<Self>, queue: Arc<Mutex<Queue>>) {
+        let next = || queue.lock().pop();
+        while let Some(tiered) = next() {
+            let now = tiered.tier.now();
+            let log_end = tiered.partition.status().log_end;
+            if tiered.take_turn(self.wall_clock.is_trusted(now).then_some(now.wall)).await {
+                queue.lock().push(tiered);
+            } else {
+                *tiered.remote.paced_end.lock() = Some(log_end);
+                tiered.remote.has_turn.store(false, Ordering::Release);
+            }
+        }
+    }
+}
+
+impl Queue {
+    /// Adds the partitions that have no turn yet, and returns how many workers the caller must start.
+    fn refill(&mut self, partitions: Vec<Tiered>, workers_max: usize) -> usize {
+        let new = partitions.into_iter().filter(|one| !one.remote.has_turn.swap(true, Ordering::AcqRel));
+        std::mem::take(&mut self.others).into_iter().chain(new).for_each(|one| self.push(one));
+        let missing = workers_max.saturating_sub(self.workers).min(self.behind.len() + self.others.len());
+        self.workers += missing;
+        self.workers_max = workers_max;
+        missing
+    }
+
+    fn push(&mut self, tiered: Tiered) {
+        let log_end = tiered.partition.status().log_end;
+        let is_behind = *tiered.remote.paced_end.lock().get_or_insert(log_end) < log_end;
+        if is_behind { self.behind.push_back(tiered) } else { self.others.push_back(tiered) }
+    }
+
+    /// Returns a worker's next partition, or `None` if the worker must end.
+    fn pop(&mut self) -> Option<Tiered> {
+        if self.workers_max < self.workers || (self.behind.is_empty() && self.others.is_empty()) {
+            self.workers -= 1;
+            return None;
+        }
+        self.turns += 1;
+        let is_for_others = self.behind.is_empty() || self.turns.is_multiple_of(TURNS_PER_OTHER);
+        self.others.pop_front_if(|_| is_for_others).or_else(|| self.behind.pop_front())
+    }
+}
+
+impl Tiered {
+    /// Sets a copy off against the records that were written since the partition last kept pace.
+    pub(super) fn on_copied(&self, run: Run) {
+        let log_end = self.partition.status().log_end;
+        if let Some(end) = self.remote.paced_end.lock().as_mut().filter(|end| **end < log_end) {
+            end.0 = end.0.saturating_add(run.end.0 - run.base.0);
+        }
+    }
+}

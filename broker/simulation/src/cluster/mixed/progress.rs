@@ -1,0 +1,168 @@
+//! The audit of a healed cluster. Every replica must serve the model, and every transaction must end. While new records
+//! arrive, all earlier ones must be compacted, offloaded or deleted, as the settings of their topic demand.
+//!
+//! At last, retention must delete the tiered topics although the store is away or has lost an index.
+
+use std::collections::BTreeSet;
+
+use ottla_vocabulary::{Duration, Offset};
+
+use super::changes::configure;
+use super::policy::Policy;
+use super::producer::Producer;
+use super::reader::local_start;
+use super::{Feature, Mixed, TOPICS};
+use crate::broken;
+use crate::cluster::diskless::TOPIC_RESOURCE;
+use crate::cluster::{Cluster, Death};
+use crate::model::Kept;
+
+/// The cleaner waits for a minute after it has found a disk full.
+const DONE_WITHIN: Duration = Duration::from_secs(120);
+
+/// What a replica has yet to do, if anything.
+type Backlog = Option<String>;
+
+impl Mixed {
+    /// Checks a cluster that has recovered. The producers stop without ending their transactions.
+    pub(in crate::cluster) fn audit(&mut self, cluster: &mut Cluster) -> Kept {
+        self.producers.clear();
+        self.await_replicas(cluster, |this, cluster, topic, place, _| Ok(this.compare(cluster, topic, place)?.err()))?;
+        for witness in &mut cluster.agreement.witnesses {
+            if self.store.as_ref().is_some_and(|faulty| witness.journal.has_any(&faulty.store.bucket().downloaded)) {
+                witness.journal.features.insert(Feature::Diskless);
+            }
+            self.tally.meetings.on_partition(&witness.journal.features);
+        }
+        let filler = |topic| Producer::idempotent(topic, self.brokers.clone(), self.random.fork()).filler();
+        self.producers = (0..TOPICS.len()).map(filler).collect();
+        self.await_replicas(cluster, Mixed::backlog)?;
+        cluster.agreement.witnesses.iter().try_for_each(|witness| witness.journal.audit())?;
+        self.expire_despite_store(cluster)
+    }
+
+    /// Waits until each replica has once had no backlog before the offset at which its partition ends now.
+    fn await_replicas(
+        &mut self,
+        cluster: &mut Cluster,
+        backlog: impl Fn(&mut Mixed, &mut Cluster, usize, usize, Offset) -> Kept<Backlog>,
+    ) -> Kept {
+        let ends: Vec<Offset> = cluster.agreement.witnesses.iter().map(|witness| witness.journal.end()).collect();
+        let until = cluster.now().instant + DONE_WITHIN;
+        tracing::info!(ms = cluster.now().instant.as_millis(), ?ends, "audit");
+        for (topic, end) in ends.into_iter().enumerate() {
+            for place in self.brokers.clone() {
+                while is_replica(cluster, topic, place)
+                    && let Some(backlog) = backlog(self, cluster, topic, place, end)?
+                {
+                    if until <= cluster.now().instant {
+                        broken!(
+                            "{}: in a healed cluster, node {} {backlog}: {:?}",
+                            TOPICS[topic],
+                            place + 1,
+                            policy(cluster, topic)
+                        );
+                    }
+                    for _ in 0..3 {
+                        self.producers.iter_mut().try_for_each(|producer| producer.advance(cluster))?;
+                        cluster.pass(350)?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn backlog(&mut self, cluster: &mut Cluster, topic: usize, place: usize, end: Offset) -> Kept<Backlog> {
+        if let Some(backlog) = retention_backlog(cluster, topic, place, end) {
+            return Ok(Some(backlog));
+        }
+        let view = match self.compare(cluster, topic, place)? {
+            Ok(reading) => reading.view,
+            Err(reason) => return Ok(Some(reason)),
+        };
+        let mut keys = BTreeSet::new();
+        let mut records = view.records.range(..end);
+        let obsolete = records.rfind(|(_, record)| !keys.insert(&record.key) || record.value.is_none());
+        let obsolete = obsolete.filter(|_| policy(cluster, topic).compacts);
+        Ok(obsolete.map(|(offset, _)| format!("keeps the overwritten value or tombstone at {offset}")))
+    }
+
+    fn expire_despite_store(&mut self, cluster: &mut Cluster) -> Kept {
+        let tiered = (0..TOPICS.len()).find(|topic| policy(cluster, *topic).is_tiered);
+        let Some((topic, store)) = tiered.zip(self.store.as_ref().map(|faulty| faulty.store.clone())) else {
+            return Ok(());
+        };
+        let is_away = self.random.percent(50);
+        if is_away {
+            store.bucket().cut_off.extend(1..=cluster.len() as i32);
+        } else {
+            let objects = &mut store.bucket().objects;
+            let indexes: Vec<String> = objects.keys().filter(|key| key.contains("/segments/0")).cloned().collect();
+            let lost = indexes.get(self.random.index(indexes.len().max(1)));
+            tracing::info!(?lost, "the store loses an index");
+            objects.retain(|key, _| Some(key) != lost);
+        }
+        if self.random.percent(70) {
+            self.brokers.clone().for_each(|place| cluster.end(place, Death::Kill));
+            cluster.start_all();
+        }
+        let settings = ["retention.ms=2000", "retention.bytes=1000"][self.random.index(2)];
+        let until = cluster.now().instant + DONE_WITHIN;
+        while !configure(cluster, self.brokers.start, (TOPIC_RESOURCE, TOPICS[topic]), settings)? {
+            if until <= cluster.now().instant {
+                broken!("a healed cluster does not accept {settings}");
+            }
+            cluster.pass(500)?;
+        }
+        let fault = if is_away { "is away" } else { "lacks an index" };
+        self.await_replicas(cluster, |_, cluster, other, place, end| {
+            let backlog =
+                (other == topic && expires(cluster, topic)).then(|| retention_backlog(cluster, topic, place, end));
+            Ok(backlog.flatten().map(|backlog| format!("{backlog} while the store {fault}")))
+        })
+    }
+}
+
+fn is_replica(cluster: &Cluster, topic: usize, place: usize) -> bool {
+    let topic = cluster.newest_image().and_then(|image| image.topics.by_text(TOPICS[topic]));
+    topic
+        .iter()
+        .flat_map(|topic| topic.partitions.values())
+        .flat_map(|one| &one.replicas)
+        .any(|node| node.0 as usize == place + 1)
+}
+
+fn policy(cluster: &Cluster, topic: usize) -> Policy {
+    cluster.newest_image().map(|image| Policy::of(image, TOPICS[topic])).unwrap_or_default()
+}
+
+/// Returns whether retention must delete all present records while more arrive. A cleaner keeps the log small, and
+/// merges old segments with young ones. A timestamp in the future keeps its record and all later ones.
+fn expires(cluster: &Cluster, topic: usize) -> bool {
+    let policy = policy(cluster, topic);
+    let entries = &cluster.agreement.witnesses[topic].journal.entries;
+    let is_past = entries.iter().all(|entry| entry.header.max_timestamp <= cluster.now().wall);
+    !policy.compacts && (policy.retention_bytes.is_some() || (policy.retention_ms.is_some() && is_past))
+}
+
+/// Returns the backlog that shows in a replica's offsets.
+fn retention_backlog(cluster: &Cluster, topic: usize, place: usize, end: Offset) -> Backlog {
+    let witness = &cluster.agreement.witnesses[topic];
+    let Some(replica) = witness.replicas.get(&place) else { return Some("is not open".to_owned()) };
+    if replica.last_stable <= end || witness.journal.has_open_transaction() {
+        return Some(format!("stays at the last stable offset {} of {}", replica.last_stable, witness.journal.end()));
+    }
+    let expires = expires(cluster, topic);
+    let start = if expires { end } else { witness.deletion_acknowledged };
+    if replica.start < start {
+        return Some(format!(
+            "serves the {} offsets {}..{start}",
+            if expires { "expired" } else { "deleted" },
+            replica.start
+        ));
+    }
+    let local_start = local_start(cluster, topic, place);
+    let must_leave = expires || policy(cluster, topic).has_local_retention;
+    (must_leave && local_start < end).then(|| format!("keeps the offsets {local_start}..{end} on its disk"))
+}

@@ -1,0 +1,202 @@
+//! Watches the replicas of a partition after every step of the cluster. It takes each batch from a disk before a cleaner
+//! or retention can, and checks that no log start passes a record that must be kept.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use ottla_agreement::History;
+use ottla_metadata::Image;
+use ottla_records::{BatchView, batches};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
+use ottla_waiting::Runtime;
+
+use super::Feature;
+use super::journal::{Journal, is_commit};
+use super::policy::{Extent, Policies, Policy};
+use crate::broken;
+use crate::cluster::copy;
+use crate::cluster::member::Member;
+use crate::model::{Kept, Violation};
+
+pub(in crate::cluster) struct Witness {
+    topic: &'static str,
+    pub(super) journal: Journal,
+    pub(super) policies: Policies,
+    /// The highest offset in any DeleteRecords request.
+    pub(super) deletion_requested: Offset,
+    /// The highest one in a request that succeeded.
+    pub(super) deletion_acknowledged: Offset,
+    /// The end of the segments that were removed by hand.
+    pub(super) removed_end: Offset,
+    /// The open replicas, by place.
+    pub(super) replicas: BTreeMap<usize, Replica>,
+    /// The policy of each running broker, with the end of the image from which it comes.
+    known: BTreeMap<usize, (Offset, Policy)>,
+    /// The replicas that a reassignment is adding.
+    adding: Vec<NodeId>,
+}
+
+/// A replica after the last step.
+#[derive(Debug, Default)]
+pub(super) struct Replica {
+    pub(super) start: Offset,
+    pub(super) last_stable: Offset,
+    high_watermark: Offset,
+    end: Offset,
+    epoch: LeaderEpoch,
+    producers: usize,
+    folder: Option<PathBuf>,
+    /// Its batches beyond the journal, by base offset.
+    tail: BTreeMap<Offset, Vec<u8>>,
+}
+
+impl Witness {
+    pub(super) fn new(topic: &'static str) -> Witness {
+        Witness {
+            topic,
+            journal: Journal::default(),
+            policies: Policies::default(),
+            deletion_requested: Offset::ZERO,
+            deletion_acknowledged: Offset::ZERO,
+            removed_end: Offset::ZERO,
+            replicas: BTreeMap::new(),
+            known: BTreeMap::new(),
+            adding: Vec::new(),
+        }
+    }
+
+    /// Observes all replicas, given the newest image.
+    pub(in crate::cluster) fn check(&mut self, members: &[Member], image: &Image) -> Kept {
+        let name = self.topic;
+        let _span = tracing::info_span!("witness", name).entered();
+        let Some(partition) = image.topics.by_text(name).and_then(|topic| topic.partition(PartitionIndex(0))) else {
+            return Ok(());
+        };
+        if self.adding.iter().any(|node| partition.isr.contains(node)) {
+            self.journal.features.insert(Feature::BrokerMove);
+        }
+        self.adding = partition.adding.to_vec();
+        for (place, member) in members.iter().enumerate() {
+            self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
+            if self.observe(place, member).is_none() {
+                self.replicas.remove(&place);
+            }
+        }
+        let named = |violation: Violation| Violation(format!("{name}: {}", violation.0));
+        self.commit().map_err(named)?;
+        let tails = self.replicas.values().map(|replica| replica.tail.values().map(|bytes| bytes.len() as u64).sum());
+        let bytes = self.journal.bytes() + tails.max().unwrap_or(0);
+        let extent = Extent { wall: Timestamp(self.journal.wall_ms), end: self.journal.end(), bytes };
+        let now = Runtime::now(&members[0].runtime).instant;
+        self.policies.on_seen(self.known.values().map(|(_, policy)| *policy), now, extent);
+        self.check_start().map_err(named)
+    }
+
+    /// Returns the model for a replica. A producer snapshot does not say which markers are still uncommitted, so a log that
+    /// was reopened shows their transactions early, as in Kafka. The coordinator has decided those for good.
+    pub(super) fn model_for(&self, place: usize) -> History {
+        let mut model = self.journal.model.clone();
+        let tail = self.replicas.get(&place).into_iter().flat_map(|replica| replica.tail.values());
+        for marker in
+            tail.flat_map(|bytes| BatchView::parse(bytes)).filter(|batch| batch.header().attributes.is_control())
+        {
+            model.on_ended(marker.header().producer_id, is_commit(&marker));
+        }
+        model
+    }
+
+    /// Returns `None` if the node has no open replica.
+    fn observe(&mut self, place: usize, member: &Member) -> Option<()> {
+        let known = self.known.remove(&place);
+        let node = member.apis.as_ref().filter(|_| member.has_entered())?.node();
+        let image = node.image();
+        image.cluster.broker(NodeId(member.id))?;
+        let known = known.filter(|(end, _)| *end == image.end);
+        self.known.insert(place, known.unwrap_or_else(|| (image.end, Policy::of(&image, self.topic))));
+        let now = node.replicas.partition_metrics(image.topics.by_text(self.topic)?.id, PartitionIndex(0))?;
+        let replica = self.replicas.entry(place).or_default();
+        if now.is_leader && now.leader_epoch == replica.epoch && now.producers < replica.producers {
+            self.journal.features.insert(Feature::ProducerExpiry);
+        }
+        if (replica.end, replica.epoch) != (now.log_end, now.leader_epoch) {
+            let folder = replica.read_tail(member, self.topic, self.journal.end());
+            if replica.folder.replace(folder.clone()).is_some_and(|before| before != folder) {
+                self.journal.features.insert(Feature::DirectoryMove);
+            }
+        }
+        replica.start = now.log_start;
+        replica.last_stable = now.last_stable;
+        replica.high_watermark = now.high_watermark;
+        replica.end = now.log_end;
+        replica.epoch = now.leader_epoch;
+        replica.producers = now.producers;
+        Some(())
+    }
+
+    /// Moves the batches below any high watermark into the journal.
+    fn commit(&mut self) -> Kept {
+        for (place, replica) in &mut self.replicas {
+            while self.journal.end() < replica.high_watermark {
+                let Some(bytes) = replica.tail.get(&self.journal.end()) else {
+                    broken!("node {} has committed offset {} without a batch", place + 1, self.journal.end());
+                };
+                self.journal.on_committed(&BatchView::parse(bytes).expect("the batch was parsed before"))?;
+            }
+            replica.tail.retain(|base, _| self.journal.end() <= *base);
+        }
+        Ok(())
+    }
+
+    /// Checks that there is a reason for the loss of each record that a log start has passed.
+    fn check_start(&mut self) -> Kept {
+        let highest = self.replicas.iter().map(|(place, replica)| (replica.start, place + 1)).max();
+        let Some((start, node)) = highest.filter(|(start, _)| self.journal.start < *start) else { return Ok(()) };
+        tracing::info!(start = start.0, node, "the log start advances");
+        let records = self.journal.model.view(Offset::ZERO).records;
+        let last: BTreeMap<_, _> = records.iter().map(|(offset, record)| (&record.key, (*offset, record))).collect();
+        let live: BTreeSet<Offset> =
+            last.values().filter(|(_, record)| record.value.is_some()).map(|last| last.0).collect();
+        let compacted_end = self.policies.end_of(|policy| policy.compacts);
+        let Journal { entries, features, start: before, .. } = &mut self.journal;
+        for offset in (before.0..start.0).map(Offset) {
+            let entry = &entries[entries.partition_point(|entry| entry.header.next_offset() <= offset)];
+            let timestamp =
+                records.get(&offset).and_then(|record| record.timestamp).unwrap_or(entry.header.max_timestamp);
+            if offset < self.deletion_requested {
+                features.extend((start == self.deletion_requested).then_some(Feature::DeleteRecords));
+            } else if offset < self.removed_end || self.policies.may_drop(offset) {
+                continue;
+            } else if let Some((feature, is_default)) = self.policies.expiry(entry, timestamp) {
+                features.insert(feature);
+                features.extend(is_default.then_some(Feature::Defaults));
+            } else if compacted_end <= offset || live.contains(&offset) {
+                broken!(
+                    "node {node} starts at {start}, but offset {offset} must be kept: {entry:?} under {:?}",
+                    self.policies
+                );
+            }
+        }
+        self.journal.start = start;
+        Ok(())
+    }
+}
+
+impl Replica {
+    /// Reads the batches from an offset on, and returns their folder.
+    fn read_tail(&mut self, member: &Member, topic: &str, from: Offset) -> PathBuf {
+        member.disk.inspect(|image| {
+            let folder = copy::folder(image, &format!("{topic}-0"));
+            let segments: Vec<_> = copy::segments(image, &folder).collect();
+            let first = segments.partition_point(|(base, _)| *base <= from.0).saturating_sub(1);
+            for batch in
+                segments[first..].iter().flat_map(|(_, inode)| batches(image.bytes(*inode)).map_while(Result::ok))
+            {
+                let base = batch.header().base_offset;
+                if from <= base {
+                    self.tail.insert(base, batch.bytes().to_vec());
+                }
+            }
+            folder
+        })
+    }
+}

@@ -1,0 +1,71 @@
+//! Runs the [mixed workload](crate::cluster::mixed) under the faults of other runs.
+
+use super::{DISKS_EVERY, Run, Tally};
+use crate::cluster::mixed::Mixed;
+use crate::cluster::mutant::Mutant;
+use crate::cluster::scenario::{Scenario, Trouble};
+use crate::cluster::{Death, NetworkFaults};
+use crate::model::Kept;
+use crate::random::Random;
+
+/// About a virtual minute.
+const STEPS: u32 = 100;
+
+/// More than [`Trouble::ClockJump`] can add.
+const CLOCKS_PASSED_MS: i64 = 6 * 3_600_000;
+
+/// Like [`run`](super::run), with topics that mix their features.
+///
+/// # Errors
+/// The first violation.
+pub fn run_mixed(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
+    let mut random = Random::new(seed).fork();
+    let scenario = if seed % DISKS_EVERY == 3 { Scenario::of_disks(&mut random, 0) } else { Scenario::of(&mut random) };
+    let mut run = Run::of(seed, Scenario { features: Vec::new(), steps: STEPS, ..scenario }, random);
+    let brokers = run.brokers();
+    let mut mixed = Mixed::attach(&mut run.cluster, brokers, run.scenario.syncs, run.random.fork());
+    run.start(mutant)?;
+    mixed.begin(&mut run.cluster, run.scenario.delays_requests())?;
+    for _ in 0..run.scenario.steps {
+        mixed.step(&mut run.cluster)?;
+        run.change_faults()?;
+    }
+    mixed.heal_store();
+    if run.scenario.troubles.contains(&Trouble::ClockJump) {
+        run.correct_clocks();
+    }
+    run.recover()?;
+    run.await_sync()?;
+    mixed.audit(&mut run.cluster)?;
+    run.tally.mixed = mixed.tally;
+    Ok(run.finish())
+}
+
+impl Run {
+    /// Faults are rarer than in other runs, so that records flow while a replica is away.
+    fn change_faults(&mut self) -> Kept {
+        match self.random.below(100) {
+            0..10 => {
+                let trouble = self.scenario.troubles[self.random.index(self.scenario.troubles.len())];
+                self.inject(trouble)?;
+            }
+            10..28 => self.cluster.start(self.random.index(self.cluster.len())),
+            28..33 => {
+                tracing::info!("heal");
+                self.network_faults = NetworkFaults::default();
+                self.cluster.heal();
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Sets all clocks to the same later time. Ends the processes, which would distrust their clocks for an hour.
+    fn correct_clocks(&mut self) {
+        self.cluster.now.wall.0 += CLOCKS_PASSED_MS;
+        for place in 0..self.cluster.len() {
+            self.cluster.end(place, Death::Kill);
+            self.cluster.set_clock(place, 0);
+        }
+    }
+}

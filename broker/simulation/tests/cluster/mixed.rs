@@ -1,0 +1,40 @@
+//! Clusters whose topics mix their features. `cargo xtask long simulation --mixed` runs more seeds.
+
+use ottla_simulation::cluster::mixed::Meetings;
+use ottla_simulation::cluster::mutant::Mutant;
+use ottla_simulation::cluster::trouble::{Tally, run_mixed};
+
+/// Any change to a node shifts what a seed does, so the seeds after the named one may find its bug instead.
+const FOUND_WITHIN: usize = 100;
+
+fn tally(seed: u64) -> Tally {
+    run_mixed(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {}", violation.0))
+}
+
+#[test]
+fn every_copy_agrees_and_every_pair_of_features_meets() {
+    let mut meetings = Meetings::default();
+    let last = (0..Meetings::SEEDS_MIN).find(|seed| {
+        meetings.add(&tally(*seed).mixed.meetings);
+        0 < meetings.rarest().0
+    });
+    let last = last.unwrap_or_else(|| panic!("{:?} never met", meetings.rarest().1));
+    println!("all pairs have met after seed {last}");
+}
+
+#[test]
+fn a_seed_is_deterministic() {
+    assert_eq!(tally(1), tally(1));
+}
+
+#[test]
+fn every_planted_bug_is_found_and_nothing_without_it() {
+    for (mutant, first) in
+        [(Mutant::MarkersDropped, 3), (Mutant::RemovalsUnreported, 13), (Mutant::EarlierBatchesForgotten, 5)]
+    {
+        let found = (first..).take(FOUND_WITHIN).find_map(|seed| Some((seed, run_mixed(seed, Some(mutant)).err()?)));
+        let (seed, violation) = found.unwrap_or_else(|| panic!("no seed finds {}", mutant.name()));
+        println!("{} is found by seed {seed}: {}", mutant.name(), violation.0);
+        tally(seed);
+    }
+}

@@ -1,0 +1,218 @@
+//! Copying, offloading, retention and reading do not get stuck.
+
+use super::*;
+
+fn restart(archive: &mut Archive) {
+    BROKERS.into_iter().for_each(|place| archive.cluster.end(place, Death::Kill));
+    archive.settle();
+}
+
+/// Removes the index or the chunks of the segment that starts at an offset.
+fn lose(archive: &Archive, folder: &str, base: i64) {
+    let part = format!("/{folder}/{base:020}_");
+    assert_ne!(archive.store.bucket().objects.extract_if(.., |key, _| key.contains(&part)).count(), 0);
+}
+
+#[track_caller]
+fn check_offloaded(archive: &Archive) {
+    let bytes = BROKERS.map(|place| archive.local_bytes(place));
+    assert!(bytes.iter().all(|bytes| *bytes < 1700), "{bytes:?}");
+}
+
+/// Compacts the start of an epoch away, and copies the log to the third broker, for which that epoch starts later.
+fn check_gap(leader: usize) {
+    let configs = "remote.storage.enable=false cleanup.policy=compact min.cleanable.dirty.ratio=0";
+    let mut archive = Archive::start(1, configs, "log.cleaner.backoff.ms=500");
+    archive.key = Some(b"a");
+    archive.write(1);
+    archive.key = Some(b"b");
+    archive.write(20);
+    restart(&mut archive);
+    archive.write(20);
+    archive.pass(70_000);
+    archive.configure(OF_TOPIC, TOPIC, "cleanup.policy=delete");
+    replace_last_replica(&mut archive);
+    leave_only(&mut archive, leader);
+    archive.settle();
+    archive.acknowledged = archive.read(leader, 0).unwrap();
+    assert!(archive.acknowledged.contains_key(&1) && !archive.acknowledged.contains_key(&43));
+    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true");
+    archive.write(30);
+    check_offloaded(&archive);
+    archive.check_from(0);
+}
+
+#[test]
+fn a_leader_offloads_a_gap_that_it_has_copied() {
+    check_gap(3);
+}
+
+#[test]
+fn a_follower_offloads_a_gap_that_it_has_copied() {
+    check_gap(1);
+}
+
+#[test]
+fn a_timestamp_in_the_future_keeps_no_segment_on_the_disk() {
+    let mut archive = Archive::start(1, "local.retention.bytes=-2 local.retention.ms=1000", "");
+    archive.time += 4_000_000;
+    archive.write(20);
+    assert_eq!(BROKERS.map(|place| archive.local_bytes(place)), [0; 3]);
+    archive.check_from(0);
+}
+
+#[test]
+fn retention_passes_missing_indexes() {
+    for (retention, lost, start) in [("ms=500000", 0, 112), ("ms=500000", 96, 112), ("bytes=4500", 0, 48)] {
+        let mut archive = filled("");
+        archive.time += 1_000_000;
+        archive.write(if lost == 0 { 16 } else { 8 });
+        lose(&archive, "segments", lost);
+        restart(&mut archive);
+        assert_eq!(archive.offset(EARLIEST), 0);
+        archive.configure(OF_TOPIC, TOPIC, &format!("retention.{retention}"));
+        archive.check_from(start);
+        assert_eq!(archive.first_stored(), Some(start));
+    }
+}
+
+#[test]
+fn retention_works_after_a_restart_while_the_store_hangs() {
+    for (retention, start) in [("retention.bytes=900", 96), ("retention.ms=500000", 120)] {
+        let mut archive = filled("");
+        archive.store.bucket().hanging_percent = 100;
+        restart(&mut archive);
+        archive.configure(OF_TOPIC, TOPIC, retention);
+        archive.check_from(start);
+        archive.store.bucket().heal();
+        archive.pass(20_000);
+        assert!(archive.first_stored().is_none_or(|first| start <= first));
+    }
+}
+
+#[test]
+fn an_outage_does_not_expire_young_records_before_old_ones() {
+    let mut archive = Archive::start(1, "retention.ms=500000", "");
+    archive.time += 1_000_000;
+    archive.write(1);
+    archive.time -= 1_000_000;
+    archive.write(60);
+    archive.store.bucket().failing_percent = 100;
+    restart(&mut archive);
+    archive.store.bucket().heal();
+    archive.check_from(0);
+}
+
+#[test]
+fn what_the_store_has_lost_is_copied_again_before_it_leaves_the_last_disk() {
+    for folder in ["chunks", "segments"] {
+        let mut archive = Archive::start(1, "", "");
+        archive.store.bucket().cut_off.insert(3);
+        archive.write(60);
+        // Only a follower has the first of these segments.
+        [16, 96].into_iter().for_each(|base| lose(&archive, folder, base));
+        archive.store.bucket().heal();
+        archive.write(20);
+        check_offloaded(&archive);
+        archive.check_from(0);
+    }
+}
+
+#[test]
+fn a_new_replica_joins_although_the_last_index_is_lost() {
+    let mut archive = Archive::start(1, "local.retention.ms=1", "");
+    assert_eq!(archive.produce(producer(7, 0, 0)), Some(0));
+    archive.pass(5000);
+    let intact = archive.store.bucket().objects.clone();
+    lose(&archive, "segments", 0);
+    replace_last_replica(&mut archive);
+    archive.settle();
+    archive.store.bucket().objects.extend(intact);
+    leave_only(&mut archive, 3);
+    assert_eq!(archive.produce(producer(7, 0, 0)), Some(0), "a duplicate");
+    archive.check_from(0);
+    assert!(archive.delete_before(2));
+    archive.pass(2000);
+    assert!(!archive.store.bucket().objects.keys().any(|key| key.contains("/chunks/")));
+}
+
+#[test]
+fn a_busy_partition_keeps_up_during_the_backlog_of_others() {
+    let mut archive = Archive::start(1, "", "remote.log.manager.copier.thread.pool.size=1");
+    relocate(&mut archive, 1, DIRECTORIES[0]);
+    archive.store.bucket().failing_percent = 100;
+    for topic in ["a", "b", "c", "d", "e", "f", "g", "h"] {
+        archive.create(topic, "remote.storage.enable=true internal.segment.bytes=150");
+        archive.topic = topic;
+        relocate(&mut archive, 1, DIRECTORIES[0]);
+        archive.write(20);
+    }
+    archive.topic = TOPIC;
+    archive.store.bucket().heal();
+    archive.store.bucket().is_like_s3 = true;
+    let backlog_copies = |archive: &Archive| {
+        let id = archive.cluster.image(0).unwrap().topics.by_text("h").unwrap().id;
+        archive.store.bucket().objects.keys().filter(|key| key.contains(&format!("{id}/0/segments"))).count()
+    };
+    for _ in 0..160 {
+        archive.produce(BatchOptions::default()).unwrap();
+        archive.pass(250);
+    }
+    let copied = archive.offset(-6);
+    assert!(320 - 48 <= copied, "{copied}");
+    assert!((2..19).contains(&backlog_copies(&archive)), "{}", backlog_copies(&archive));
+}
+
+#[test]
+fn a_hanging_disk_does_not_stop_remote_reads_on_another() {
+    let mut archive = Archive::start(1, "", "remote.log.reader.threads=1");
+    relocate(&mut archive, 1, DIRECTORIES[0]);
+    archive.write(60);
+    archive.topic = "on-the-emptier-disk";
+    archive.create(archive.topic, "remote.storage.enable=true local.retention.ms=1");
+    archive.write(1);
+    archive.cluster.hang_directory(1, 1, true);
+    assert!(archive.read(1, 0).unwrap_or_default().is_empty());
+    archive.topic = TOPIC;
+    assert_eq!(archive.read(1, 0), Ok(archive.acknowledged.clone()));
+}
+
+#[test]
+fn a_full_disk_serves_remote_records() {
+    let mut archive = filled("");
+    archive.cluster.disk(1).set_capacity(Some(0));
+    archive.check_from(0);
+}
+
+#[test]
+fn tiering_frees_a_disk_that_was_full_before() {
+    let mut archive = Archive::start(1, "index.interval.bytes=0", "");
+    archive.store.bucket().failing_percent = 100;
+    archive.write(60);
+    archive.cluster.disk(1).set_capacity(Some(archive.cluster.disk(1).used()));
+    archive.store.bucket().heal();
+    archive.pass(5000);
+    check_offloaded(&archive);
+    archive.check_from(0);
+}
+
+#[test]
+fn objects_of_the_plug_in_that_have_no_index_are_deleted() {
+    for deletes_topic in [true, false] {
+        let mut archive = filled("");
+        let id = archive.cluster.image(0).unwrap().topics.by_text(TOPIC).unwrap().id;
+        let key = format!("{TOPIC}-{id}/0/{:020}-incomplete.log", 0);
+        archive.store.bucket().objects.insert(key.clone(), vec![1]);
+        if deletes_topic {
+            let topic_names = vec![TOPIC.into()].into();
+            archive.ask(&DeleteTopicsRequest { topic_names, timeout_ms: 5000, ..Default::default() }, 5).unwrap();
+            archive.pass(5000);
+        } else {
+            archive.store.bucket().objects.retain(|key, _| !key.contains("/segments/"));
+            restart(&mut archive);
+            assert!(archive.store.bucket().objects.contains_key(&key));
+            archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=false remote.log.delete.on.disable=true");
+        }
+        assert!(!archive.store.bucket().objects.contains_key(&key), "{deletes_topic}");
+    }
+}
