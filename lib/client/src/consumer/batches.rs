@@ -53,9 +53,14 @@ impl Fetched {
         Ok(visible)
     }
 
+    /// Returns all whole batches, including aborted and empty ones.
+    pub fn batches(&self) -> impl Iterator<Item = BatchView<'_>> {
+        batches(&self.bytes).map_while(Result::ok)
+    }
+
     /// Returns the control batches, which end transactions.
     pub fn markers(&self) -> impl Iterator<Item = BatchView<'_>> {
-        batches(&self.bytes).map_while(Result::ok).filter(|batch| batch.header().attributes.is_control())
+        self.batches().filter(|batch| batch.header().attributes.is_control())
     }
 }
 
