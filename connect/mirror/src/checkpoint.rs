@@ -7,6 +7,7 @@
 mod origins;
 mod others;
 mod resets;
+mod stored;
 mod walks;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,18 +31,17 @@ use tokio::time::Instant;
 
 use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, InternalTopic, Writer};
-use crate::report::{Failure, MeterId, Unit, is_denied};
+use crate::report::{Failure, MeterId, is_denied};
 use crate::{Context, SettingError};
 use origins::{Origin, Origins};
 use others::Others;
 use resets::{Receipts, Resets, Rewound};
+use stored::{Checkpoints, replay};
 use walks::{Pending, Walker};
 
 /// How often unchanged offsets are compared with the target again, where their group may have been deleted.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The latest checkpoint of each group and target partition.
-type Checkpoints = BTreeMap<(String, PartitionName), Checkpoint>;
 /// The target partitions with records of other writers: their topic ids, and the offsets that may have those records.
 type Shared = BTreeMap<PartitionName, (TopicIds, Vec<Range<Offset>>)>;
 
@@ -76,7 +76,10 @@ struct Followers {
 struct Translator<'a> {
     context: &'a Context,
     followers: &'a Followers,
+    /// Only asked about groups that the target has lost.
+    source: LazyAdmin,
     target: LazyAdmin,
+    target_ids: BTreeMap<String, TopicId>,
     writer: Writer,
     walker: Walker,
     latencies: BTreeMap<(String, PartitionName), MeterId>,
@@ -94,14 +97,16 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
     let followers = Followers {
         pages: Follower::new(settings.policy.runs_topic(), target.clone(), Pages::replay),
         syncs: Follower::new(settings.syncs_topic(), syncs, Syncs::replay),
-        checkpoints: Follower::new(settings.policy.checkpoints_topic(), target.clone(), replay),
+        checkpoints: Follower::of_records(settings.policy.checkpoints_topic(), target.clone(), replay),
         receipts: Receipts::new(context)?,
         others: Others::default(),
     };
     let translator = Translator {
         context,
         followers: &followers,
+        source: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
         target: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
+        target_ids: BTreeMap::new(),
         writer: Writer::new(InternalTopic::checkpoints(context)?, context.endpoint(Role::Writer)?),
         walker: Walker::new(context)?,
         latencies: BTreeMap::new(),
@@ -198,10 +203,6 @@ async fn topic_ids(
     Ok(topics.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?.id))).collect())
 }
 
-fn replay(all: &mut Checkpoints, key: &[u8], value: &[u8]) {
-    all.extend(Checkpoint::decode(key, value).map(|one| (identity(&one), one)));
-}
-
 fn identity(checkpoint: &Checkpoint) -> (String, PartitionName) {
     (checkpoint.group.clone(), checkpoint.partition.clone())
 }
@@ -230,8 +231,8 @@ impl Translator<'_> {
         let started = Instant::now();
         let policy = &self.context.settings.policy;
         let names: Vec<String> = observed.borrow().ids.keys().map(|topic| policy.remote_topic(topic)).collect();
-        let target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
-        let (mut translated, shared, pending) = self.translate_all(&observed.borrow(), &target_ids);
+        self.target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
+        let (mut translated, shared, pending) = self.translate_all(&observed.borrow(), &self.target_ids);
         let rewound = observed.borrow().rewound.clone();
         self.hold_back(&mut translated, shared).await?;
         translated.extend(Box::pin(self.walker.complete(self.context, &self.followers.pages, pending)).await);
@@ -240,7 +241,7 @@ impl Translator<'_> {
             let latest = self.followers.checkpoints.contents.lock();
             let Some(latest) = latest.as_ref() else { return Ok(Vec::new()) };
             for (new, found) in &translated {
-                match latest.get(&identity(new)) {
+                match latest.get(&identity(new)).map(|old| &old.checkpoint) {
                     Some(old) if !supersedes(new, *found, old) => {}
                     Some(old) if new.target < old.target && self.context.settings.sync_groups.is_some() => {
                         // In a failback, a lower offset may be the very reset that this checkpoint echoes.
@@ -266,15 +267,6 @@ impl Translator<'_> {
         }
         self.write(&changed, started).await?;
         Ok(translated.into_iter().map(|(checkpoint, _)| checkpoint).collect())
-    }
-
-    async fn write(&mut self, checkpoints: &[&Checkpoint], started: Instant) -> Result<(), ClientError> {
-        let records: Vec<_> = checkpoints.iter().map(|one| one.encode()).collect();
-        self.writer.write(records).await?;
-        for checkpoint in checkpoints {
-            self.on_written(checkpoint, started.elapsed());
-        }
-        Ok(())
     }
 
     fn translate_all(
@@ -372,28 +364,6 @@ impl Translator<'_> {
         shared.into_iter().filter_map(limit).collect()
     }
 
-    fn on_written(&mut self, checkpoint: &Checkpoint, latency: Duration) {
-        let (report, policy) = (&self.context.report, &self.context.settings.policy);
-        self.followers
-            .checkpoints
-            .contents
-            .lock()
-            .get_or_insert_default()
-            .insert(identity(checkpoint), checkpoint.clone());
-        let meter = self.latencies.entry(identity(checkpoint)).or_insert_with(|| {
-            let labels = vec![
-                ("source", policy.source.clone()),
-                ("target", policy.target.clone()),
-                ("group", checkpoint.group.clone()),
-                ("topic", checkpoint.partition.0.clone()),
-                ("partition", checkpoint.partition.1.to_string()),
-            ];
-            report.meter("kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency", Unit::Millis, labels)
-        });
-        report.measure(*meter, latency.as_secs_f64() * 1000.0);
-        report.wrote(&self.writer.topic.name, 1);
-    }
-
     /// Commits translated offsets on the target.
     async fn sync_groups(&mut self, translated: Vec<Checkpoint>) {
         if RECHECK_INTERVAL < self.synced.1.elapsed() {
@@ -402,8 +372,9 @@ impl Translator<'_> {
         if self.followers.receipts.is_some() {
             return Box::pin(self.deliver(&translated)).await;
         }
+        let started = Instant::now();
         let mut groups: BTreeMap<String, Commits> = BTreeMap::new();
-        for Checkpoint { group, partition, target, metadata, .. } in translated {
+        for Checkpoint { group, partition, target, metadata, .. } in translated.clone() {
             groups.entry(group).or_default().insert(partition, (target, metadata));
         }
         for (group, commits) in groups {
@@ -414,8 +385,13 @@ impl Translator<'_> {
             let is_synced = advanced.is_ok();
             if self.is_settled(&group, advanced) && is_synced {
                 self.synced.0.insert(group, commits);
+            } else {
+                self.synced.0.remove(&group);
             }
         }
+        // A failback may not be planned, so every mirror confirms its checkpoints.
+        let reached = Vec::from_iter(translated.iter().filter(|one| self.synced.0.contains_key(&one.group)));
+        Box::pin(self.confirm(&reached, started)).await;
     }
 
     /// Reports the outcome of a commit on the target. Returns whether it has succeeded, or the group is in use there.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ottla_client::{
     Admin, ClientError, Consumer, ConsumerSettings, Edge, ErrorCode, Isolation, NewRecord, NewTopic, Producer,
-    ProducerSettings,
+    ProducerSettings, Record,
 };
 use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::KeyValue;
@@ -91,9 +91,11 @@ impl Writer {
 
     /// Writes records in order. After an error, some of them may have been written.
     pub(crate) async fn write(&mut self, records: impl IntoIterator<Item = KeyValue>) -> Result<(), ClientError> {
-        let record =
-            |(key, value)| NewRecord { key: Some(key), value: Some(value), partition: Some(0), ..NewRecord::default() };
-        let records: Vec<NewRecord> = records.into_iter().map(record).collect();
+        self.send(records.into_iter().map(new_record).collect()).await
+    }
+
+    /// Like [`Writer::write`], for records from [`new_record`].
+    pub(crate) async fn send(&mut self, records: Vec<NewRecord>) -> Result<(), ClientError> {
         if records.is_empty() {
             return Ok(());
         }
@@ -113,6 +115,18 @@ impl Writer {
     }
 }
 
+/// Returns a record for an internal topic.
+pub(crate) fn new_record((key, value): KeyValue) -> NewRecord {
+    NewRecord { key: Some(key), value: Some(value), partition: Some(0), ..NewRecord::default() }
+}
+
+/// Applies a record's key and value, or the whole record.
+#[derive(Debug)]
+enum Replay<T> {
+    KeyValue(fn(&mut T, &[u8], &[u8])),
+    Record(fn(&mut T, &Record)),
+}
+
 /// The contents of an internal topic, kept up to date.
 #[derive(Debug)]
 pub(crate) struct Follower<T> {
@@ -120,14 +134,17 @@ pub(crate) struct Follower<T> {
     pub(crate) contents: Mutex<Option<T>>,
     topic: String,
     endpoint: Endpoint,
-    /// Applies a record's key and value.
-    replay: fn(&mut T, &[u8], &[u8]),
+    replay: Replay<T>,
     is_required: bool,
 }
 
 impl<T: Default> Follower<T> {
     pub(crate) fn new(topic: String, endpoint: Endpoint, replay: fn(&mut T, &[u8], &[u8])) -> Follower<T> {
-        Follower { contents: Mutex::new(None), topic, endpoint, replay, is_required: false }
+        Follower { contents: Mutex::new(None), topic, endpoint, replay: Replay::KeyValue(replay), is_required: false }
+    }
+
+    pub(crate) fn of_records(topic: String, endpoint: Endpoint, replay: fn(&mut T, &Record)) -> Follower<T> {
+        Follower { contents: Mutex::new(None), topic, endpoint, replay: Replay::Record(replay), is_required: false }
     }
 
     /// Makes `run` report a forbidden topic as a failure, instead of counting it as empty.
@@ -190,10 +207,12 @@ impl<T: Default> Follower<T> {
         Ok((consumer, contents))
     }
 
-    fn apply(&self, contents: &mut T, records: &[ottla_client::Record]) {
+    fn apply(&self, contents: &mut T, records: &[Record]) {
         for record in records {
-            if let (Some(key), Some(value)) = (&record.key, &record.value) {
-                (self.replay)(contents, key, value);
+            match (&self.replay, &record.key, &record.value) {
+                (Replay::KeyValue(replay), Some(key), Some(value)) => replay(contents, key, value),
+                (Replay::KeyValue(_), ..) => {}
+                (Replay::Record(replay), ..) => replay(contents, record),
             }
         }
     }

@@ -4,8 +4,9 @@
 //! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first, on one
 //! of the `lanes`. `save` stores the progress, `gaps` finds the records of other writers, `survey` watches the ends of the
 //! source's logs, and `partition` holds the reactions to a single partition's results. In a failback, each fetch also passes
-//! the `screen`.
+//! the `screen`. An `audit` follows if compaction has overtaken the task.
 
+mod audit;
 mod gaps;
 mod lanes;
 mod meters;
@@ -35,6 +36,7 @@ use tokio::time::Instant;
 
 use crate::opposite::Opposite;
 use crate::{Commit, Context, SettingError};
+use audit::{Audit, Auditor};
 use lanes::{Lanes, Recovered};
 use partition::Partition;
 use save::{Saver, SyncWriter, Unsaved};
@@ -83,6 +85,10 @@ struct Mirror<'a> {
     surveyor: Option<Surveyor>,
     surveys: JoinSet<(Surveyor, Ends)>,
     next_survey: Instant,
+    /// `None` while an audit runs.
+    auditor: Option<Auditor>,
+    /// An audit ends with the index of its partition, and whether it has passed.
+    audits: JoinSet<(Auditor, Audit, usize, bool)>,
     /// `None` while a save runs.
     saver: Option<Saver>,
     saves: JoinSet<(Saver, Vec<Unsaved>)>,
@@ -147,6 +153,8 @@ impl<'a> Mirror<'a> {
             surveyor: Some(Surveyor::new(context, &source)?),
             surveys: JoinSet::new(),
             next_survey: Instant::now() + survey::INTERVAL,
+            auditor: Some(Auditor::new(context, opposite)?),
+            audits: JoinSet::new(),
             saver: Some(Saver::new(context, commits)?),
             saves: JoinSet::new(),
             next_save: Instant::now(),
@@ -165,6 +173,7 @@ impl<'a> Mirror<'a> {
             self.start_fetches();
             self.start_recovery();
             self.start_survey();
+            self.start_audit();
             if self.next_save <= Instant::now() || self.partitions.iter().any(Partition::needs_save) {
                 self.start_save();
             }
@@ -179,6 +188,7 @@ impl<'a> Mirror<'a> {
                 Some(done) = self.recoveries.join_next() => self.recoverer = Some(joined(done)),
                 Some(first) = self.recovered.recv() => self.on_recovered(first),
                 Some(done) = self.surveys.join_next() => self.on_surveyed(joined(done)),
+                Some(done) = self.audits.join_next() => self.on_audited(joined(done)),
                 Some(done) = self.saves.join_next() => self.on_saved(joined(done)),
                 () = self.source.look_up(&source_topics, has_source_failed) => {
                     self.partitions.iter_mut().for_each(|partition| partition.follow_source(self.context, &self.source));
@@ -353,6 +363,21 @@ impl<'a> Mirror<'a> {
         for (index, end) in ends {
             self.partitions[index].on_surveyed(self.context, end);
         }
+    }
+
+    fn start_audit(&mut self) {
+        let due = self.rotation().find_map(|index| Some((index, self.partitions[index].due_audit()?)));
+        let Some((index, audit)) = due else { return };
+        let Some(mut auditor) = self.auditor.take() else { return };
+        self.audits.spawn(async move {
+            let has_passed = Box::pin(auditor.audit(&audit)).await;
+            (auditor, audit, index, has_passed)
+        });
+    }
+
+    fn on_audited(&mut self, (auditor, audit, index, has_passed): (Auditor, Audit, usize, bool)) {
+        self.auditor = Some(auditor);
+        self.partitions[index].on_audited(&audit, has_passed);
     }
 
     fn start_save(&mut self) {

@@ -96,6 +96,19 @@ impl Copier {
         self.must_save_start = true;
     }
 
+    /// Sets [`Cursor::needs_audit`]. Sending waits until that is saved, because a successor may not fetch the holes again.
+    pub fn request_audit(&mut self) {
+        if !std::mem::replace(&mut self.progress.cursor.needs_audit, true) {
+            self.saved = None;
+            self.latest = None;
+        }
+    }
+
+    /// Records that an audit has found no missed tombstone.
+    pub fn on_audited(&mut self) {
+        self.progress.cursor.needs_audit = false;
+    }
+
     /// Notes the source's leader epoch in some offsets that follow all that were noted before.
     pub fn note_epoch(&mut self, offsets: Range<Offset>, epoch: LeaderEpoch) {
         match self.epochs.back_mut() {
@@ -280,7 +293,7 @@ impl Copier {
 
     /// Records that a snapshot of this copier has been saved.
     pub fn on_saved(&mut self, snapshot: &Snapshot) {
-        if snapshot.cursor.is_some() {
+        if snapshot.cursor.is_some_and(|saved| saved.needs_audit || !self.progress.cursor.needs_audit) {
             self.saved = Some(snapshot.written);
         }
     }

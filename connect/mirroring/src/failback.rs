@@ -9,6 +9,7 @@
 mod arrival;
 mod claim;
 mod copies;
+mod receipt;
 mod walk;
 
 use ottla_vocabulary::{Offset, ProducerId};
@@ -24,6 +25,7 @@ use crate::translation::Pages;
 pub use arrival::Arrival;
 pub use claim::Claim;
 pub use copies::{Copies, Lookout};
+pub use receipt::Receipt;
 pub use walk::Walk;
 
 /// Why a partition is not copied: doing so would lose or duplicate records.
@@ -46,9 +48,9 @@ pub enum Refusal {
     Unpaired,
     /// See [`Arrival`].
     #[error(
-        "the topic is compacted and has newer records than the next ones of the source, which would replace their values; \
-         once the opposite mirror has caught up and applications have left the target, delete its topic to have it copied \
-         again, or add the topic to {COPY_LATE} to copy them regardless"
+        "the topic is compacted, and each cluster has records that were written before the other's had arrived; if the \
+         source has the newer values, add the topic to {COPY_LATE}; otherwise add it in the opposite mirror, and once \
+         that has caught up and applications have left the target, delete its topic to have it copied again"
     )]
     Late,
     /// The opposite mirror writes without a producer id, and may still do so.

@@ -91,7 +91,18 @@ pub fn decide_start(
             }
             _ => LeaderEpoch::NONE,
         };
-        Progress::begin(Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page: 0, run })
+        Progress::begin(Cursor {
+            ids,
+            position,
+            source_epoch,
+            target_end,
+            producer,
+            epoch,
+            sequence,
+            page: 0,
+            run,
+            needs_audit: false,
+        })
     };
     if !standing.imports {
         // The end of the target now belongs to its producers. The source is only watched for late records.

@@ -3,13 +3,16 @@
 //! | modules | subject |
 //! |---|---|
 //! | [`kind`], [`settings`], [`client`], [`worker`] | connectors, tasks and their configuration; which settings need Java |
-//! | [`filter`], [`policy`], [`topics`] | which topics are mirrored, under which names, with which configuration |
+//! | [`filter`], [`policy`], [`topics`], [`acls`] | which topics are mirrored, under which names, with which configuration and ACLs |
 //! | [`batches`], [`copier`] | the way of a batch from the source to the target |
 //! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
+//! | [`audit`] | finding the keys whose tombstones the mirror has missed |
 //! | [`runs`], [`translation`], [`sharing`], [`formats`] | translating the offsets of groups |
 //! | [`identical`] | keeping the offsets of the source, and the cut-over |
 //! | [`failback`] | two mirrors in opposite directions: returning records and offsets |
 
+pub mod acls;
+pub mod audit;
 pub mod batches;
 pub mod client;
 pub mod copier;

@@ -14,6 +14,8 @@ use crate::runs::{Run, TopicIds};
 const CURSOR: &str = "ottla";
 /// The field that holds [`Cursor::source_epoch`]. Readers that do not know it still accept the cursor.
 const SOURCE_EPOCH: &str = "ottlaEpoch";
+/// The field that is present if [`Cursor::needs_audit`].
+const AUDIT: &str = "ottlaAudit";
 /// The first word of an encoded cursor.
 const VERSION: &str = "1";
 
@@ -52,7 +54,7 @@ pub fn partition_name(alias: &str, partition: &Value) -> Option<PartitionName> {
 
 /// Returns Connect's source offset for a cursor.
 pub fn source_offset(cursor: &Cursor) -> Value {
-    let Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page, run } = cursor;
+    let Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page, run, needs_audit } = cursor;
     let numbers = [
         position.0,
         target_end.0,
@@ -70,6 +72,9 @@ pub fn source_offset(cursor: &Cursor) -> Value {
     if *source_epoch != LeaderEpoch::NONE {
         offset[SOURCE_EPOCH] = json!(source_epoch.0);
     }
+    if *needs_audit {
+        offset[AUDIT] = json!(true);
+    }
     offset
 }
 
@@ -81,7 +86,8 @@ pub fn stored(offset: &Value) -> Stored {
     match offset[CURSOR].as_str().and_then(parse_cursor) {
         Some(cursor) if cursor.position == position => {
             let epoch = offset[SOURCE_EPOCH].as_u64().and_then(|epoch| i32::try_from(epoch).ok());
-            Stored::Cursor(Cursor { source_epoch: epoch.map_or(LeaderEpoch::NONE, LeaderEpoch), ..cursor })
+            let source_epoch = epoch.map_or(LeaderEpoch::NONE, LeaderEpoch);
+            Stored::Cursor(Cursor { source_epoch, needs_audit: offset[AUDIT] == true, ..cursor })
         }
         _ if position <= Offset::ZERO => Stored::Nothing,
         _ => Stored::Position(position),
@@ -133,5 +139,6 @@ fn parse_cursor(text: &str) -> Option<Cursor> {
         sequence: Sequence(sequence.try_into().ok()?),
         page,
         run: Run { source: Offset(source), target: Offset(target), count },
+        needs_audit: false,
     })
 }

@@ -32,6 +32,8 @@ pub struct Cursor {
     pub page: i64,
     /// The last run, with which that page begins.
     pub run: Run,
+    /// Whether the mirror has passed holes since its last successful [audit](crate::audit).
+    pub needs_audit: bool,
 }
 
 /// A cursor, and the runs that have not been saved.

@@ -58,6 +58,7 @@ pub(crate) fn begin_run(position: Option<Offset>, page: i64, logs: Logs, produce
         sequence: Sequence(0),
         page,
         run,
+        needs_audit: false,
     })
 }
 
@@ -283,7 +284,7 @@ pub(crate) fn content(record: &Record<'_>) -> u64 {
     })
 }
 
-fn hash(write: impl FnOnce(&mut DefaultHasher)) -> u64 {
+pub(crate) fn hash(write: impl FnOnce(&mut DefaultHasher)) -> u64 {
     let mut hasher = DefaultHasher::new();
     write(&mut hasher);
     hasher.finish()

@@ -81,6 +81,8 @@ pub struct Settings {
     pub excluded_configs: Patterns,
     /// Whether the source's defaults are set on mirrored topics.
     pub uses_source_defaults: bool,
+    /// Whether the user has asked for the target's defaults, even if they keep less than the source.
+    pub forces_target_defaults: bool,
     /// How often ACLs are mirrored.
     pub sync_acls: Option<Duration>,
     /// Whether aborted and open transactions are left out.
@@ -272,7 +274,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         separator,
         home: Some(reader.text(FAILBACK).to_owned()).filter(|alias| !alias.is_empty()),
     };
-    let settings = Settings {
+    let mut settings = Settings {
         is_enabled: reader.boolean("enabled"),
         tasks_max: if config.contains_key("tasks.max") { reader.number("tasks.max", 1) } else { 1 },
         policy,
@@ -285,6 +287,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         sync_configs: reader.interval("sync.topic.configs"),
         excluded_configs: reader.patterns("config.properties.exclude"),
         uses_source_defaults: !reader.is_target("use.defaults.from"),
+        forces_target_defaults: config.get("use.defaults.from").is_some_and(|side| side.trim() == "target"),
         sync_acls: reader.interval("sync.topic.acls"),
         reads_committed: !consumer_has("isolation.level", "read_uncommitted"),
         starts_at_end: consumer_has("auto.offset.reset", "latest"),
@@ -304,6 +307,10 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         emit_heartbeats: reader.interval("emit.heartbeats"),
         heartbeats_replication_factor: reader.replication_factor("heartbeats.topic.replication.factor"),
     };
+    if settings.keeps_offsets && !config.contains_key("groups.exclude") {
+        // The cluster is being replaced, and a sink connector's position is its group.
+        settings.groups.exclude = Patterns::parse("console-consumer-.*, __.*").expect("the patterns are valid");
+    }
     (settings, reader.errors)
 }
 

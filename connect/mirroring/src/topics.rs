@@ -1,14 +1,15 @@
-//! Decides which configuration, which retention and which ACLs a mirrored topic gets.
+//! Decides which configuration and which retention a mirrored topic gets.
 
 use std::collections::BTreeMap;
 
-use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-
 use crate::identical::IMPORT;
-use crate::settings::Settings;
+use crate::settings::{Settings, list};
 
 /// The keys that decide how long records are kept. A copy that will replace its source must not take them from the target.
 const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
+
+/// The keys that decide how long compaction keeps tombstones and overwritten values.
+const COMPACTION_KEYS: [&str; 2] = ["delete.retention.ms", "min.compaction.lag.ms"];
 
 /// The key of diskless topics. It is never copied: the target may lack racks or a store, refuses it during an import, and
 /// gives it another storage format if it implements KIP-1150.
@@ -26,26 +27,48 @@ pub enum Origin {
 }
 
 /// Returns what to do with one key of a source topic on the target: `Some(Some(value))` sets it, `Some(None)` deletes
-/// it, and `None` leaves it alone.
-fn decide_key<'a>(settings: &Settings, key: &str, value: &'a str, origin: Origin) -> Option<Option<&'a str>> {
+/// it, and `None` leaves it alone. The target has its `own` value or an `inherited` one, unless it is new.
+fn decide_key<'a>(
+    settings: &Settings,
+    (key, value, origin): (&str, &'a str, Origin),
+    own: Option<&String>,
+    inherited: Option<&String>,
+) -> Option<Option<&'a str>> {
+    let is_guarded =
+        !settings.forces_target_defaults && (RETENTION_KEYS.contains(&key) || COMPACTION_KEYS.contains(&key));
+    // A new topic's defaults are unknown, and a compacting one would make the target refuse a tiered topic.
+    let loses_records = own.or(inherited).map_or(key == "cleanup.policy", |current| keeps_less(current, value));
     match origin {
         _ if key == IMPORT || key == DISKLESS || settings.excluded_configs.matches(key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
+        _ if is_guarded && loses_records => Some(Some(value)),
+        // The override hides a default that may keep less.
+        Origin::Default if is_guarded && own.is_some() => Some(Some(value)),
         Origin::Static => None,
         Origin::Default if !settings.uses_source_defaults => Some(None),
         Origin::Default | Origin::Dynamic => Some(Some(value)),
     }
 }
 
+/// Returns whether a limit is lower than another, or a cleanup policy removes records that another keeps.
+fn keeps_less(one: &str, other: &str) -> bool {
+    let limit = |text: &str| text.trim().parse::<i64>().map(|limit| if limit < 0 { i64::MAX } else { limit });
+    match (limit(one), limit(other)) {
+        (Ok(one), Ok(other)) => one < other,
+        _ => list(one).any(|policy| !other.contains(policy)),
+    }
+}
+
 /// Returns the changes that bring a target topic's overrides in line with its source. `None` deletes a key. For a new
-/// topic, `target` is empty.
+/// topic, `target` and its `inherited` values are empty.
 pub fn plan_config(
     settings: &Settings,
     source: &BTreeMap<String, (String, Origin)>,
     target: &BTreeMap<String, String>,
+    inherited: &BTreeMap<String, String>,
 ) -> BTreeMap<String, Option<String>> {
     let changes = source.iter().filter_map(|(key, (value, origin))| {
-        let wanted = decide_key(settings, key, value, *origin)?;
+        let wanted = decide_key(settings, (key, value, *origin), target.get(key), inherited.get(key))?;
         (wanted != target.get(key).map(String::as_str)).then(|| (key.clone(), wanted.map(str::to_owned)))
     });
     changes.collect()
@@ -60,21 +83,4 @@ pub fn follows_log_start(settings: &Settings, topic: &str) -> bool {
         && has_same_retention
         && !settings.is_cut_over(topic)
         && settings.policy.original(topic).is_none()
-}
-
-/// Returns the target's rule for a rule of the source, if it has one. Only the mirror may write to a mirrored topic, so
-/// permissions to write are dropped, and "all" becomes "read". A failback leaves the rules of an original alone.
-pub fn mirrored_rule(settings: &Settings, rule: &Rule) -> Option<Rule> {
-    if (rule.pattern.resource_type, rule.pattern.pattern_type) != (ResourceType::Topic, PatternType::Literal)
-        || settings.policy.original(&rule.pattern.name).is_some()
-    {
-        return None;
-    }
-    let operation = match (rule.permission, rule.operation) {
-        (Permission::Allow, Operation::Write) => return None,
-        (Permission::Allow, Operation::All) => Operation::Read,
-        (_, operation) => operation,
-    };
-    let pattern = Pattern { name: settings.mirrored_name(&rule.pattern.name)?, ..rule.pattern };
-    Some(Rule { pattern, operation, ..rule.clone() })
 }

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId, TopicId};
 
 use crate::failback::Claim;
 use crate::formats::{Checkpoint, Fields, OffsetSync};
@@ -128,6 +128,11 @@ impl Pages {
         let start = pages.clone().filter(|page| page.ids.agree(ids)).map(|page| page.first.target).min()?;
         let foreign = pages.filter(|page| !page.ids.agree(ids) && page.first.target < page.last.target_end());
         foreign.map(|page| page.last.target_end()).max().filter(|end| start < *end)
+    }
+
+    /// Returns whether a source topic was ever mirrored into a partition of this name.
+    pub fn has_source(&self, partition: &PartitionName, source: TopicId) -> bool {
+        self.pages.get(partition).is_some_and(|pages| pages.iter().any(|page| page.ids.source == source))
     }
 
     /// Returns the first target offset of the stored runs, and the run that was saved last.

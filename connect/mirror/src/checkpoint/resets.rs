@@ -1,9 +1,10 @@
 //! Syncs groups in a failback, so that a reset in either cluster survives outages and restarts.
 //!
-//! A checkpoint is written only once its group has reached it on the target. A group before its checkpoint was therefore
+//! A checkpoint's receipt says which offset its group has reached on the target. A group before that offset was
 //! reset: the checkpoint's mirror leaves it there, and the opposite mirror repeats the reset in the other cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use ottla_client::ClientError;
 use ottla_client::admin::groups::Commits;
@@ -15,13 +16,16 @@ use ottla_mirroring::translation::Translation;
 use ottla_vocabulary::Offset;
 use tokio::time::Instant;
 
+use super::stored::Stored;
 use super::{Checkpoints, Observed, Retreat, Translator, group_offsets, identity, move_group_back, replay};
 use crate::internal::{Follower, RETRY_PAUSE};
-use crate::report::Failure;
 use crate::{Context, SettingError};
 
-/// Groups, each with a target partition in which it was reset on the source.
-pub(super) type Rewound = BTreeSet<(String, PartitionName)>;
+/// How long the source may take to describe a group. The other groups wait meanwhile.
+const DESCRIBE_MAX: Duration = Duration::from_secs(2);
+
+/// Groups, each with a target partition in which it was reset on the source, and the offset of the record that shows it.
+pub(super) type Rewound = BTreeMap<(String, PartitionName), Offset>;
 /// A source offset for each group and partition.
 type Positions = BTreeMap<(String, PartitionName), Offset>;
 
@@ -33,6 +37,8 @@ pub(super) struct Receipts(pub(super) Follower<Checkpoints>);
 pub(super) struct Resets {
     /// The source offsets that were last checked for a reset on the source.
     checked: Positions,
+    /// The resets that were repeated on the target at those offsets.
+    followed: Rewound,
     /// After a reset on the target, the first source offset other than the checkpoint's. It may be older than the reset.
     held: Positions,
 }
@@ -45,26 +51,28 @@ impl Receipts {
             return Ok(None);
         }
         let opposite = Policy { source: policy.target.clone(), target: policy.source.clone(), ..policy.clone() };
-        let follower = Follower::new(opposite.checkpoints_topic(), context.endpoint(Role::SourceConsumer)?, replay);
+        let follower =
+            Follower::of_records(opposite.checkpoints_topic(), context.endpoint(Role::SourceConsumer)?, replay);
         Ok(Some(Receipts(follower.required())))
     }
 
-    /// Returns the offsets that groups have reached, by source partition, once the topic has been read.
-    pub(super) async fn reached(&self) -> Positions {
+    /// Returns the checkpoints by source partition, once the topic has been read.
+    pub(super) async fn reached(&self) -> Checkpoints {
         loop {
             if let Some(all) = self.0.contents.lock().as_ref() {
-                return all.iter().map(|(key, one)| (key.clone(), one.target)).collect();
+                return all.clone();
             }
             tokio::time::sleep(RETRY_PAUSE / 10).await;
         }
     }
 
     /// Finds the resets in a reading. Checkpoints move meanwhile, so those from `before` it and after it must agree.
-    pub(super) async fn rewound(&self, policy: &Policy, before: &Positions, observed: &Observed) -> Rewound {
+    pub(super) async fn rewound(&self, policy: &Policy, before: &Checkpoints, observed: &Observed) -> Rewound {
         let rewound = self.reached().await.into_iter().filter_map(|(key, after)| {
-            let (reached, (group, source)) = (after.min(*before.get(&key)?), key);
+            let reached = after.receipt.reached.min(before.get(&key)?.receipt.reached);
+            let (group, source) = key;
             let (offset, _) = observed.groups.get(&group)?.get(&source)?;
-            (*offset < reached).then(|| (group, (policy.remote_topic(&source.0), source.1)))
+            (*offset < reached).then(|| ((group, (policy.remote_topic(&source.0), source.1)), after.offset))
         });
         rewound.collect()
     }
@@ -72,12 +80,12 @@ impl Receipts {
 
 impl Resets {
     /// Returns whether a group was reset on the target, and has not been seen to move on the source since.
-    fn holds(&mut self, new: &Checkpoint, old: &Checkpoint, current: Offset) -> bool {
-        if old.target <= current {
+    fn holds(&mut self, new: &Checkpoint, old: &Stored, current: Offset) -> bool {
+        if old.receipt.reached <= current {
             self.held.remove(&identity(new));
             return false;
         }
-        new.source == old.source || *self.held.entry(identity(new)).or_insert(new.source) == new.source
+        new.source == old.checkpoint.source || *self.held.entry(identity(new)).or_insert(new.source) == new.source
     }
 }
 
@@ -91,7 +99,11 @@ impl Translator<'_> {
         let mut groups = BTreeMap::<&str, Vec<Retreat<'_>>>::new();
         for (to, _) in translated {
             let key = identity(to);
-            if rewound.contains(&key) && self.resets.checked.get(&key) != Some(&to.source) {
+            if self.resets.checked.get(&key) == Some(&to.source) {
+                continue;
+            }
+            self.resets.followed.remove(&key);
+            if rewound.get(&key).is_some_and(|record| self.followed(to) != Some(*record)) {
                 groups.entry(&to.group).or_default().push(Retreat { to, from: to.target.next()..=Offset(i64::MAX) });
             } else {
                 self.resets.checked.insert(key, to.source);
@@ -102,10 +114,17 @@ impl Translator<'_> {
             // A recovered cluster keeps the members from before its failure for a while, so a rejected move is tried again.
             if moved.is_ok() {
                 self.resets.checked.extend(retreats.iter().map(|one| (identity(one.to), one.to.source)));
+                self.resets.followed.extend(retreats.iter().map(|one| (identity(one.to), rewound[&identity(one.to)])));
             }
             self.is_settled(group, moved);
         }
         Ok(())
+    }
+
+    /// Returns the record of the reset that this task or an earlier one has repeated at a checkpoint's source offset.
+    pub(super) fn followed(&self, new: &Checkpoint) -> Option<Offset> {
+        let earlier = || self.stored(new).filter(|old| old.checkpoint.source == new.source)?.receipt.followed;
+        self.resets.followed.get(&identity(new)).copied().or_else(earlier)
     }
 
     /// Commits translated offsets on the target, and then writes the checkpoints that their groups have reached.
@@ -116,7 +135,7 @@ impl Translator<'_> {
             groups.entry(&one.group).or_default().push(one);
         }
         for (group, all) in groups {
-            if self.synced.0.get(group) == Some(&commits(&all)) && !all.iter().any(|one| self.is_unwritten(one)) {
+            if self.synced.0.get(group) == Some(&commits(&all)) && !all.iter().any(|one| self.is_unconfirmed(one)) {
                 continue;
             }
             let advanced = self.advance(group, &all, &mut reached).await;
@@ -125,10 +144,7 @@ impl Translator<'_> {
             }
             self.is_settled(group, advanced);
         }
-        reached.retain(|one| self.is_unwritten(one));
-        let written = self.write(&reached, started).await;
-        let failure = |error| Failure::of(format_args!("write checkpoints to {}", self.context.target()), &error);
-        self.context.report.outcome("synced checkpoints", written.map_err(failure));
+        self.confirm(&reached, started).await;
     }
 
     /// Moves a group forward except where it was reset, and adds to `reached` the checkpoints that it is not before.
@@ -140,6 +156,9 @@ impl Translator<'_> {
     ) -> Result<(), ClientError> {
         let (started, mut ahead, mut lowered) = (Instant::now(), Vec::new(), Vec::new());
         let offsets = group_offsets(self.target.get().await?, group).await?;
+        if offsets.is_empty() && self.is_deleted(group, all).await {
+            return Ok(());
+        }
         for &new in all {
             let (old, current) = (self.stored(new), offsets.get(&new.partition).copied());
             let is_held = old.as_ref().zip(current).is_some_and(|(old, current)| self.resets.holds(new, old, current));
@@ -147,7 +166,7 @@ impl Translator<'_> {
                 reached.push(new);
             } else if !is_held {
                 ahead.push(new);
-                lowered.extend(old.is_some_and(|old| new.target < old.target).then_some(new));
+                lowered.extend(old.is_some_and(|old| new.target < old.checkpoint.target).then_some(new));
             }
         }
         if !ahead.is_empty() {
@@ -162,13 +181,26 @@ impl Translator<'_> {
         Ok(())
     }
 
-    fn stored(&self, new: &Checkpoint) -> Option<Checkpoint> {
-        self.followers.checkpoints.contents.lock().as_ref()?.get(&identity(new)).cloned()
-    }
-
-    /// Returns whether a checkpoint is new and no retreat, which `emit` writes.
-    fn is_unwritten(&self, new: &Checkpoint) -> bool {
-        self.stored(new).is_none_or(|old| old != *new && old.target <= new.target)
+    /// Returns whether a group without offsets on the target was deleted in its home cluster, and is not in use elsewhere.
+    /// The other cluster always gets its offsets again, because they expire there while the group is idle.
+    async fn is_deleted(&mut self, group: &str, all: &[&Checkpoint]) -> bool {
+        let policy = &self.context.settings.policy;
+        let was_delivered = |new: &&Checkpoint| {
+            let topic = self.target_ids.get(&new.partition.0);
+            !self.is_unconfirmed(new)
+                && self
+                    .stored(new)
+                    .is_some_and(|old| old.checkpoint.source == new.source && Some(&old.receipt.topic) == topic)
+        };
+        if policy.home.as_ref() != Some(&policy.target) || !all.iter().all(was_delivered) {
+            return false;
+        }
+        let described = tokio::time::timeout(DESCRIBE_MAX, async { self.source.get().await?.group(group).await }).await;
+        if matches!(described, Ok(Ok(Some(found))) if !found.members.is_empty()) {
+            return false;
+        }
+        tracing::warn!(group, "an idle group was deleted or has expired in the target; delete it in the source too");
+        true
     }
 }
 

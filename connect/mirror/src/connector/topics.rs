@@ -2,23 +2,25 @@
 //!
 //! The three activities run side by side, so a slow comparison of configurations does not delay a new topic.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_authorization::{Filter, PatternType, ResourceType};
+use ottla_authorization::{Filter, Permission, ResourceType, Rule};
 use ottla_client::admin::{acls, configs};
 use ottla_client::{Admin, ClientError, ConfigChange, ConfigSource, ErrorCode, NewTopic};
 use ottla_mirroring::IDENTICAL_OFFSETS;
+use ottla_mirroring::acls::plan_rules;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::kind::source_tasks;
-use ottla_mirroring::topics::{Origin, mirrored_rule, plan_config};
+use ottla_mirroring::topics::{Origin, plan_config};
+use ottla_mirroring::translation::Pages;
+use ottla_vocabulary::TopicId;
 use tokio::sync::watch;
 
 use super::cut_over::imports;
 use super::{Tasks, impatient, publish, within_timeout};
 use crate::endpoint::LazyAdmin;
-use crate::internal::RETRY_PAUSE;
+use crate::internal::{Follower, RETRY_PAUSE};
 use crate::report::Failure;
 use crate::{Context, SettingError};
 
@@ -31,6 +33,7 @@ const ROUND_RULES_MAX: usize = 1000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Mirrored {
     source: String,
+    source_id: TopicId,
     target: String,
     partitions: i32,
 }
@@ -40,15 +43,30 @@ struct Clusters<'a> {
     context: &'a Context,
     source: LazyAdmin,
     target: LazyAdmin,
+    /// Only read if the original of a source topic is missing.
+    pages: &'a Follower<Pages>,
+    /// The source topics that are known to have had an original in the target.
+    returned: BTreeSet<TopicId>,
 }
 
 /// Runs the three activities until the future is dropped, or all of them are disabled.
 pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingError> {
     let (source, target) = (context.endpoint(Role::SourceAdmin)?, context.endpoint(Role::TargetAdmin)?);
-    let clusters =
-        || Clusters { context, source: LazyAdmin::new(source.clone()), target: LazyAdmin::new(target.clone()) };
+    let pages =
+        &Follower::new(context.settings.policy.runs_topic(), context.endpoint(Role::TargetConsumer)?, Pages::replay);
+    let clusters = || Clusters {
+        context,
+        source: LazyAdmin::new(source.clone()),
+        target: LazyAdmin::new(target.clone()),
+        pages,
+        returned: BTreeSet::new(),
+    };
     let (known, topics) = watch::channel(Vec::new());
-    tokio::join!(clusters().refresh(tasks, &known), clusters().sync_configs(topics), clusters().sync_acls());
+    tokio::join!(
+        clusters().refresh(tasks, &known),
+        clusters().sync_configs(topics.clone()),
+        clusters().sync_acls(topics)
+    );
     Ok(())
 }
 
@@ -77,7 +95,7 @@ impl Clusters<'_> {
         let partitions =
             topics.iter().flat_map(|topic| (0..topic.partitions).map(|number| (topic.source.clone(), number)));
         publish(tasks, source_tasks(&partitions.collect::<Vec<_>>(), context.settings.tasks_max));
-        known.send_replace(topics);
+        known.send_if_modified(|known| std::mem::replace(known, topics) != *known);
         rejections.into_iter().next().map_or(Ok(()), Err)
     }
 
@@ -88,7 +106,12 @@ impl Clusters<'_> {
             topics.map_err(|error| Failure::of(format_args!("list the topics of {}", context.source()), &error))?;
         let mirrored = topics.into_iter().filter_map(|topic| {
             let target = context.settings.mirrored_name(&topic.name)?;
-            Some(Mirrored { source: topic.name, target, partitions: topic.partitions.len() as i32 })
+            Some(Mirrored {
+                source: topic.name,
+                source_id: topic.id,
+                target,
+                partitions: topic.partitions.len() as i32,
+            })
         });
         Ok(mirrored.collect())
     }
@@ -103,21 +126,27 @@ impl Clusters<'_> {
         let names: Vec<&str> = topics.iter().map(|topic| topic.target.as_str()).collect();
         let mut existing = target.topics_named(&names).await.map_err(on_target)?;
         let (mut new, mut grown, mut failures) = (Vec::new(), Vec::new(), Vec::new());
+        let is_missing = |one: &&Mirrored| !matches!(existing.get(&one.target), Some(Ok(_)));
+        self.find_returned(topics.iter().filter(is_missing).collect()).await.map_err(on_target)?;
         for topic in topics {
             match existing.remove(&topic.target) {
                 Some(Ok(found)) if topic.partitions as usize <= found.partitions.len() => {}
                 Some(Ok(_)) => grown.push((topic.target.as_str(), topic.partitions)),
                 Some(Err(error)) if !error.is_unknown_topic() => failures.push(of_topic(&topic.target, error)),
+                _ if self.returned.contains(&topic.source_id) => failures.push(deleted(context, topic)),
                 _ => match new_topic(context, &mut self.source, topic).await {
                     Ok(topic) => new.push(topic),
                     Err(failure) => failures.push(failure),
                 },
             }
         }
+        let target = self.target.get().await.map_err(on_target)?;
         let mut results = BTreeMap::new();
         if !new.is_empty() {
             results.extend(target.create_topics(&new).await.map_err(on_target)?);
         }
+        let created =
+            Vec::from_iter(topics.iter().filter(|one| matches!(results.get(&one.target), Some(Ok(())))).cloned());
         if !grown.is_empty() {
             results.extend(target.create_partitions_of(&grown).await.map_err(on_target)?);
         }
@@ -137,7 +166,36 @@ impl Clusters<'_> {
                 Err(error) => failures.push(of_topic(&topic, error)),
             }
         }
+        self.configure_new(&created).await;
         Ok(failures)
+    }
+
+    /// Finds those missing topics that a failback has written to before. A cluster that was set up again has no such runs.
+    async fn find_returned(&mut self, mut missing: Vec<&Mirrored>) -> Result<(), ClientError> {
+        let policy = &self.context.settings.policy;
+        missing.retain(|topic| policy.original(&topic.source).is_some() && !self.returned.contains(&topic.source_id));
+        if !missing.is_empty() {
+            let pages = Box::pin(self.pages.read_once()).await?;
+            missing.retain(|topic| pages.has_source(&(topic.target.clone(), 0), topic.source_id));
+            self.returned.extend(missing.iter().map(|topic| topic.source_id));
+        }
+        Ok(())
+    }
+
+    /// Overrides the defaults that keep less than the source, before tasks fill these topics.
+    async fn configure_new(&mut self, created: &[Mirrored]) {
+        if created.is_empty() {
+            return;
+        }
+        let result = loop {
+            match self.sync_configs_of(created).await {
+                // The broker may not know the topics yet. The round has a time limit.
+                Err(error) if error.is_retriable() => tokio::time::sleep(RETRY_PAUSE / 10).await,
+                result => break result,
+            }
+        };
+        let failure = |error| Failure::of("make new topics keep their records as long as the source", &error).logged();
+        self.context.report.outcome("defaults", result.map_err(failure));
     }
 
     async fn sync_configs(mut self, mut known: watch::Receiver<Vec<Mirrored>>) {
@@ -156,7 +214,8 @@ impl Clusters<'_> {
                 let synced = within_timeout(context, async { self.sync_configs_of(chunk).await.map_err(failure) });
                 result = result.and(synced.await);
             }
-            self.pause("configurations", result, interval).await;
+            context.report.outcome("configurations", result.map_err(Failure::logged));
+            tokio::time::sleep(interval).await;
         }
     }
 
@@ -171,9 +230,12 @@ impl Clusters<'_> {
                 if self.context.settings.keeps_offsets && !imports(&current) {
                     return Ok(()); // the topic was cut over, and has records that the source lacks
                 }
-                let overrides = current.into_iter().filter(|(_, entry)| entry.source == ConfigSource::Topic);
-                let overrides = overrides.filter_map(|(key, entry)| Some((key, entry.value?))).collect();
-                let changes = plan_config(&self.context.settings, &source_config(source, topic).await?, &overrides);
+                let [overrides, inherited] = [ConfigSource::Topic, ConfigSource::Inherited].map(|source| {
+                    let entries = current.iter().filter(|(_, entry)| entry.source == source);
+                    entries.filter_map(|(key, entry)| Some((key.clone(), entry.value.clone()?))).collect()
+                });
+                let changes =
+                    plan_config(&self.context.settings, &source_config(source, topic).await?, &overrides, &inherited);
                 if changes.is_empty() {
                     return Ok(());
                 }
@@ -188,44 +250,58 @@ impl Clusters<'_> {
         result
     }
 
-    async fn sync_acls(mut self) {
+    async fn sync_acls(mut self, mut known: watch::Receiver<Vec<Mirrored>>) {
         let context = self.context;
         let Some(interval) = context.settings.sync_acls else { return };
+        let mut copied = BTreeSet::new();
         loop {
+            let topics = Vec::from_iter(known.borrow_and_update().iter().map(|topic| topic.source.clone()));
             let synced = async {
-                match self.sync_acls_once().await {
+                match self.sync_acls_once(&topics, &mut copied).await {
                     Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(()),
                     synced => synced.map_err(|error| Failure::of("sync ACLs (sync.topic.acls.enabled)", &error)),
                 }
             };
             let result = within_timeout(context, synced).await;
-            self.pause("ACLs", result, interval).await;
+            context.report.outcome("ACLs", result.map_err(Failure::logged));
+            // A new topic does not wait for its rules. The sender outlives this activity.
+            let _ = tokio::time::timeout(interval, known.changed()).await;
         }
     }
 
-    /// Creates the ACLs of mirrored topics. As in Java, none is ever deleted.
-    async fn sync_acls_once(&mut self) -> Result<(), ClientError> {
-        let filter = Filter { resource_type: ResourceType::Topic, pattern_type: PatternType::Literal, ..acls::ALL };
-        let rules = self.source.get().await?.acls(&filter).await?;
-        let rules: Vec<_> = rules.iter().filter_map(|rule| mirrored_rule(&self.context.settings, rule)).collect();
-        for chunk in rules.chunks(ROUND_RULES_MAX) {
-            self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
+    /// Creates the ACLs of mirrored topics. As in Java, none is ever deleted: applications may have moved to the target.
+    async fn sync_acls_once(&mut self, topics: &[String], copied: &mut BTreeSet<Rule>) -> Result<(), ClientError> {
+        let rules = self.source.get().await?.acls(&Filter { resource_type: ResourceType::Topic, ..acls::ALL }).await?;
+        let rules = plan_rules(&self.context.settings, &rules, topics);
+        for permission in [Permission::Deny, Permission::Allow] {
+            let rules = Vec::from_iter(rules.iter().filter(|rule| rule.permission == permission).cloned());
+            for chunk in rules.chunks(ROUND_RULES_MAX) {
+                self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
+            }
         }
+        for rule in copied.difference(&rules).filter(|rule| rule.permission == Permission::Allow) {
+            tracing::warn!(?rule, "the source no longer grants a mirrored permission; delete it in the target too");
+        }
+        *copied = rules;
         Ok(())
     }
+}
 
-    /// Logs the failure of an activity that records do not depend on, and waits for its next round.
-    async fn pause(&mut self, subject: &str, result: Result<(), Failure>, interval: Duration) {
-        self.context.report.outcome(subject, result.map_err(Failure::logged));
-        tokio::time::sleep(interval).await;
-    }
+fn deleted(context: &Context, topic: &Mirrored) -> Failure {
+    Failure::lasting(format!(
+        "topic {} was deleted in {}; delete its copy {} in {} too, or create it with its configuration to have it copied back",
+        topic.target,
+        context.target(),
+        topic.source,
+        context.source()
+    ))
 }
 
 async fn new_topic(context: &Context, source: &mut LazyAdmin, topic: &Mirrored) -> Result<NewTopic, Failure> {
     let config = async { source_config(source.get().await?, topic).await }.await.map_err(|error| {
         Failure::of(format_args!("read the configuration of topic {} in {}", topic.source, context.source()), &error)
     })?;
-    let mut changes = plan_config(&context.settings, &config, &BTreeMap::new());
+    let mut changes = plan_config(&context.settings, &config, &BTreeMap::new(), &BTreeMap::new());
     if context.settings.keeps_offsets {
         changes.insert(IMPORT.to_owned(), Some("true".to_owned()));
     }

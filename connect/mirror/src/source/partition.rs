@@ -21,6 +21,7 @@ use ottla_records::{BatchError, Codec, Decompressor};
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use tokio::time::Instant;
 
+use super::audit::{Audit, Schedule};
 use super::meters::Meters;
 use super::recover::{Reason, Request};
 use super::save::Unsaved;
@@ -59,6 +60,7 @@ pub(super) struct Partition {
     syncs: [Option<(Offset, Offset)>; 2],
     has_written: bool,
     lookout: Lookout,
+    schedule: Schedule,
     meters: Meters,
 }
 
@@ -86,6 +88,7 @@ impl Partition {
             syncs: [None; 2],
             has_written: false,
             lookout: Lookout::default(),
+            schedule: Schedule::default(),
             meters,
         }
     }
@@ -182,6 +185,7 @@ impl Partition {
             }
             return;
         }
+        self.schedule.on_fetched(copier, &fetched);
         let accepted = visible.map_err(Into::into).and_then(|mut visible| {
             let Some(next) = visible.next else { return Ok(false) };
             visible.batches.retain(|batch| !copies.is_some_and(|copies| copies.contains(batch)));
@@ -386,6 +390,7 @@ impl Partition {
                 if context.settings.starts_at_end {
                     copier.save_start();
                 }
+                self.schedule.on_recovered(&mut copier, stored);
                 self.state = State::Copying(copier);
                 self.check_ids();
             }
@@ -416,6 +421,25 @@ impl Partition {
         };
         if self.meters.is_lag_stale() {
             self.meters.set_lag(context, position.zip(end));
+        }
+    }
+
+    pub(super) fn due_audit(&self) -> Option<Audit> {
+        self.copier().filter(|copier| self.schedule.is_due(copier)).map(|copier| Audit {
+            source: self.source.name.clone(),
+            target: self.target.name.clone(),
+            cursor: copier.cursor(),
+            schedule: self.schedule,
+            began: Instant::now(),
+        })
+    }
+
+    pub(super) fn on_audited(&mut self, audit: &Audit, has_passed: bool) {
+        if self.schedule.on_audited(audit)
+            && has_passed
+            && let State::Copying(copier) = &mut self.state
+        {
+            copier.on_audited();
         }
     }
 

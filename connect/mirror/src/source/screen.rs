@@ -23,6 +23,8 @@ use crate::{Context, SettingError};
 
 /// How long the cleanup policy of a target topic is remembered.
 const POLICY_AGE_MAX: Duration = Duration::from_secs(60);
+/// How long late records are refused before the task fails. After a quick switch, the opposite mirror saves its runs meanwhile.
+const LATE_GRACE: Duration = Duration::from_secs(3);
 
 /// A partition of a fetch.
 pub(super) struct Fetching {
@@ -99,7 +101,8 @@ impl Screen {
         if let Some(arrival) = arrival.filter(|_| !self.context.settings.copies_late(&one.source.0)) {
             let attempt = self.opposite.attempt(&one.target.partition);
             if self.target.lock().await.is_late(&one.target, arrival, &attempt).await? {
-                return Ok(Verdict::Refuse(self.opposite.refuse(&one.target.partition, Refusal::Late)));
+                let failure = self.opposite.refuse(&one.target.partition, Refusal::Late);
+                return Ok(Verdict::Refuse(Failure { grace: LATE_GRACE, ..failure }));
             }
         }
         Ok(Verdict::Queue(copies))
@@ -107,7 +110,7 @@ impl Screen {
 }
 
 impl Target {
-    /// Returns whether a partition is compacted, and has newer records than an arrival.
+    /// Returns whether a partition is compacted, and may have newer records than an arrival.
     async fn is_late(&mut self, route: &Route, arrival: Arrival, attempt: &str) -> Result<bool, Failure> {
         let (name, failure) = (&route.partition, |error| Failure::of(attempt, &error));
         if !self.is_compacted(&name.0).await.map_err(failure)? {
@@ -116,15 +119,22 @@ impl Target {
         if !self.relay.route(name).is_ok_and(|known| known == *route) {
             self.relay.refresh(&[&name.0]).await.map_err(failure)?;
         }
-        // An open transaction may still commit.
         let isolation = Isolation::ReadUncommitted;
         let end = edge(&self.relay.edges([name], Edge::End, isolation).await, name, attempt)?;
         if end <= arrival.rivals_from {
             return Ok(false);
         }
         let start = edge(&self.relay.edges([name], Edge::Beginning, isolation).await, name, attempt)?;
+        let stable = edge(&self.relay.edges([name], Edge::End, Isolation::ReadCommitted).await, name, attempt)?;
+        if stable < end {
+            return Err(Failure::transient(format!(
+                "cannot {attempt}: it has an open transaction; wait until that ends"
+            )));
+        }
         let rivals = (arrival.rivals_from.max(start), end);
-        let is_newest = read(&mut self.relay, (route, isolation), rivals, |batch, _| Ok(!arrival.is_older_than(batch)));
+        let is_newest = read(&mut self.relay, (route, Isolation::ReadCommitted), rivals, |batch, decompressor| {
+            Ok(!arrival.has_rival(batch, decompressor)?)
+        });
         Ok(!is_newest.await.map_err(failure)?)
     }
 

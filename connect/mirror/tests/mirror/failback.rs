@@ -28,8 +28,11 @@ struct Mirror {
 async fn mirror(pair: &Pair) -> Mirror {
     let mut connector = pair.connector(Kind::Source);
     let copying = pair.task(Kind::Source, connector.first_task().await);
-    let groups = Config::from([("task.assigned.groups".to_owned(), "readers,witness".to_owned())]);
-    Mirror { _connector: connector, copying, translating: pair.task(Kind::Checkpoint, groups) }
+    Mirror { _connector: connector, copying, translating: translate(pair) }
+}
+
+fn translate(pair: &Pair) -> Running {
+    pair.task(Kind::Checkpoint, Config::from([("task.assigned.groups".to_owned(), "readers,witness".to_owned())]))
 }
 
 /// Mirrors the records 0 to 9 into the topic `copy`, by a mirror that was not set up for a failback.
@@ -285,7 +288,13 @@ async fn late_for_compaction() -> (Pair, [Mirror; 2]) {
         write(cluster, "orders", numbers).await;
     }
     pair.turn();
-    let back = mirror(&pair).await;
+    let mut connector = pair.connector(Kind::Source);
+    pair.task(Kind::Source, connector.first_task().await).wait_for_problem(COPY_LATE).await;
+    let translating = translate(&pair);
+    pair.config.insert(COPY_LATE.to_owned(), "orders".to_owned());
+    let copying = pair.task(Kind::Source, connector.first_task().await);
+    pair.config.remove(COPY_LATE);
+    let back = Mirror { _connector: connector, copying, translating };
     holds(&pair.target, "orders", 0..18).await;
     pair.turn();
     let there = mirror(&pair).await;
@@ -353,4 +362,19 @@ async fn an_opposite_mirror_without_the_setting_is_named() {
     write(&pair.source, "orders", 10..12).await;
     mirror(&pair).await.copying.wait_for_problem("the opposite mirror copies these records back").await;
     holds(&pair.target, "orders", 0..12).await;
+}
+
+#[tokio::test]
+async fn a_deleted_original_returns_only_on_request() {
+    let mut pair = unprepared(&format!("{IDENTITY}\nrefresh.topics.interval.seconds=0"), "orders").await;
+    pair.turn();
+    let mut connector = pair.connector(Kind::Source);
+    let _task = pair.task(Kind::Source, connector.first_task().await);
+    until("a start", async || pair.target.read("mm2-offset-runs.b.internal", 1).await?[0].pop()).await;
+    pair.target.admin.delete_topic("orders").await.unwrap();
+    for connector in [connector, pair.connector(Kind::Source)] {
+        connector.running.wait_for_problem("topic orders was deleted in target cluster a").await;
+    }
+    pair.target.create("orders", 1, &[FOREVER]).await;
+    holds(&pair.target, "orders", 0..10).await;
 }

@@ -8,6 +8,8 @@ mod failback;
 mod gate;
 mod identical;
 mod losses;
+mod migration;
+mod mixed;
 mod pair;
 mod sharing;
 

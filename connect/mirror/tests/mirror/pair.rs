@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client::{Admin, Consumer, ConsumerSettings, Edge, Isolation, NewTopic, Record, Settings};
-use ottla_harness::apache_kafka::Setup;
-use ottla_harness::{ApacheKafka, OttlaBroker};
+use ottla_harness::apache_kafka::{Setup, render_properties};
+use ottla_harness::process::Process;
+use ottla_harness::{ApacheKafka, OttlaBroker, ports};
 use ottla_mirror::{Commit, Config, Kind, Report, Task, run_connector, run_task};
 use ottla_mirroring::offsets::source_partition;
 use ottla_test_clients::Broker;
@@ -33,8 +35,8 @@ pub(crate) struct Pair {
 pub(crate) struct Cluster {
     pub(crate) bootstrap: [String; 1],
     pub(crate) admin: Admin,
-    broker: Broker,
-    folder: tempfile::TempDir,
+    broker: Arc<Broker>,
+    folder: Arc<tempfile::TempDir>,
 }
 
 /// Connect's offset topic.
@@ -156,13 +158,57 @@ impl Cluster {
             .await
     }
 
-    /// Starts a broker with an additional `key=value`.
+    /// Starts a broker with additional lines of `key=value`.
     pub(crate) async fn with_property(property: &str) -> Cluster {
         Cluster::start(|folder, mut properties| {
             properties.push(property.to_owned());
             Broker::start_configured(folder, &properties).unwrap()
         })
         .await
+    }
+
+    /// Starts two of our brokers in different racks, with a directory as their store. The process is the second broker.
+    pub(crate) async fn in_racks(lines: &str) -> (Cluster, Process) {
+        let mut setup = Setup::default();
+        let mut cluster = Cluster::start(|folder, mut properties| {
+            let store = folder.join("store");
+            std::fs::create_dir(&store).unwrap();
+            std::fs::write(store.join("ottla-store"), "").unwrap();
+            properties.push(format!(
+                "{lines}\nbroker.rack=1\nremote.log.storage.system.enable=true
+                rsm.config.storage.backend.class=FileSystemStorage\nrsm.config.storage.root={}",
+                store.display()
+            ));
+            let first = OttlaBroker::start_configured(folder, &properties).unwrap();
+            properties.push(format!("controller.quorum.bootstrap.servers={}", first.controller));
+            setup.properties = properties;
+            Broker::Ottla(first)
+        })
+        .await;
+        let [port, http] = ports::free().unwrap();
+        let own = format!("process.roles=broker\nnode.id=2\nbroker.rack=2\nlisteners=PLAINTEXT://127.0.0.1:{port}");
+        setup.properties.push(own);
+        let file = cluster.folder.path().join("second.properties");
+        std::fs::write(&file, render_properties(port, 0, &file.with_extension("data"), &setup)).unwrap();
+        let command = |arguments: &[&str]| {
+            let mut command = Command::new(OttlaBroker::binary().unwrap());
+            command.args(arguments).arg("--config").arg(&file);
+            command
+        };
+        let id = cluster.admin.cluster().await.unwrap().id;
+        let formatted = command(&["format", "--cluster-id", &id]).output().unwrap();
+        assert!(formatted.status.success(), "{formatted:?}");
+        let mut start = command(&["--metrics", &format!("127.0.0.1:{http}")]);
+        let second = Process::start("ottla-broker", &mut start, &file.with_extension("log")).unwrap();
+        until("both brokers", async || cluster.admin.cluster().await.ok().filter(|one| one.brokers.len() == 2)).await;
+        (cluster, second)
+    }
+
+    /// Connects to the same cluster once more.
+    pub(crate) async fn share(&self) -> Cluster {
+        let admin =
+            Admin::connect(&self.bootstrap, Settings { timeout: TIMEOUT, ..Settings::default() }).await.unwrap();
+        Cluster { bootstrap: self.bootstrap.clone(), admin, broker: self.broker.clone(), folder: self.folder.clone() }
     }
 
     /// Starts our broker behind a gate.
@@ -200,14 +246,14 @@ impl Cluster {
     }
 
     async fn start(broker: impl FnOnce(&Path, Vec<String>) -> Broker) -> Cluster {
-        Cluster::start_in(tempfile::tempdir().unwrap(), broker).await
+        Cluster::start_in(Arc::new(tempfile::tempdir().unwrap()), broker).await
     }
 
-    async fn start_in(folder: tempfile::TempDir, broker: impl FnOnce(&Path, Vec<String>) -> Broker) -> Cluster {
+    async fn start_in(folder: Arc<tempfile::TempDir>, broker: impl FnOnce(&Path, Vec<String>) -> Broker) -> Cluster {
         let broker = broker(folder.path(), vec!["auto.create.topics.enable=false".to_owned()]);
         let bootstrap = [broker.bootstrap().to_owned()];
         let admin = Admin::connect(&bootstrap, Settings { timeout: TIMEOUT, ..Settings::default() }).await.unwrap();
-        Cluster { bootstrap, admin, broker, folder }
+        Cluster { bootstrap, admin, broker: Arc::new(broker), folder }
     }
 
     pub(crate) async fn create(&mut self, name: &str, partitions: i32, config: &[(&str, &str)]) {

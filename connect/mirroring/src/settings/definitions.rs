@@ -140,7 +140,7 @@ pub const DEFINITIONS: &[Definition] = &[
         SOURCE,
         "STRING",
         Some("target"),
-        "Whose defaults mirrored topics have: source or target.",
+        "Whose defaults mirrored topics have: source or target. If unset, no default keeps less than the source.",
     ),
     define("sync.topic.acls.enabled", SOURCE, "BOOLEAN", Some("true"), "Whether the ACLs of topics are mirrored."),
     define("sync.topic.acls.interval.seconds", SOURCE, "LONG", Some("60"), "How often ACLs are mirrored."),
@@ -153,7 +153,7 @@ pub const DEFINITIONS: &[Definition] = &[
     ),
     define(
         IDENTICAL_OFFSETS,
-        SOURCE,
+        COPYING,
         "BOOLEAN",
         Some("false"),
         "Whether records keep their offsets. The target must be an Ottla cluster.",
@@ -199,7 +199,7 @@ pub const DEFINITIONS: &[Definition] = &[
         CHECKPOINT,
         "LIST",
         Some("console-consumer-.*, connect-.*, __.*"),
-        "Regular expressions of groups to leave out.",
+        "Regular expressions of groups to leave out. With identical offsets, the default lacks connect-.*.",
     ),
     define(
         "group.filter.class",

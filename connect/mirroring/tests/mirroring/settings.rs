@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use ottla_mirroring::acls::plan_rules;
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::recovery::{Logs, Recovery, decide_recovery};
-use ottla_mirroring::topics::{Origin, follows_log_start, mirrored_rule, plan_config};
+use ottla_mirroring::topics::{Origin, follows_log_start, plan_config};
 use ottla_mirroring::{Kind, Settings, unsupported, validate};
 use ottla_vocabulary::{Offset, ProducerId};
 use serde_json::json;
@@ -80,7 +81,8 @@ fn the_target_gets_the_overrides_of_the_source() {
     ];
     let source = BTreeMap::from(source.map(|(key, origin)| (key.to_owned(), ("1".to_owned(), origin))));
     let target = config("segment.ms=1\nsegment.bytes=2\nflush.ms=2");
-    let plan = |text| format!("{:?}", plan_config(&Settings::parse(&config(text)).unwrap(), &source, &target));
+    let plan =
+        |text| format!("{:?}", plan_config(&Settings::parse(&config(text)).unwrap(), &source, &target, &config("")));
     assert_eq!(plan(""), r#"{"flush.ms": None, "retention.ms": Some("1")}"#);
     assert_eq!(plan("use.defaults.from=source"), r#"{"flush.ms": Some("1"), "retention.ms": Some("1")}"#);
 }
@@ -93,7 +95,11 @@ fn each_cluster_decides_which_of_its_topics_are_diskless() {
             [("true", Origin::Dynamic, ""), ("false", Origin::Default, "diskless.enable=true")]
         {
             let source = [("diskless.enable".to_owned(), (value.to_owned(), origin))].into();
-            assert_eq!(plan_config(&settings, &source, &config(target)), BTreeMap::new(), "{line} {value}");
+            assert_eq!(
+                plan_config(&settings, &source, &config(target), &config("")),
+                BTreeMap::new(),
+                "{line} {value}"
+            );
         }
     }
 }
@@ -104,7 +110,7 @@ fn a_copy_with_identical_offsets_keeps_its_records_as_long_as_the_source() {
     for origin in [Origin::Static, Origin::Default] {
         let keys = ["cleanup.policy", "retention.bytes", "retention.ms", "segment.bytes"];
         let source = BTreeMap::from(keys.map(|key| (key.to_owned(), ("1".to_owned(), origin))));
-        assert_eq!(Vec::from_iter(plan_config(&settings, &source, &BTreeMap::new()).into_keys()), keys[..3]);
+        assert_eq!(Vec::from_iter(plan_config(&settings, &source, &config(""), &config("")).into_keys()), keys[..3]);
     }
 }
 
@@ -123,24 +129,55 @@ fn a_copy_with_a_retention_of_its_own_keeps_what_the_source_deletes() {
 }
 
 #[test]
-fn nobody_gets_the_right_to_write_to_a_mirrored_topic() {
-    let settings = Settings::parse(&config("topics=orders")).unwrap();
-    let rule = |name: &str, permission, operation| Rule {
-        pattern: Pattern { resource_type: ResourceType::Topic, pattern_type: PatternType::Literal, name: name.into() },
+fn a_default_never_makes_a_copy_keep_less_unless_the_user_asks_for_it() {
+    for (line, origin, own, inherited, expected) in [
+        ("", Origin::Static, "", "retention.ms=4", Some(Some("5"))),
+        ("", Origin::Default, "", "retention.ms=4", Some(Some("5"))),
+        ("", Origin::Default, "", "retention.ms=-1", None),
+        ("", Origin::Default, "retention.ms=6", "", Some(Some("5"))),
+        ("", Origin::Static, "retention.ms=4", "", Some(Some("5"))),
+        ("", Origin::Static, "retention.ms=6", "", None),
+        ("use.defaults.from=target", Origin::Default, "retention.ms=5", "", Some(None)),
+        ("config.properties.exclude=retention.*", Origin::Static, "", "retention.ms=4", None),
+    ] {
+        let source = [("retention.ms".to_owned(), ("5".to_owned(), origin))].into();
+        let plan = plan_config(&Settings::parse(&config(line)).unwrap(), &source, &config(own), &config(inherited));
+        assert_eq!(plan.get("retention.ms").map(Option::as_deref), expected, "{line} {origin:?} {own} {inherited}");
+    }
+}
+
+/// Parses rules such as `+Read orders, -All or...`, of which the second is a denial for a prefix.
+fn rules(text: &str) -> Vec<Rule> {
+    let operations = [Operation::All, Operation::Read, Operation::Write, Operation::Delete];
+    let rule = |(action, name): (&str, &str)| Rule {
+        pattern: Pattern {
+            resource_type: ResourceType::Topic,
+            pattern_type: if name.ends_with("...") { PatternType::Prefixed } else { PatternType::Literal },
+            name: name.trim_end_matches('.').into(),
+        },
         principal: "User:alice".into(),
         host: "*".into(),
-        operation,
-        permission,
+        operation: operations.into_iter().find(|one| format!("{one:?}") == action[1..]).unwrap(),
+        permission: if action.starts_with('+') { Permission::Allow } else { Permission::Deny },
     };
-    for (permission, operation, expected) in [
-        (Permission::Allow, Operation::Write, None),
-        (Permission::Allow, Operation::All, Some(Operation::Read)),
-        (Permission::Deny, Operation::All, Some(Operation::All)),
+    text.split(", ").filter_map(|entry| entry.split_once(' ')).map(rule).collect()
+}
+
+#[test]
+fn a_copy_allows_no_writes_and_nothing_that_the_source_denies() {
+    const IDENTITY: &str = "replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
+    for (line, source, target) in [
+        ("topics=orders", "+Write orders, +Read other, +Read or..., +Read *", ""),
+        ("", "+All orders, -All orders", "+Read source.orders, -All source.orders"),
+        ("", "+Read future, -Read fu..., -All *", "+Read source.future, -Read source.future, -All source.future"),
+        ("", "+Delete orders, -Delete o..., -Write *, -Read p...", "+Delete source.orders, -Delete source.orders"),
+        ("ottla.identical.offsets=true", "-Read or...", "-Read source.orders"),
+        (IDENTITY, "+Read *, -Read or..., -Delete *", "+Read orders, -Read orders, -Delete *"),
+        ("ottla.failback.to=target", "+Read target.orders, -Read t...", ""),
     ] {
-        let expected = expected.map(|operation| rule("source.orders", permission, operation));
-        assert_eq!(mirrored_rule(&settings, &rule("orders", permission, operation)), expected);
+        let planned = plan_rules(&Settings::parse(&config(line)).unwrap(), &rules(source), &["orders".to_owned()]);
+        assert_eq!(planned, rules(target).into_iter().collect(), "{source}");
     }
-    assert_eq!(mirrored_rule(&settings, &rule("other", Permission::Allow, Operation::Read)), None);
 }
 
 #[test]

@@ -199,6 +199,18 @@ async fn an_unreachable_source_is_a_warning_while_tasks_run_and_otherwise_makes_
     assert!(!is_ready && types.contains(&"NotReady".to_owned()), "{types:?}");
 
     let one_open = format!("{closed}, PLAINTEXT://{}", listener.local_addr().unwrap());
+    let hanging = listener.local_addr().unwrap().to_string();
+    let (plaintext, is_tls_down) =
+        join(source_conditions(&hanging, State::Running, 1), is_unreachable(&[&hanging], false)).await;
+    assert_eq!((plaintext.0, is_tls_down), (vec!["Warning".to_owned()], true));
+
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            let (mut requests, mut responses) = stream.split();
+            let _ = tokio::io::copy(&mut requests, &mut responses).await;
+        }
+    });
+    assert!(!is_unreachable(&[&hanging], false).await);
     for (source, state) in [(&*one_open, State::Running), ("${env:SOURCE}", State::Running), (closed, State::Paused)] {
         assert_eq!(source_conditions(source, state, 0).await, (Vec::new(), true), "{source}");
     }

@@ -1,4 +1,4 @@
-//! Reports a mirror whose source cluster accepts no connection from the operator.
+//! Reports a mirror whose source cluster does not respond to the operator.
 //!
 //! Apache's tasks stay `RUNNING` while their source is down, so the REST API does not show it. The operator's network
 //! may differ from the workers', so a failed connection alone is only a warning.
@@ -23,10 +23,10 @@ pub fn source_addresses(wanted: &Connector) -> Vec<&str> {
 }
 
 impl Report {
-    /// Records that none of the [`source_addresses`] accepted a connection. A connector without tasks is then not ready.
+    /// Records that none of the [`source_addresses`] has responded. A connector without tasks is then not ready.
     pub fn source_unreachable(&mut self, addresses: &[&str]) {
         let message = format!(
-            "the operator cannot connect to the source cluster at {}; check that the cluster runs, and the source's \
+            "the operator gets no response from the source cluster at {}; check that the cluster runs, and the source's \
              bootstrapServers. This is the operator's view: the workers' network may differ",
             addresses.join(",")
         );

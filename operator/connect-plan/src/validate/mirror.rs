@@ -223,6 +223,11 @@ fn align_all(connectors: &mut [Connector], places: &[Place<'_>], findings: &mut 
     for (connector, place) in connectors.iter_mut().zip(places) {
         if let Some(source) = sources.iter().find(|source| aliases(source) == aliases(connector)) {
             align(&mut connector.config, &source.config, place, findings);
+            // It decides whether the groups of sink connectors are copied.
+            let identical = source.config.get_key_value(ottla_mirroring::IDENTICAL_OFFSETS);
+            if let Some((key, value)) = identical.filter(|_| connector.class() == CHECKPOINT) {
+                connector.config.entry(key.clone()).or_insert_with(|| value.clone());
+            }
         }
     }
 }

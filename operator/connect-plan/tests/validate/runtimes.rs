@@ -74,3 +74,10 @@ fn identical_offsets_are_refused_on_java() {
     let said = lines(&findings);
     assert!(workers.is_none() && said.contains("needs the native mirror") && said.contains("transforms"), "{said}");
 }
+
+#[test]
+fn the_checkpoint_connector_learns_that_offsets_are_identical() {
+    let fragment =
+        "spec: {mirrors: [{sourceConnector: {config: {ottla.identical.offsets: true}}, checkpointConnector: {}}]}";
+    assert_eq!(mirror(fragment).connectors[1].config["ottla.identical.offsets"], "true");
+}

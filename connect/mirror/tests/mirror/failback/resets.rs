@@ -3,7 +3,7 @@
 use ottla_client::Offset;
 use ottla_mirroring::formats::Checkpoint;
 
-use super::{Mirror, SETTINGS, holds, mirror, reach, write};
+use super::{Mirror, SETTINGS, holds, mirror, reach, translate, write};
 use crate::FOREVER;
 use crate::pair::{Cluster, Pair, until};
 use crate::sharing::{IDENTITY, at};
@@ -28,6 +28,10 @@ async fn commit(cluster: &mut Cluster, group: &str, offset: i64) {
 async fn deliver(pair: &mut Pair, group: &str, offset: i64) {
     commit(&mut pair.source, group, offset).await;
     reach(&mut pair.target, group, offset).await;
+    checkpoint(pair, group, offset).await;
+}
+
+async fn checkpoint(pair: &Pair, group: &str, offset: i64) {
     let topic = format!("{}.checkpoints.internal", pair.config["source.cluster.alias"]);
     until("the checkpoint", async || {
         let records = pair.target.read(&topic, 1).await?.remove(0).into_iter();
@@ -98,4 +102,46 @@ async fn an_offset_that_was_not_synced_yet_is_no_replay() {
     pair.turn();
     let _there = mirror(&pair).await;
     settles_at(&mut pair, 110).await;
+}
+
+#[tokio::test]
+async fn a_checkpoint_that_was_never_committed_is_no_replay() {
+    let (mut pair, there) = mirrored().await;
+    there.translating.stop().await;
+    commit(&mut pair.source, "readers", 110).await;
+    let sync = pair.config.remove_entry("sync.group.offsets.enabled");
+    let _translating = translate(&pair);
+    checkpoint(&pair, "readers", 110).await;
+    pair.config.extend(sync);
+    pair.turn();
+    let _back = mirror(&pair).await;
+    settles_at(&mut pair, 110).await;
+}
+
+#[tokio::test]
+async fn a_restart_does_not_repeat_a_replay() {
+    let (mut pair, there) = mirrored().await;
+    there.translating.stop().await;
+    commit(&mut pair.target, "readers", 10).await;
+    pair.turn();
+    let back = mirror(&pair).await;
+    settles_at(&mut pair, 10).await;
+    back.translating.stop().await;
+    commit(&mut pair.target, "readers", 50).await;
+    let _translating = translate(&pair);
+    settles_at(&mut pair, 50).await;
+}
+
+#[tokio::test]
+async fn a_group_that_is_deleted_at_home_returns_only_if_it_reads_on() {
+    let (mut pair, _there) = mirrored().await;
+    pair.turn();
+    let back = mirror(&pair).await;
+    checkpoint(&pair, "readers", 100).await;
+    back.translating.stop().await;
+    pair.target.admin.delete_group("readers").await.unwrap();
+    let _translating = translate(&pair);
+    deliver(&mut pair, "witness", 1).await;
+    assert_eq!(pair.target.admin.group_offsets("readers").await.unwrap_or_default(), [].into());
+    deliver(&mut pair, "readers", 101).await;
 }

@@ -1,0 +1,63 @@
+//! Decides which ACLs a mirrored topic gets. They never allow what the source denies.
+//!
+//! A prefix or a wildcard would also match the target's own topics, so such a rule becomes one literal rule for each copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_authorization::rule::ALL_NAMES;
+use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+
+use crate::settings::Settings;
+
+/// The operations whose denial keeps a topic secret. Any other denial could lock out the mirror itself, so it is copied from
+/// a prefix or a wildcard only if it limits a copied permission.
+const READING: [Operation; 4] = [Operation::All, Operation::Read, Operation::Describe, Operation::DescribeConfigs];
+
+/// Returns the target's rules for the source's rules and mirrored topics. The denials must be created first.
+pub fn plan_rules(settings: &Settings, rules: &[Rule], topics: &[String]) -> BTreeSet<Rule> {
+    // As in MirrorMaker, a wildcard is mirrored if the topic filter selects it and names are kept. A denial then stays one.
+    let copies_wildcard = settings.mirrored_name(ALL_NAMES).is_some_and(|name| name == ALL_NAMES);
+    let mut planned = BTreeSet::new();
+    let mut denials = Vec::new();
+    // The copied permissions by source topic. A copy that replaces its source will also get permissions from users.
+    let mut permitted: BTreeMap<&str, Vec<Operation>> = BTreeMap::new();
+    if settings.keeps_offsets {
+        permitted.extend(topics.iter().map(|topic| (topic.as_str(), Vec::new())));
+    }
+    for rule in rules.iter().filter(|rule| rule.pattern.resource_type == ResourceType::Topic) {
+        let is_literal = rule.pattern.pattern_type == PatternType::Literal;
+        let names = match rule.permission {
+            _ if is_literal && rule.pattern.name != ALL_NAMES => std::slice::from_ref(&rule.pattern.name),
+            Permission::Allow if is_literal && copies_wildcard => topics,
+            Permission::Allow => continue,
+            _ if is_literal && copies_wildcard => std::slice::from_ref(&rule.pattern.name),
+            _ => {
+                denials.push((if is_literal { "" } else { rule.pattern.name.as_str() }, rule));
+                continue;
+            }
+        };
+        for (name, copy) in names.iter().filter_map(|name| Some((name, copy_rule(settings, rule, name)?))) {
+            permitted.entry(name).or_default().extend((copy.permission == Permission::Allow).then_some(copy.operation));
+            planned.insert(copy);
+        }
+    }
+    for (prefix, rule) in denials {
+        let covered = permitted.range(prefix..).take_while(|(name, _)| name.starts_with(prefix));
+        let limited = covered.filter(|(_, all)| READING.contains(&rule.operation) || all.contains(&rule.operation));
+        planned.extend(limited.filter_map(|(name, _)| copy_rule(settings, rule, name)));
+    }
+    planned
+}
+
+/// Returns a rule's form for the copy of a topic, if it has one. Only the mirror may write to a mirrored topic, so
+/// permissions to write are dropped, and "all" becomes "read". A failback leaves the rules of an original alone.
+fn copy_rule(settings: &Settings, rule: &Rule, topic: &str) -> Option<Rule> {
+    let operation = match (rule.permission, rule.operation) {
+        (Permission::Allow, Operation::Write) => return None,
+        (Permission::Allow, Operation::All) => Operation::Read,
+        (_, operation) => operation,
+    };
+    let name = settings.mirrored_name(topic).filter(|_| settings.policy.original(topic).is_none())?;
+    let pattern = Pattern { resource_type: ResourceType::Topic, pattern_type: PatternType::Literal, name };
+    Some(Rule { pattern, operation, ..rule.clone() })
+}

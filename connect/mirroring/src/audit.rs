@@ -1,0 +1,119 @@
+//! Finds the keys that a copy still has although its source has deleted them.
+//!
+//! A source removes tombstones whether or not a mirror has read them. That leaves *holes* in its offsets, but so does every
+//! overwritten value. After holes, an *audit* therefore looks for the copy's keys in the source.
+
+use std::collections::BTreeMap;
+use std::hash::Hash;
+use std::ops::Range;
+
+use ottla_records::{BatchError, BatchView, Decompressor};
+use ottla_vocabulary::{Offset, ProducerId};
+
+use crate::batches::records;
+use crate::kind::PartitionName;
+use crate::progress::Cursor;
+use crate::recovery::hash;
+use crate::translation::{Pages, Syncs, translate};
+
+/// The number of keys that are looked for at a time, in about 25 MiB. Further keys take another reading of the source.
+const KEYS_MAX: usize = 1_000_000;
+
+/// The records of a target partition that the source has had too, and that its retention has not deleted.
+#[derive(Debug)]
+pub struct Scope {
+    /// The first offset.
+    pub start: Offset,
+    producer: ProducerId,
+    /// The end of the saved copies.
+    copied_end: Offset,
+    /// The offsets among them that may have other writers.
+    mixed: Vec<Range<Offset>>,
+    /// The end of the records that the opposite mirror has dealt with.
+    returned_end: Offset,
+}
+
+/// Hashes of keys that have a value in the target and were not found in the source yet, with the offset of that value.
+#[derive(Debug, Default)]
+pub struct Suspects(BTreeMap<u64, Offset>);
+
+/// Returns whether some offsets of a fetch from `offset` have no record, not even an aborted one.
+pub fn has_holes<'a>(mut batches: impl Iterator<Item = BatchView<'a>>, mut offset: Offset) -> bool {
+    batches.any(|batch| {
+        let header = batch.header();
+        let expected = std::mem::replace(&mut offset, header.next_offset());
+        expected < header.base_offset || header.records_count <= header.last_offset_delta
+    })
+}
+
+impl Scope {
+    /// Finds the scope from the runs of both mirrors. The source's records before `expired` are left out.
+    pub fn new(
+        cursor: &Cursor,
+        (source, target): (&PartitionName, &PartitionName),
+        (own, opposite): (&Pages, &Pages),
+        expired: Offset,
+    ) -> Scope {
+        let ids = cursor.ids;
+        let returned = |end| opposite.mirrored_before(source, ids.reversed(), end).unwrap_or(Offset::ZERO);
+        // Without runs, only the cursor's is known.
+        let (first, last) = own.extent(target, ids).unwrap_or((cursor.run.target, cursor.run));
+        let copied = translate((own, &Syncs::default()), source, (&target.0, ids), expired).map(|found| found.target);
+        let copied = copied.unwrap_or(Offset(first.0 + (expired.0 - last.source.0).max(0)));
+        let mut mixed = own.mixed(target, ids);
+        mixed.extend(own.extent(target, ids).is_none().then_some(Offset::ZERO..first));
+        Scope {
+            start: if expired == Offset::ZERO { expired } else { copied.max(returned(expired)) },
+            producer: cursor.producer,
+            copied_end: last.target_end(),
+            mixed,
+            returned_end: returned(Offset(i64::MAX)),
+        }
+    }
+
+    fn contains(&self, producer: ProducerId, offset: Offset) -> bool {
+        let is_copy = offset < self.copied_end && !self.mixed.iter().any(|mixed| mixed.contains(&offset));
+        self.start <= offset && (producer == self.producer || is_copy || offset < self.returned_end)
+    }
+}
+
+impl Suspects {
+    /// Adds the next batch of the target, and returns whether there is room for another.
+    ///
+    /// # Errors
+    /// If the batch is corrupt.
+    pub fn add(
+        &mut self,
+        scope: &Scope,
+        batch: &BatchView<'_>,
+        decompressor: &mut Decompressor,
+    ) -> Result<bool, BatchError> {
+        for record in records(batch, decompressor)? {
+            let record = record?;
+            let key = hash(|hasher| record.key.hash(hasher));
+            if record.key.and(record.value).is_some() && scope.contains(batch.header().producer_id, record.offset) {
+                self.0.insert(key, record.offset);
+            } else {
+                self.0.remove(&key);
+            }
+        }
+        Ok(self.0.len() < KEYS_MAX)
+    }
+
+    /// Removes the keys of a batch of the source, or of a later one of the target. Returns whether any are left.
+    ///
+    /// # Errors
+    /// If the batch is corrupt.
+    pub fn remove(&mut self, batch: &BatchView<'_>, decompressor: &mut Decompressor) -> Result<bool, BatchError> {
+        for record in records(batch, decompressor)? {
+            let key = record?.key;
+            self.0.remove(&hash(|hasher| key.hash(hasher)));
+        }
+        Ok(!self.0.is_empty())
+    }
+
+    /// Returns the number of keys and the lowest offset, if any are left.
+    pub fn conclude(&self) -> Option<(usize, Offset)> {
+        self.0.values().min().map(|first| (self.0.len(), *first))
+    }
+}
