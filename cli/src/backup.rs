@@ -49,6 +49,9 @@ enum Action {
         /// How long to wait for open transactions [default: 2m].
         #[arg(long, value_name = "DURATION", value_parser = values::duration)]
         transaction_wait: Option<Duration>,
+        /// Succeed even if the backup lacks topics that the user may not see.
+        #[arg(long)]
+        allow_hidden_topics: bool,
         #[command(flatten)]
         target: Target,
     },
@@ -88,10 +91,11 @@ struct StoreOptions {
 /// Runs `ottla backup`.
 pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Result<()> {
     match action {
-        Action::Create { keep, full, transaction_wait, target } => {
+        Action::Create { keep, full, transaction_wait, allow_hidden_topics, target } => {
             let transaction_wait = transaction_wait.unwrap_or(create::TRANSACTION_WAIT);
-            let (cluster, wanted) =
-                (cluster(state, &target)?, create::Options { keep, is_full: full, transaction_wait });
+            let cluster = cluster(state, &target)?;
+            let wanted =
+                create::Options { keep, is_full: full, transaction_wait, allows_hidden_topics: allow_hidden_topics };
             options.prepare_directory()?;
             let outcome = options.with_store(Unit::Items("offsets"), async |store, progress| {
                 create::create(&cluster, store, wanted, progress).await

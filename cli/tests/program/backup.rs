@@ -1,5 +1,9 @@
 //! Backups outlive their cluster, and restore it to a point in time.
 
+mod complete;
+mod mixed;
+mod original;
+
 use std::time::Duration;
 
 use ottla_backup::store::Store;
@@ -24,6 +28,17 @@ const BACKUP: &str = "ottla backup create --store store.properties";
 const RESTORE: &str = "ottla restore --store store.properties";
 const VERIFY: &str = "ottla backup verify --store store.properties";
 const SCRAM: ScramMechanism = ScramMechanism::Sha512;
+const OPTIONS: create::Options = create::Options {
+    keep: Duration::ZERO,
+    is_full: false,
+    transaction_wait: create::TRANSACTION_WAIT,
+    allows_hidden_topics: false,
+};
+/// Bounds the records that are written while a test waits for a broker's maintenance.
+const FILL_PAUSE: Duration = Duration::from_millis(200);
+/// The settings of brokers that clean their logs promptly.
+const PROMPT: [&str; 3] =
+    ["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=200", "log.cleaner.backoff.ms=200"];
 
 /// Gives a shell the file `store.properties`, and the link `store`.
 fn attach(shell: &Shell, store: &TempDir) {
@@ -145,6 +160,8 @@ fn a_deleted_cluster_is_restored_to_a_point_in_time() {
     shell.fails(&format!("{RESTORE} --to {time}"), "checksum does not match");
     shell.fails("echo early | ottla produce orders", "ottla.import");
     shell.fails(BACKUP, "the topic __ottla_restore-");
+    shell.run("ottla topics delete $(ottla topics list --output json | grep -o '__ottla_restore-[^\"]*')");
+    shell.fails(BACKUP, "from the brokers' defaults");
     shell.fails(&format!("{RESTORE} --to {}", first["time"]), "already holds a restore");
     shell.run(&format!("truncate -s -1 {chunk}"));
     let set_import = |value: &str| {
@@ -235,8 +252,7 @@ fn records_that_are_deleted_after_the_time_of_a_backup_stay_in_it() {
         (5, 7) => std::thread::scope(|scope| scope.spawn(purge).join().unwrap()),
         _ => {}
     };
-    let options = create::Options { keep: Duration::ZERO, is_full: false, transaction_wait: create::TRANSACTION_WAIT };
-    let warnings = runtime.block_on(create::create(&source, &store, options, &interfere)).unwrap().warnings;
+    let warnings = runtime.block_on(create::create(&source, &store, OPTIONS, &interfere)).unwrap().warnings;
     assert!(warnings.concat().contains("offsets 5 to 6 were deleted"), "{warnings:?}");
 
     let options = restore::Options { own_keys: vec!["message.max.bytes".to_owned()], ..Default::default() };

@@ -72,6 +72,7 @@ pub(crate) fn run(Arguments { store, bootstrap, certificates, task }: Arguments)
                 keep: Duration::from_millis(keep_ms),
                 is_full: full,
                 transaction_wait: create::TRANSACTION_WAIT,
+                allows_hidden_topics: false,
             };
             runtime.block_on(create::create(&cluster, &store, options, &progress))?
         }

@@ -1,24 +1,25 @@
 //! Fetches the new batches of partitions and uploads them as chunks, without decompressing them.
+//!
+//! A tombstone that comes and goes unseen would leave its key alive in an older chunk. It leaves a gap in the offsets, and
+//! the cleaner has removed the key's values before. So after a gap, the chunks are compared with the partition.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use ottla_archive::manifest::{Chunk, Log, Topics};
+use anyhow::{Context, Result};
+use ottla_archive::manifest::{Chunk, Log, Topic, Topics};
 use ottla_archive::retain;
 use ottla_client::admin::members::PartitionName;
-use ottla_client::relay::{FetchLimits, Fetched, Found, Position, Relay};
-use ottla_client::{Admin, ClientError, Edge, ErrorCode, Isolation, LeaderEpoch, Offset, Offsets};
-use ottla_records::Decompressor;
-use tokio::time::{Instant, sleep, sleep_until};
+use ottla_client::relay::Relay;
+use ottla_client::{Admin, Edge, Isolation, Offsets};
+use ottla_records::{BatchView, batches};
+use tokio::time::{Instant, sleep_until};
 
-use crate::cluster::{edges, logs, retry};
+use crate::cluster::{edges, logs};
 use crate::lease::Lease;
-use crate::{Cluster, Progress, now, parallelism};
-
-/// How long a partition may deliver nothing, as under a quota or from a slow tier, before the backup fails.
-const STALL_MAX: Duration = Duration::from_secs(300);
+use crate::source::{Read, Source, advance};
+use crate::{Cluster, Progress, metadata, now, parallelism};
 
 /// The offsets to copy.
 pub(crate) struct Round {
@@ -32,7 +33,7 @@ pub(crate) struct Round {
 
 /// The state that the copies of all partitions share.
 pub(crate) struct Copier<'a> {
-    cluster: &'a Cluster,
+    pub(crate) cluster: &'a Cluster,
     lease: &'a Lease<'a>,
     progress: Progress<'a>,
     /// The offsets copied, and the offsets to copy.
@@ -41,15 +42,6 @@ pub(crate) struct Copier<'a> {
     /// When the rate limit allows the next upload.
     turn: Cell<Instant>,
     pub(crate) bytes: Cell<u64>,
-}
-
-/// The outcome of a fetch.
-enum Read {
-    Batches(Fetched),
-    /// The records before this offset have been deleted.
-    StartsAt(i64),
-    Truncated,
-    TopicGone,
 }
 
 impl Round {
@@ -62,12 +54,6 @@ impl Round {
             ends: edges(admin, topics, Edge::End, Isolation::ReadCommitted).await?,
             is_last: false,
         })
-    }
-
-    /// Returns whether compaction requires a new copy of a partition that ends at `end`.
-    fn starts_over(&self, log: &Log, end: i64, tombstone_ms: Option<i64>, chunk_bytes: u64) -> bool {
-        let is_outdated = tombstone_ms.is_some_and(|lifetime| log.is_outdated(lifetime, chunk_bytes, now()));
-        !self.is_last && (log.may_lack_tombstones || (log.end < end && is_outdated))
     }
 }
 
@@ -86,20 +72,9 @@ impl<'a> Copier<'a> {
         let work = async |relay: &mut Relay, (name, earlier): (PartitionName, &Log)| {
             let (topic, mut log) = (&topics[&name.0], earlier.clone());
             self.start_at(&name, &mut log, round.starts[&name].0);
-            let is_full = self.predates_full_copy(&log)
-                || round.starts_over(&log, round.ends[&name].0, topic.tombstone_ms, self.chunk_bytes() as u64);
-            let exists = self.copy_log(relay, (&name, &topic.id), &mut log, round, is_full).await;
+            let mut source = self.source(relay, &name, topic);
+            let exists = self.update(&mut source, topic, &mut log, round).await;
             let exists = exists.with_context(|| format!("cannot back up {}-{}", name.0, name.1))?;
-            let is_extended = round.is_last && !earlier.chunks.is_empty() && earlier.end < log.end;
-            if is_extended && topic.tombstone_ms.is_some_and(|lifetime| lifetime <= now() - earlier.copied_at) {
-                self.warn(format!(
-                    "topic {}: the backup took longer than delete.retention.ms, so keys that were \
-                     deleted meanwhile may be restored; raise that setting",
-                    name.0
-                ));
-                log.may_lack_tombstones = true;
-                self.record(&name, &log);
-            }
             if !exists {
                 self.warn(format!("topic {} was deleted during the backup", name.0));
             }
@@ -112,6 +87,61 @@ impl<'a> Copier<'a> {
         Ok(altered.take())
     }
 
+    pub(crate) fn source<'s>(&self, relay: &'s mut Relay, name: &'s PartitionName, topic: &'s Topic) -> Source<'s> {
+        Source { relay, name, topic_id: &topic.id, fetch_bytes_max: self.chunk_bytes() }
+    }
+
+    /// Extends the copy of a partition, or replaces it if compaction requires that. Returns whether the partition exists.
+    async fn update(&self, source: &mut Source<'_>, topic: &Topic, log: &mut Log, round: &Round) -> Result<bool> {
+        let is_compacted = topic.tombstone_ms.is_some();
+        let has_doubled = is_compacted && !round.is_last && log.has_doubled(self.chunk_bytes() as u64);
+        // Imports leave gaps in place of markers and aborted records.
+        let is_imported = metadata::is_imported(topic);
+        for is_full in [has_doubled || self.predates_full_copy(log), true] {
+            if !self.copy_log(source, log, round, is_full).await? {
+                return Ok(false);
+            }
+            if is_imported && !is_compacted {
+                log.gap_end = 0;
+                log.may_lack_tombstones = false;
+            }
+            // A gap in the last round may also be a value that was replaced after the backup's time, which no comparison shows.
+            if log.may_lack_tombstones && (!round.is_last || is_imported) {
+                log.may_lack_tombstones = !self.is_intact(source, log).await?;
+            }
+            if round.is_last || !log.may_lack_tombstones {
+                break;
+            }
+        }
+        self.record(source.name, log);
+        Ok(true)
+    }
+
+    /// Returns whether the partition still has all records of its copy. Compaction only removes, so counting is enough.
+    async fn is_intact(&self, source: &mut Source<'_>, log: &Log) -> Result<bool> {
+        let mut from = log.start;
+        for (index, chunk) in log.chunks.iter().enumerate() {
+            let to = if index + 1 == log.chunks.len() { log.end } else { chunk.end };
+            let mut left = 0;
+            let count = |batch: &BatchView<'_>| {
+                left += i64::from(batch.header().records_count);
+                Ok(())
+            };
+            let Some(scanned) = source.scan(from..to, count).await? else { return Ok(false) };
+            if left == 0 || left != chunk.records {
+                // The chunk may begin before the log start, or have no count.
+                let bytes = self.stored(chunk).await?;
+                let headers = batches(&bytes).map_while(Result::ok).map(|batch| *batch.header());
+                let retained = headers.filter(|header| scanned.start < header.next_offset().0);
+                if left != retained.map(|header| i64::from(header.records_count)).sum::<i64>() {
+                    return Ok(false);
+                }
+            }
+            from = to;
+        }
+        Ok(true)
+    }
+
     /// Returns whether this is a full copy, and the log has chunks from before it.
     fn predates_full_copy(&self, log: &Log) -> bool {
         let runs = self.lease.full_runs.borrow();
@@ -120,24 +150,14 @@ impl<'a> Copier<'a> {
 
     /// Copies one partition, and returns whether it still exists. It always fetches once where the last copy ended,
     /// because that reveals a truncation.
-    async fn copy_log(
-        &self,
-        relay: &mut Relay,
-        (name, id): (&PartitionName, &str),
-        log: &mut Log,
-        round: &Round,
-        is_full: bool,
-    ) -> Result<bool> {
-        let (mut buffer, mut target, mut advanced) = (Vec::new(), round.ends[name].0, Instant::now());
+    async fn copy_log(&self, source: &mut Source<'_>, log: &mut Log, round: &Round, is_full: bool) -> Result<bool> {
+        let name = source.name;
+        let mut buffer = Vec::new();
+        let mut target = round.ends[name].0;
         let mut is_from_start = log.chunks.is_empty();
         loop {
-            ensure!(
-                advanced.elapsed() < STALL_MAX,
-                "the leader has sent nothing from offset {} for {STALL_MAX:?}",
-                log.end
-            );
             let before = log.end;
-            match self.read(relay, name, id, log).await? {
+            match source.read(log, target).await? {
                 Read::TopicGone => return Ok(false),
                 Read::StartsAt(start) if round.is_last => {
                     self.warn(format!("{}-{}: offsets {before} to {} were deleted during the backup, so restored groups may skip them", name.0, name.1, start - 1));
@@ -148,7 +168,7 @@ impl<'a> Copier<'a> {
                     self.start_at(name, log, start);
                 }
                 Read::Batches(fetched) if is_from_start || !is_full => {
-                    append(&fetched, log, &mut buffer)?;
+                    advance(log, &fetched)?.iter().for_each(|batch| buffer.extend(batch.bytes()));
                     self.count(log.end.min(target) - before, 0);
                     if target <= log.end {
                         break;
@@ -158,8 +178,8 @@ impl<'a> Copier<'a> {
                     if matches!(found, Read::Truncated) {
                         self.warn(format!("{}-{} was truncated, and has been copied anew", name.0, name.1));
                         log.truncated_at = Some(round.time);
-                        log.start = edge(relay, name, Edge::Beginning).await?;
-                        target = edge(relay, name, Edge::End).await?;
+                        log.start = source.edge(Edge::Beginning).await?;
+                        target = source.edge(Edge::End).await?;
                     }
                     log.start_over();
                     self.count(0, before - log.end);
@@ -172,7 +192,6 @@ impl<'a> Copier<'a> {
             if self.chunk_bytes() <= buffer.len() {
                 self.upload(name, log, std::mem::take(&mut buffer)).await?;
             }
-            if before == log.end { sleep(Duration::from_millis(50)).await } else { advanced = Instant::now() }
         }
         log.copied_at = round.time;
         if is_from_start {
@@ -181,51 +200,13 @@ impl<'a> Copier<'a> {
         self.upload(name, log, buffer).await.map(|()| true)
     }
 
-    async fn read(&self, relay: &mut Relay, name: &PartitionName, id: &str, log: &Log) -> Result<Read> {
-        let position =
-            Position { offset: Offset(log.end), last_epoch: log.epoch.map_or(LeaderEpoch::NONE, LeaderEpoch) };
-        let bytes_max = self.chunk_bytes();
-        let limits = FetchLimits {
-            isolation: Isolation::ReadCommitted,
-            wait: Duration::ZERO,
-            bytes_max,
-            partition_bytes_max: bytes_max,
-        };
-        let mut attempts = 0;
-        retry(async || {
-            attempts += 1;
-            let is_stale = 1 < attempts || relay.route(name).is_err();
-            let refreshed = if is_stale { relay.refresh(&[&name.0]).await } else { Ok(()) };
-            let route = match refreshed.and_then(|()| relay.route(name)) {
-                // One broker may merely not have heard of a new topic yet.
-                Err(error) if error.is_unknown_topic() && 5 < attempts => return Ok(Read::TopicGone),
-                Ok(route) if route.topic_id.to_string() != id => return Ok(Read::TopicGone),
-                route => route?,
-            };
-            let mut link = relay.lend(route.leader);
-            let results = link.fetch(&[(route, position)], limits).await;
-            relay.take_back(link);
-            match results?.pop().expect("every partition has a result") {
-                Ok(Found::Batches(fetched)) => Ok(Read::Batches(fetched)),
-                Ok(Found::Truncated(_)) => Ok(Read::Truncated),
-                Err(ClientError::Refused { code: ErrorCode::OffsetOutOfRange, .. }) => {
-                    let start = edge(relay, name, Edge::Beginning).await?;
-                    Ok(if log.end < start { Read::StartsAt(start) } else { Read::Truncated })
-                }
-                Err(error) => Err(error.into()),
-            }
-        })
-        .await
-    }
-
     /// Uploads the batches up to the log's end, and records the log in the lease.
     async fn upload(&self, name: &PartitionName, log: &mut Log, mut bytes: Vec<u8>) -> Result<()> {
         let archive = self.lease.archive;
         if !bytes.is_empty() {
             // Otherwise a quiet partition would gain a tiny chunk with every backup.
             if let Some(last) = log.chunks.pop_if(|last| last.bytes < self.chunk_bytes() as u64 / 16) {
-                bytes = [archive.chunk(&last).await.context("the last backup is unusable; --full starts anew")?, bytes]
-                    .concat();
+                bytes = [self.stored(&last).await?, bytes].concat();
             }
             let chunk = Chunk::describe(&self.lease.run, self.chunks.replace(self.chunks.get() + 1), &bytes);
             let turn = self.turn.get().max(Instant::now());
@@ -238,6 +219,10 @@ impl<'a> Copier<'a> {
         }
         self.record(name, log);
         Ok(())
+    }
+
+    async fn stored(&self, chunk: &Chunk) -> Result<Vec<u8>> {
+        self.lease.archive.chunk(chunk).await.context("the last backup is unusable; --full starts anew")
     }
 
     fn record(&self, name: &PartitionName, log: &Log) {
@@ -264,37 +249,5 @@ impl<'a> Copier<'a> {
 
     fn chunk_bytes(&self) -> usize {
         self.lease.archive.store.config.chunk_bytes as usize
-    }
-}
-
-/// Appends the committed batches and the markers to the buffer, and advances the log's end.
-fn append(fetched: &Fetched, log: &mut Log, buffer: &mut Vec<u8>) -> Result<()> {
-    let visible = fetched.visible(&mut Decompressor::new())?;
-    let Some(next) = visible.next else { return Ok(()) };
-    let mut batches = visible.batches;
-    batches.extend(fetched.markers().filter(|marker| marker.header().base_offset < next.offset));
-    batches.sort_by_key(|batch| batch.header().base_offset);
-    batches.iter().filter(|batch| 0 < batch.header().records_count).for_each(|batch| buffer.extend(batch.bytes()));
-    (log.end, log.epoch) = (next.offset.0, Some(next.last_epoch.0));
-    Ok(())
-}
-
-async fn edge(relay: &mut Relay, name: &PartitionName, edge: Edge) -> Result<i64> {
-    let mut found = Box::pin(relay.edges([name], edge, Isolation::ReadCommitted)).await;
-    Ok(found.remove(name).context("the leader did not report its offsets")??.0)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_compacted_partition_starts_over_only_before_the_time_is_fixed() {
-        let rounds =
-            [false, true].map(|is_last| Round { time: 0, starts: Offsets::new(), ends: Offsets::new(), is_last });
-        let decide = |log: Log, end| rounds.each_ref().map(|round| round.starts_over(&log, end, Some(0), 1));
-        assert_eq!(decide(Log::default(), 1), [true, false]);
-        assert_eq!(decide(Log::default(), 0), [false, false]);
-        assert_eq!(decide(Log { may_lack_tombstones: true, ..Log::default() }, 0), [true, false]);
     }
 }

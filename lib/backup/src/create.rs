@@ -1,23 +1,30 @@
 //! Takes a backup in two rounds. The first copies the bulk. Then the backup's time is fixed, and the second round copies
 //! the rest. So even a long backup has recent offsets, and has the records that replaced those compacted meanwhile.
+//! If compaction or a truncation overtakes the second round, the state of that time is gone, and both rounds are repeated.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use ottla_archive::cut::WINDOW_MS;
+use ottla_archive::journal::Journal;
 use ottla_archive::manifest::{Manifest, Topics};
+use ottla_client::admin::members::PartitionName;
+use ottla_client::relay::Relay;
 use ottla_client::{Admin, Edge, Isolation, Offsets};
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::{edges, retry};
+use crate::cluster::{edges, logs, retry};
 use crate::copy::{Copier, Round};
 use crate::lease::Lease;
 use crate::store::{Archive, Store};
-use crate::{Cluster, Outcome, Progress, contents, metadata, now, restore, shown};
+use crate::{Cluster, Outcome, PARALLEL, Progress, contents, journal, marker, metadata, now, shown, some_of};
 
 /// Twice the default timeout of a transaction.
 pub const TRANSACTION_WAIT: Duration = Duration::from_secs(120);
+/// How often a time is chosen. A partition that is compacted without pause must not prevent the backup of all others.
+const ATTEMPTS_MAX: usize = 3;
 
 /// The options of a backup.
 #[derive(Clone, Copy, Debug)]
@@ -28,12 +35,28 @@ pub struct Options {
     pub is_full: bool,
     /// How long to wait for open transactions.
     pub transaction_wait: Duration,
+    /// Whether a backup succeeds although it lacks the topics that its user may not see.
+    pub allows_hidden_topics: bool,
+}
+
+/// A backup whose time is chosen.
+struct Draft {
+    manifest: Manifest,
+    /// The topics that the user may not see.
+    hidden: Vec<String>,
+    /// The offsets topic, if it can be read.
+    offsets_topic: Topics,
+    /// The offsets from which it is read.
+    journal_starts: Offsets,
+    settled: Offsets,
+    decided: Offsets,
+    round: Round,
 }
 
 /// Takes a backup, and then deletes those that have expired.
 pub async fn create(cluster: &Cluster, store: &Store, options: Options, progress: Progress<'_>) -> Result<Outcome> {
     let mut admin = cluster.admin().await?;
-    restore::check_finished(&mut admin).await?;
+    let doubt = retry(async || marker::check_finished(&mut admin).await).await?;
     let archive = Archive { store, cluster: admin.cluster().await?.id };
     let lease = Lease::take(&archive).await?;
     let copier = Copier::new(cluster, &lease, progress);
@@ -44,9 +67,16 @@ pub async fn create(cluster: &Cluster, store: &Store, options: Options, progress
     // This saves the progress of a failed run, and proves that the chunks of a complete one still exist.
     let is_void = taken.is_err() && copier.bytes.get() == 0;
     let renewed = if is_void { lease.release().await.map(drop) } else { lease.renew().await };
-    let manifest = taken?;
+    let Draft { mut manifest, hidden, .. } = taken?;
     renewed?;
+    let lack = format!("the backup lacks the topics that its user may not see: {}", some_of(&hidden));
+    manifest.warnings.extend((!hidden.is_empty()).then(|| lack.clone()).into_iter().chain(doubt));
     archive.commit(&manifest).await?;
+    let released = lease.release().await;
+    ensure!(
+        hidden.is_empty() || options.allows_hidden_topics,
+        "{lack}. It was saved, but no older backup was deleted; connect as a super user, or pass --allow-hidden-topics"
+    );
 
     let (time, bytes) = (manifest.time, copier.bytes.get());
     let summary = format!(
@@ -57,13 +87,13 @@ pub async fn create(cluster: &Cluster, store: &Store, options: Options, progress
     );
     let mut warnings = manifest.warnings;
     let oldest = time.saturating_sub(options.keep.as_millis().try_into().unwrap_or(i64::MAX));
-    if let Err(error) = async { archive.prune(oldest, lease.release().await?).await }.await {
+    if let Err(error) = async { archive.prune(oldest, released?).await }.await {
         warnings.push(format!("expired backups were not deleted: {error:#}"));
     }
     Ok(Outcome { time, bytes, summary, warnings })
 }
 
-async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options: Options) -> Result<Manifest> {
+async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options: Options) -> Result<Draft> {
     let (earlier, mut full_runs) = match earlier_copies(lease).await {
         Err(_) if options.is_full => Default::default(),
         found => found.context("cannot continue the last backup; --full starts anew")?,
@@ -73,31 +103,77 @@ async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options
         full_runs.insert(lease.run.clone());
         lease.full_runs.replace(full_runs);
     }
-    let (topics, round) = retry(async || {
-        let topics = metadata::topics(admin).await?;
-        let round = Round::observe(admin, &topics).await?;
-        Ok((topics, round))
-    })
-    .await?;
-    copier.copy(topics, &round).await?;
+    let mut attempts = 0;
+    loop {
+        attempts += 1;
+        let (topics, round) = retry(async || {
+            let topics = metadata::topics(admin).await?;
+            let round = Round::observe(admin, &topics).await?;
+            Ok((topics, round))
+        })
+        .await?;
+        copier.copy(topics, &round).await?;
+        let mut draft = retry(async || fix_time(admin, options.transaction_wait).await).await?;
+        let overtaken = Box::pin(complete(&mut draft, lease, copier)).await?;
+        if overtaken.is_empty() {
+            return Ok(draft);
+        }
+        if attempts == ATTEMPTS_MAX {
+            let names = Vec::from_iter(overtaken.iter().map(|(topic, number)| format!("{topic}-{number}")));
+            draft.manifest.warnings.push(format!(
+                "the brokers kept removing records from {} during the backup, so keys may be restored with an earlier \
+                 state, even deleted ones; raise min.compaction.lag.ms and min.cleanable.dirty.ratio",
+                some_of(&names)
+            ));
+            return Ok(draft);
+        }
+    }
+}
 
-    let (mut manifest, [settled, decided], round) =
-        retry(async || fix_time(admin, options.transaction_wait).await).await?;
-    let altered = copier.copy(std::mem::take(&mut manifest.topics), &round).await?;
+/// Runs the last round. Returns the partitions that may no longer have had the state of the backup's time.
+async fn complete(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
+    let mut overtaken = read_journals(draft, copier).await?;
+    let Draft { manifest, settled, decided, round, .. } = draft;
+    let altered = copier.copy(std::mem::take(&mut manifest.topics), round).await?;
     manifest.topics = lease.topics.borrow().clone();
     for (name, topic) in &mut manifest.topics {
         for (number, log) in (0..).zip(&mut topic.logs) {
-            log.settled = settled[&(name.clone(), number)].0.min(log.end);
-            log.decided = decided[&(name.clone(), number)].0;
+            let name = (name.clone(), number);
+            log.settled = settled[&name].0.min(log.end);
+            log.decided = decided[&name].0;
+            overtaken.extend((log.may_lack_tombstones || log.truncated_at == Some(round.time)).then_some(name));
         }
     }
-    // These offsets may refer to other records than those that were copied.
-    let commits = manifest.groups.values_mut().flat_map(|group| &mut group.commits);
-    commits
-        .filter(|commit| altered.contains(&(commit.topic.clone(), commit.partition)))
-        .for_each(|commit| commit.offset = 0);
+    manifest.rewind(|commit| altered.contains(&(commit.topic.clone(), commit.partition)));
     manifest.warnings.extend(lease.warnings.borrow().iter().cloned());
-    Ok(manifest)
+    if draft.offsets_topic.is_empty() && !manifest.groups.is_empty() {
+        manifest.warnings.push(format!(
+            "the user may not read the topic {}, so exactly-once applications may repeat records after a restore",
+            journal::TOPIC
+        ));
+    }
+    Ok(overtaken)
+}
+
+/// Adds the journals to the manifest. Returns the partitions whose journal may be incomplete.
+async fn read_journals(draft: &mut Draft, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
+    let journals = RefCell::new(Vec::new());
+    let incomplete = RefCell::new(Vec::new());
+    let work = async |relay: &mut Relay, name: PartitionName| {
+        let mut journal =
+            Journal { settled: draft.settled[&name].0, decided: draft.decided[&name].0, entries: Vec::new() };
+        let mut source = copier.source(relay, &name, &draft.offsets_topic[&name.0]);
+        let is_whole =
+            journal::read(&mut source, draft.journal_starts[&name].0..draft.round.ends[&name].0, &mut journal).await;
+        if !is_whole.with_context(|| format!("cannot read {}-{}", name.0, name.1))? {
+            incomplete.borrow_mut().push(name);
+        }
+        journals.borrow_mut().extend((!journal.entries.is_empty()).then_some(journal));
+        Ok(())
+    };
+    copier.cluster.for_each(PARALLEL, logs(&draft.offsets_topic).map(|(name, _)| name), work).await?;
+    draft.manifest.journals = journals.take();
+    Ok(incomplete.take())
 }
 
 async fn earlier_copies(lease: &Lease<'_>) -> Result<(Topics, BTreeSet<String>)> {
@@ -109,16 +185,21 @@ async fn earlier_copies(lease: &Lease<'_>) -> Result<(Topics, BTreeSet<String>)>
     })
 }
 
-/// Returns the manifest without records, the settled and decided offsets, and the last round. The order matters.
-async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<(Manifest, [Offsets; 2], Round)> {
+/// Chooses the backup's time, and reads everything but records. The order matters.
+async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
     let mut warnings = Vec::new();
     let metadata = Box::pin(metadata::read(admin, &mut warnings)).await?;
-    let topics = metadata::topics(admin).await?;
+    let hidden = Box::pin(metadata::hidden_topics(admin)).await?;
+    let mut topics = metadata::topics(admin).await?;
+    let offsets_topic = Box::pin(journal::topic(admin)).await?;
     // Starts come before the offsets, because Kafka Streams deletes records as soon as it has committed them.
     let starts = edges(admin, &topics, Edge::Beginning, Isolation::ReadCommitted).await?;
+    let journal_starts = edges(admin, &offsets_topic, Edge::End, Isolation::ReadCommitted).await?;
     // Offsets come before the ends, so the backup has all that a group had read, and all that it had written by then.
     let groups = Box::pin(metadata::groups(admin)).await?;
-    let settled = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
+    let mut settled = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
+    settled.extend(edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?);
+    topics.extend(offsets_topic.clone());
     // Every transaction with a settled record ends before the backup's time.
     let mut open = await_transactions(admin, &topics, wait).await?;
     let decided = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
@@ -133,7 +214,9 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<(Manifest, [Offse
         )
     }));
     let round = Round { starts, is_last: true, ..Round::observe(admin, &topics).await? };
-    Ok((Manifest { time, topics, groups, metadata, warnings }, [settled, decided], round))
+    topics.remove(journal::TOPIC);
+    let manifest = Manifest { time, topics, groups, journals: Vec::new(), metadata, warnings };
+    Ok(Draft { manifest, hidden, offsets_topic, journal_starts, settled, decided, round })
 }
 
 /// Waits for the transactions that are open now. Returns the partitions in which one has not ended.

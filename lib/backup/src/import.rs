@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use futures::{StreamExt, stream};
-use ottla_archive::cut::{Markers, Transactions};
+use ottla_archive::cut::Transactions;
 use ottla_archive::manifest::{Log, Manifest};
 use ottla_client::admin::members::PartitionName;
 use ottla_client::relay::Relay;
@@ -24,12 +24,11 @@ pub(crate) async fn records(
     cluster: &Cluster,
     archive: &Archive<'_>,
     plan: &Manifest,
+    transactions: &Transactions,
     ends: &Offsets,
     progress: Progress<'_>,
 ) -> Result<u64> {
     let (done, read, total) = (Cell::new(0), Cell::new(0), plan.bytes());
-    let workers = parallelism(plan.chunks().map(|chunk| chunk.bytes).max().unwrap_or(0));
-    let transactions = read_transactions(archive, plan, workers).await?;
     let work = async |relay: &mut Relay, (index, (name, log)): (usize, (PartitionName, &Log))| {
         let mut cut = transactions.cut(index, log);
         let restored = cut.resume(ends[&name]);
@@ -50,12 +49,12 @@ pub(crate) async fn records(
         };
         importing.await.with_context(|| format!("cannot restore {}-{}", name.0, name.1))
     };
-    cluster.for_each(workers, logs(&plan.topics).enumerate(), work).await?;
+    cluster.for_each(workers(plan), logs(&plan.topics).enumerate(), work).await?;
     Ok(read.get())
 }
 
 /// Reads the markers beyond the settled offsets of all partitions.
-async fn read_transactions(archive: &Archive<'_>, plan: &Manifest, workers: usize) -> Result<Transactions> {
+pub(crate) async fn read_transactions(archive: &Archive<'_>, plan: &Manifest) -> Result<Transactions> {
     let chunks = logs(&plan.topics).enumerate().flat_map(|(index, (_, log))| {
         log.chunks
             .iter()
@@ -64,14 +63,18 @@ async fn read_transactions(archive: &Archive<'_>, plan: &Manifest, workers: usiz
     });
     let mut read = stream::iter(chunks)
         .map(|(index, log, chunk)| async move { (index, log, archive.chunk(chunk).await) })
-        .buffered(workers);
-    let mut markers = Markers::new(plan.time);
+        .buffered(workers(plan));
+    let mut markers = plan.markers();
     while let Some((index, log, bytes)) = read.next().await {
         for batch in batches(&bytes?) {
             markers.on_batch(index, log, batch?.header());
         }
     }
     Ok(markers.decide())
+}
+
+fn workers(plan: &Manifest) -> usize {
+    parallelism(plan.chunks().map(|chunk| chunk.bytes).max().unwrap_or(0))
 }
 
 /// Sends imports in bursts. A burst with any failure is repeated batch by batch; the leader ignores duplicates.

@@ -1,6 +1,7 @@
 //! A run's announcement in the store. It is no lock: runs may overlap, but none deletes objects while another has a lease.
 //!
-//! A lease also lists the chunks uploaded so far, so that the next run continues an interrupted one.
+//! A lease also lists the chunks uploaded so far, so that the next run continues an interrupted one. That of a restore
+//! lists none.
 //!
 //! An immutable bucket refuses to replace or delete young objects. So each renewal is a new object `RUN.TIME`, and a run that
 //! cannot delete its renewals ends its lease with an object `RUN.TIME.end`. An object `RUN` is the whole lease of an older
@@ -120,6 +121,17 @@ impl<'a> Lease<'a> {
             tokio::time::sleep(RENEWAL).await;
             if let Err(error) = self.renew().await {
                 return error;
+            }
+        }
+    }
+
+    /// Renews the lease during some work, which continues even if a renewal fails.
+    pub(crate) async fn hold_during<T>(&self, work: impl Future<Output = T>) -> T {
+        let mut work = std::pin::pin!(work);
+        loop {
+            tokio::select! {
+                outcome = &mut work => return outcome,
+                _ = self.hold() => {}
             }
         }
     }

@@ -1,16 +1,21 @@
 //! Backs up a cluster to an object store, and restores it to a point in time. It is an ordinary client of the cluster.
 //!
-//! [`store`] names and checks the objects. [`create`] takes a backup: `copy` uploads the partitions, and `lease` lets
-//! runs overlap and resume. [`restore`] fills a new cluster, whose records `import` writes. `metadata` reads and writes
-//! everything but records. The format and the rules are in `ottla-archive`.
+//! [`store`] names and checks the objects. [`create`] takes a backup: `copy` uploads the partitions that `source` reads,
+//! `journal` reads the offsets of transactions, and `lease` lets runs overlap and resume. [`restore`] fills a new cluster:
+//! `import` writes the records, `defaults` compares the retention, and `marker` holds the state. `metadata` reads and
+//! writes everything but records. The format and the rules are in `ottla-archive`.
 
 mod cluster;
 mod copy;
 pub mod create;
+mod defaults;
 mod import;
+mod journal;
 mod lease;
+mod marker;
 mod metadata;
 pub mod restore;
+mod source;
 pub mod store;
 
 pub use cluster::Cluster;
@@ -47,6 +52,13 @@ fn now() -> i64 {
 
 fn shown(time: i64) -> String {
     jiff::Timestamp::from_millisecond(time).map_or_else(|_| time.to_string(), |time| format!("{time:.3}"))
+}
+
+/// Lists the first few names. A Job's whole message must fit into 4 KiB.
+fn some_of(names: &[impl AsRef<str>]) -> String {
+    let (first, rest) = names.split_at(names.len().min(5));
+    let first = Vec::from_iter(first.iter().map(AsRef::as_ref)).join(", ");
+    if rest.is_empty() { first } else { format!("{first} and {} more", rest.len()) }
 }
 
 fn contents(manifest: &ottla_archive::manifest::Manifest) -> String {

@@ -1,31 +1,34 @@
 //! Reads and writes everything but records: topics, offsets, settings, ACLs, quotas and SCRAM credentials.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result};
+use ottla_archive::defaults::KEYS;
 use ottla_archive::manifest::{Acl, Commit, Config, Group, Log, Metadata, Quota, Topic, Topics, User};
 use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::admin::credentials::Credential;
 use ottla_client::admin::{acls, check};
-use ottla_client::authorization::{Code, Pattern, Rule};
+use ottla_client::authorization::{Code, Pattern, Permission, Rule};
 use ottla_client::{
     Admin, ClientError, ConfigChange, ConfigSource, Effect, ErrorCode, LeaderEpoch, Offset, ScramMechanism,
 };
+use ottla_config::catalogue::IMPORT_KEY;
 
-use crate::restore;
+use crate::marker::Marker;
+use crate::{defaults, journal};
 
 /// The resources other than topics whose settings are saved. Of brokers only the default is, because node ids change.
 const CONFIGURED: [ResourceType; 3] = [ResourceType::Broker, ResourceType::Group, ResourceType::ClientMetrics];
 /// The items in one request, well below the controller's limit of 10,000 records.
 const ITEMS_MAX: usize = 500;
+/// The brokers' own topics. Apache Kafka does not flag its catalog of tiered segments as internal.
+const INTERNAL: [&str; 5] =
+    [journal::TOPIC, "__cluster_metadata", "__remote_log_metadata", "__share_group_state", "__transaction_state"];
 
 /// Returns the topics that a backup covers, with empty logs.
 pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {
     let (mut listed, mut topics) = (admin.topics().await?, Topics::new());
-    // Apache Kafka does not flag its catalog of tiered segments as internal.
-    listed.retain(|topic| {
-        !topic.is_internal && !topic.name.starts_with(restore::MARKER) && topic.name != "__remote_log_metadata"
-    });
+    listed.retain(|topic| !topic.is_internal && is_covered(&topic.name));
     for some in listed.chunks(ITEMS_MAX) {
         let mut configs =
             admin.topic_configs(&some.iter().map(|topic| topic.name.as_str()).collect::<Vec<_>>()).await?;
@@ -42,6 +45,10 @@ pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {
                 // A partition that is being moved has additional replicas.
                 replicas: topic.partitions.iter().map(|partition| partition.replicas.len()).min().unwrap_or(1),
                 config: own.filter_map(|(key, entry)| Some((key.clone(), entry.value.clone()?))).collect(),
+                effective: KEYS
+                    .iter()
+                    .filter_map(|key| Some(((*key).to_owned(), all.get(*key)?.value.clone()?)))
+                    .collect(),
                 tombstone_ms: value("cleanup.policy")
                     .contains("compact")
                     .then(|| value("delete.retention.ms").parse().unwrap_or(0)),
@@ -53,7 +60,50 @@ pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {
     Ok(topics)
 }
 
-/// Returns the groups that have offsets.
+/// Returns the topics that a backup should cover, but that brokers hide from its user.
+pub(crate) async fn hidden_topics(admin: &mut Admin) -> Result<Vec<String>> {
+    // Both requests need only a right on the cluster, and name all topics. Kafka has the first since 4.1.
+    let mut names = match admin.config_resources(ResourceType::Topic).await {
+        Err(error) if !error.is_retriable() => {
+            let brokers = admin.discover_brokers().await?;
+            let mut names = BTreeSet::new();
+            for directories in admin.log_directories_of(&brokers).await.into_values() {
+                names.extend(directories?.into_iter().flat_map(|one| one.replicas.into_keys()).map(|(topic, _)| topic));
+            }
+            names
+        }
+        listed => BTreeSet::from_iter(listed?),
+    };
+    for visible in admin.topics().await? {
+        names.remove(&visible.name);
+    }
+    let mut hidden = Vec::new();
+    for name in names.into_iter().filter(|name| is_covered(name)) {
+        match admin.topic(&name).await {
+            Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => hidden.push(name),
+            // The topic was deleted between the two lists.
+            found => drop(found?),
+        }
+    }
+    Ok(hidden)
+}
+
+fn is_covered(topic: &str) -> bool {
+    !INTERNAL.contains(&topic) && Marker::of_topic(topic).is_none()
+}
+
+/// Returns whether only a mirror or a restore could write to a topic when it was described.
+pub(crate) fn is_imported(topic: &Topic) -> bool {
+    topic.config.get(IMPORT_KEY).is_some_and(|value| value == "true")
+}
+
+pub(crate) async fn imports(admin: &mut Admin, topic: &str) -> Result<bool> {
+    let config =
+        admin.topic_config(topic).await.with_context(|| format!("cannot read the settings of topic {topic}"))?;
+    Ok(config.get(IMPORT_KEY).is_some_and(|entry| entry.value.as_deref() == Some("true")))
+}
+
+/// Returns the groups that have offsets. Brokers list all groups to a user who may describe the cluster, as [`read`] requires.
 pub(crate) async fn groups(admin: &mut Admin) -> Result<BTreeMap<String, Group>> {
     let mut groups = BTreeMap::new();
     let before = coordinator_epochs(admin).await?;
@@ -84,7 +134,7 @@ pub(crate) async fn groups(admin: &mut Admin) -> Result<BTreeMap<String, Group>>
 
 /// Returns the leader epochs of the offsets topic, with `None` for a partition without a leader.
 async fn coordinator_epochs(admin: &mut Admin) -> Result<Vec<Option<LeaderEpoch>>> {
-    let topic = admin.topics().await?.into_iter().find(|topic| topic.name == "__consumer_offsets");
+    let topic = admin.topics().await?.into_iter().find(|topic| topic.name == journal::TOPIC);
     let partitions = topic.iter().flat_map(|topic| &topic.partitions);
     Ok(partitions.map(|partition| (0 <= partition.leader.0).then_some(partition.leader_epoch)).collect())
 }
@@ -136,7 +186,8 @@ pub(crate) async fn read(admin: &mut Admin, warnings: &mut Vec<String>) -> Resul
     if !hidden.is_empty() {
         warnings.push("the backup has no SCRAM passwords: only Ottla reveals their hashes, on its inter-broker listener and with ClusterAction".to_owned());
     }
-    Ok(Metadata { configs, acls: acls.collect(), quotas, users })
+    let fixed = Box::pin(defaults::fixed(admin)).await?;
+    Ok(Metadata { configs, fixed, acls: acls.collect(), quotas, users })
 }
 
 async fn read_configs(admin: &mut Admin, warnings: &mut Vec<String>) -> Result<Vec<(i8, String, Config)>> {
@@ -202,7 +253,10 @@ pub(crate) async fn write_users(admin: &mut Admin, metadata: &Metadata) -> Resul
             return Err(error).context(format!("cannot restore the quotas of {entity:?}"));
         }
     }
-    for some in metadata.acls.chunks(ITEMS_MAX) {
+    // An interrupted restore must not leave a permission without the denial that limits it.
+    let mut acls = metadata.acls.clone();
+    acls.sort_by_key(|acl| acl.permission != Permission::Deny.code());
+    for some in acls.chunks(ITEMS_MAX) {
         let rules = some.iter().cloned().map(|acl| Rule {
             pattern: Pattern {
                 resource_type: Code::of_code(acl.resource_type),

@@ -1,29 +1,28 @@
-//! Fills an empty cluster from backups. It only reads the store, and keeps its state in the new cluster.
+//! Fills an empty cluster from backups. It writes only a lease to the store, and keeps its state in the new cluster.
 //!
-//! All topics are first closed to producers with `ottla.import=true`. Then an empty marker topic is created, whose name
-//! holds the point in time and the source. Once everything is written, the marker loses its `max.message.bytes`. Then the
-//! topics are opened, and the marker last. It stays, so that repeating a finished restore changes nothing.
+//! All topics are first closed to producers with `ottla.import=true`, and the `marker` is set. Once everything is written,
+//! the topics are opened, and the marker last.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
+use ottla_archive::defaults::KEYS;
 use ottla_archive::manifest::{Config, Manifest, Topic};
 use ottla_archive::point;
-use ottla_client::admin::check;
 use ottla_client::admin::configs::ResourceType;
-use ottla_client::{Admin, ConfigChange, ConfigSource, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
+use ottla_client::{Admin, ConfigChange, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
 use ottla_config::catalogue::{DISKLESS_KEY, IMPORT_KEY};
 
 use crate::cluster::{edges, logs, retry};
-use crate::metadata::{self, unless};
+use crate::lease::Lease;
+use crate::marker::{Marker, SIZE_KEY};
+use crate::metadata::{self, imports, unless};
 use crate::store::{Archive, Store};
-use crate::{Cluster, Outcome, Progress, contents, import, shown};
+use crate::{Cluster, Outcome, Progress, contents, defaults, import, now, shown};
 
-/// The start of the marker topic's name.
-pub(crate) const MARKER: &str = "__ottla_restore-";
 /// The settings of a topic during the restore. Its limit for batches may have been higher when they were written.
 const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), (SIZE_KEY, "104857600")];
-const SIZE_KEY: &str = "max.message.bytes";
 
 /// The options of a restore.
 #[derive(Debug, Default)]
@@ -38,79 +37,130 @@ pub struct Options {
     pub own_keys: Vec<String>,
 }
 
-/// The restore that a cluster has seen.
-struct Marker {
-    time: i64,
-    source: String,
-    /// Set once everything is written. The topics may still be closed to producers.
-    is_written: bool,
-    is_finished: bool,
+/// One run of a restore.
+struct Run<'a> {
+    cluster: &'a Cluster,
+    archive: &'a Archive<'a>,
+    options: &'a Options,
+    progress: Progress<'a>,
+    /// Set while the cluster is partly written, so that only this backup can complete it.
+    needs_backup: Cell<bool>,
 }
 
 /// Starts or continues a restore.
 pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progress: Progress<'_>) -> Result<Outcome> {
     let admin = &mut cluster.admin().await?;
     let marker = retry(async || Marker::observe(admin).await).await?;
-    let read = async {
-        let archive =
-            store.select(options.source.as_deref().or(marker.as_ref().map(|marker| marker.source.as_str()))).await?;
-        let plan = plan(&archive, options.time.or(marker.as_ref().map(|marker| marker.time))).await?;
-        anyhow::Ok((archive, plan))
+    let source = options.source.as_deref().or(marker.as_ref().map(|marker| marker.source.as_str()));
+    let archive = &match store.select(source).await {
+        Ok(archive) => archive,
+        Err(error) => return without_backup(admin, marker, options, error).await,
     };
-    let (archive, mut plan) = match (read.await, &marker) {
-        // The backups may have been deleted since.
-        (Err(_), Some(marker)) if marker.satisfies(options) => return Ok(marker.unchanged(Vec::new())),
-        (read, _) => read?,
-    };
-    for (_, _, config) in plan.metadata.configs.iter_mut().filter(|(kind, ..)| *kind == ResourceType::Broker as i8) {
-        config.retain(|key, _| !options.own_keys.contains(key));
+    let run = Run { cluster, archive, options, progress, needs_backup: Cell::new(false) };
+    // The lease comes before the manifests are read. Credentials that can only read are enough for a restore, though.
+    let Ok(lease) = Lease::take(archive).await else { return Box::pin(run.restore(admin, marker)).await };
+    let outcome = lease.hold_during(Box::pin(run.restore(admin, marker))).await;
+    if !run.needs_backup.get() {
+        // A lease that stays only postpones deletions.
+        lease.release().await.ok();
     }
-    plan.metadata.configs.retain(|(_, _, config)| !config.is_empty());
-    plan.topics.values_mut().for_each(|topic| topic.config.extend(options.topic_config.clone()));
-    let (time, mut warnings, mut bytes) = (plan.time, std::mem::take(&mut plan.warnings), 0);
-    let subject = format!("cluster {} as of {}", archive.cluster, shown(time));
-    let marker_name = format!("{MARKER}{time}-{}", archive.cluster);
-    match &marker {
-        Some(other) if (other.time, &other.source) != (time, &archive.cluster) => bail!(
-            "this cluster already holds a restore of cluster {} as of {}; continue that one, or restore into a new cluster",
-            other.source,
-            shown(other.time)
-        ),
-        Some(marker) if marker.is_finished => return Ok(marker.unchanged(warnings)),
-        Some(marker) if marker.is_written => {}
-        Some(_) => check_closed(admin, &plan).await?,
-        None => warnings.extend(retry(async || begin(admin, &plan, &marker_name).await).await?),
-    }
-    if marker.is_none_or(|marker| !marker.is_written) {
-        let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
-        bytes = Box::pin(import::records(cluster, &archive, &plan, &ends, progress)).await?;
-        retry(async || set_starts(admin, &plan).await).await?;
-        for (id, group) in &plan.groups {
-            retry(async || metadata::write_group(admin, id, group).await).await?;
-        }
-        // These come late, because quotas and ACLs would hinder the restore itself.
-        warnings.extend(retry(async || metadata::write_users(admin, &plan.metadata).await).await?);
-        let written = [(SIZE_KEY.to_owned(), ConfigChange::Delete)].into();
-        retry(async || Ok(admin.alter_topic_config(&marker_name, &written).await?)).await?;
-    }
-    for (name, topic) in &plan.topics {
-        retry(async || open(admin, name, &topic.config).await).await?;
-    }
-    warnings.extend(retry(async || Box::pin(set_diskless(admin, &plan)).await).await?);
-    retry(async || open(admin, &marker_name, &Config::new()).await).await?;
-    retry(async || await_open(admin, &marker_name).await).await?;
-    Ok(Outcome { time, bytes, summary: format!("restored {subject} ({})", contents(&plan)), warnings })
+    outcome
 }
 
-/// Fails while a restore into this cluster has not finished.
-pub(crate) async fn check_finished(admin: &mut Admin) -> Result<()> {
-    let marker = retry(async || Marker::observe(admin).await).await?;
-    if let Some(Marker { time, source, is_finished: false, .. }) = marker {
-        bail!(
-            "the topic {MARKER}{time}-{source} says that this cluster is only partly restored; finish `ottla restore` \
-             first, or delete that topic if no restore was started"
-        );
+impl Run<'_> {
+    async fn restore(&self, admin: &mut Admin, found: Option<Marker>) -> Result<Outcome> {
+        let Run { archive, options, .. } = *self;
+        let mut plan = match plan(archive, options.time.or(found.as_ref().map(|marker| marker.time))).await {
+            Ok(plan) => plan,
+            Err(error) => return without_backup(admin, found, options, error).await,
+        };
+        for (_, _, config) in plan.metadata.configs.iter_mut().filter(|(kind, ..)| *kind == ResourceType::Broker as i8)
+        {
+            config.retain(|key, _| !options.own_keys.contains(key));
+        }
+        plan.metadata.configs.retain(|(_, _, config)| !config.is_empty());
+        plan.topics.values_mut().for_each(|topic| topic.config.extend(options.topic_config.clone()));
+        let mut warnings = std::mem::take(&mut plan.warnings);
+        let marker = Marker { time: plan.time, source: archive.cluster.clone(), ..Marker::default() };
+        match &found {
+            Some(other) if other.topic() != marker.topic() => bail!(
+                "this cluster already holds a restore of cluster {} as of {}; continue that one, or restore into a new cluster",
+                other.source,
+                shown(other.time)
+            ),
+            Some(found) if found.is_written || found.is_finished => {
+                check_written(admin, found, Some(&plan)).await?;
+                if found.is_finished {
+                    return Ok(unchanged(found, warnings));
+                }
+            }
+            Some(_) => check_closed(admin, &plan).await?,
+            None => warnings.extend(retry(async || begin(admin, &plan).await).await?),
+        }
+        let mut bytes = 0;
+        if found.is_none_or(|found| !found.is_written) {
+            self.needs_backup.set(true);
+            retry(async || mark(admin, &marker).await).await?;
+            bytes = Box::pin(self.write(admin, &plan)).await?;
+            // These come late, because quotas and ACLs would hinder the restore itself.
+            warnings.extend(retry(async || metadata::write_users(admin, &plan.metadata).await).await?);
+            let written = [(SIZE_KEY.to_owned(), ConfigChange::Delete)].into();
+            retry(async || Ok(admin.alter_topic_config(&marker.topic(), &written).await?)).await?;
+        }
+        // These warnings need action, and a Job's message is cut off at its end.
+        let warnings = [Box::pin(finish(admin, &plan, &marker)).await?, warnings].concat();
+        self.needs_backup.set(false);
+        let summary = format!("restored cluster {} as of {} ({})", marker.source, shown(plan.time), contents(&plan));
+        Ok(Outcome { time: plan.time, bytes, summary, warnings })
     }
+
+    /// Writes the records and the groups' offsets. Returns the size of the chunks that it needed.
+    async fn write(&self, admin: &mut Admin, plan: &Manifest) -> Result<u64> {
+        let transactions = import::read_transactions(self.archive, plan).await?;
+        let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
+        let bytes = import::records(self.cluster, self.archive, plan, &transactions, &ends, self.progress).await?;
+        retry(async || set_starts(admin, plan).await).await?;
+        let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
+        for (id, group) in &plan.groups_after(&transactions, &ends) {
+            retry(async || metadata::write_group(admin, id, group).await).await?;
+        }
+        Ok(bytes)
+    }
+}
+
+/// Succeeds if the options can have led to a finished restore, whose backup may have been deleted since. A later time selects
+/// the newest backup.
+async fn without_backup(
+    admin: &mut Admin,
+    marker: Option<Marker>,
+    options: &Options,
+    error: anyhow::Error,
+) -> Result<Outcome> {
+    let is_wanted = |marker: &Marker| {
+        marker.is_finished
+            && options.source.as_ref().is_none_or(|source| *source == marker.source)
+            && options.time.is_none_or(|time| marker.time <= time)
+    };
+    let Some(marker) = marker.filter(is_wanted) else { return Err(error) };
+    check_written(admin, &marker, None).await?;
+    Ok(unchanged(&marker, vec![format!("only the topic {} tells of this restore: {error:#}", marker.topic())]))
+}
+
+fn unchanged(marker: &Marker, warnings: Vec<String>) -> Outcome {
+    let summary =
+        format!("already restored cluster {} as of {}; nothing was changed", marker.source, shown(marker.time));
+    Outcome { time: marker.time, bytes: 0, summary, warnings }
+}
+
+/// Fails if the cluster has none of the topics that a marker claims to be restored, because any client may have created it.
+async fn check_written(admin: &mut Admin, marker: &Marker, plan: Option<&Manifest>) -> Result<()> {
+    let topics = retry(async || metadata::topics(admin).await).await?;
+    ensure!(
+        plan.is_some_and(|plan| plan.topics.is_empty())
+            || topics.keys().any(|name| plan.is_none_or(|plan| plan.topics.contains_key(name))),
+        "the topic {} says that this cluster was restored, but it has no restored topic; delete that topic first",
+        marker.topic()
+    );
     Ok(())
 }
 
@@ -124,39 +174,6 @@ async fn check_closed(admin: &mut Admin, plan: &Manifest) -> Result<()> {
         );
     }
     Ok(())
-}
-
-impl Marker {
-    /// Returns whether these options can have led to this finished restore. A later time selects the newest backup.
-    fn satisfies(&self, options: &Options) -> bool {
-        self.is_finished
-            && options.source.as_ref().is_none_or(|source| *source == self.source)
-            && options.time.is_none_or(|time| self.time <= time)
-    }
-
-    fn unchanged(&self, warnings: Vec<String>) -> Outcome {
-        let summary =
-            format!("already restored cluster {} as of {}; nothing was changed", self.source, shown(self.time));
-        Outcome { time: self.time, bytes: 0, summary, warnings }
-    }
-
-    async fn observe(admin: &mut Admin) -> Result<Option<Marker>> {
-        for topic in admin.topics().await? {
-            if let Some((time, source)) = topic.name.strip_prefix(MARKER).and_then(|rest| rest.split_once('-'))
-                && let Ok(time) = time.parse()
-            {
-                let config = admin.topic_config(&topic.name).await?;
-                let is_written = config.get(SIZE_KEY).is_none_or(|entry| entry.source != ConfigSource::Topic);
-                return Ok(Some(Marker {
-                    time,
-                    source: source.to_owned(),
-                    is_written,
-                    is_finished: !imports(admin, &topic.name).await?,
-                }));
-            }
-        }
-        Ok(None)
-    }
 }
 
 async fn plan(archive: &Archive<'_>, wanted: Option<i64>) -> Result<Manifest> {
@@ -179,14 +196,17 @@ async fn plan(archive: &Archive<'_>, wanted: Option<i64>) -> Result<Manifest> {
     Ok(plan)
 }
 
-/// Creates the topics and the marker in a cluster without records. Returns warnings.
-async fn begin(admin: &mut Admin, plan: &Manifest, marker: &str) -> Result<Vec<String>> {
+/// Creates the topics in a cluster without records. Returns warnings.
+async fn begin(admin: &mut Admin, plan: &Manifest) -> Result<Vec<String>> {
     let existing = check_empty(admin, plan).await?;
     let brokers = admin.cluster().await?.brokers.len();
     // Topics inherit the brokers' defaults, such as their retention.
     let mut warnings = Box::pin(metadata::write_configs(admin, &plan.metadata)).await?;
     for (name, topic) in &plan.topics {
-        let prepared = Box::pin(prepare(admin, name, topic, existing.get(name).copied(), brokers)).await;
+        // No default may delete a record meanwhile. The overrides that prove needless are removed at the end.
+        let mut topic = topic.clone();
+        topic.config.extend(topic.overrides(&Config::new(), now()));
+        let prepared = Box::pin(prepare(admin, name, &topic, existing.get(name).copied(), brokers)).await;
         prepared.with_context(|| format!("cannot create topic {name} for a restore, which needs Ottla's brokers; --topic-config replaces settings"))?;
     }
     if plan.topics.values().any(|topic| brokers < topic.replicas) {
@@ -194,8 +214,31 @@ async fn begin(admin: &mut Admin, plan: &Manifest, marker: &str) -> Result<Vec<S
     }
     // A producer may have written before its topic was closed.
     check_empty(admin, plan).await?;
+    Ok(warnings)
+}
+
+/// Creates whichever part of the marker is missing.
+async fn mark(admin: &mut Admin, marker: &Marker) -> Result<()> {
+    let brokers = admin.cluster().await?.brokers.len();
     let topic = Topic { replicas: 3, logs: vec![Default::default()], ..Topic::default() };
-    Box::pin(prepare(admin, marker, &topic, None, brokers)).await?;
+    Box::pin(prepare(admin, &marker.topic(), &topic, None, brokers)).await?;
+    marker.set_vouched(admin, true).await
+}
+
+/// Gives the topics their final settings, and ends the restore. Returns warnings.
+async fn finish(admin: &mut Admin, plan: &Manifest, marker: &Marker) -> Result<Vec<String>> {
+    let inherited = retry(async || defaults::inherited(admin, &marker.topic()).await).await?;
+    let fixed = retry(async || defaults::fixed(admin).await).await?;
+    let now = now();
+    let mut warnings = defaults::differences(plan, &inherited, &fixed, now);
+    for (name, topic) in &plan.topics {
+        let config = topic.config.clone().into_iter().chain(topic.overrides(&inherited, now)).collect();
+        retry(async || open(admin, name, &config).await).await.with_context(|| format!("cannot open topic {name}"))?;
+    }
+    warnings.extend(retry(async || Box::pin(set_diskless(admin, plan)).await).await?);
+    retry(async || open(admin, &marker.topic(), &Config::new()).await).await?;
+    retry(async || marker.set_vouched(admin, false).await).await?;
+    retry(async || marker.await_finished(admin).await).await?;
     Ok(warnings)
 }
 
@@ -254,11 +297,12 @@ async fn set_starts(admin: &mut Admin, plan: &Manifest) -> Result<()> {
     Ok(())
 }
 
-/// Ends the import into a topic that has `config` in the backup.
+/// Ends the import into a topic whose final settings are `config`.
 async fn open(admin: &mut Admin, name: &str, config: &Config) -> Result<()> {
-    let changes = IMPORTING
-        .map(|(key, _)| (key.to_owned(), config.get(key).cloned().map_or(ConfigChange::Delete, ConfigChange::Set)));
-    Ok(admin.alter_topic_config(name, &changes.into()).await?)
+    let keys = IMPORTING.into_iter().map(|(key, _)| key).chain(KEYS);
+    let changes =
+        keys.map(|key| (key.to_owned(), config.get(key).cloned().map_or(ConfigChange::Delete, ConfigChange::Set)));
+    Ok(admin.alter_topic_config(name, &changes.collect()).await?)
 }
 
 /// Restores `diskless.enable`. Returns a warning if the new cluster refuses it, because the topics work without it.
@@ -275,24 +319,4 @@ async fn set_diskless(admin: &mut Admin, plan: &Manifest) -> Result<Option<Strin
     let Some((name, error)) = refused.first() else { return Ok(None) };
     let others = if refused.len() == 1 { String::new() } else { format!(" and {} more", refused.len() - 1) };
     Ok(Some(format!("{DISKLESS_KEY} was not restored for topic {name}{others}: {error}")))
-}
-
-/// Fails with a retriable error until all brokers know that the restore has finished, and so accept producers.
-async fn await_open(admin: &mut Admin, marker: &str) -> Result<()> {
-    for broker in admin.cluster().await?.brokers {
-        if imports(&mut admin.at_broker(broker).await?, marker).await? {
-            check(
-                "DescribeConfigs",
-                ErrorCode::RequestTimedOut.code(),
-                Some("a broker has not opened the topics yet"),
-            )?;
-        }
-    }
-    Ok(())
-}
-
-async fn imports(admin: &mut Admin, topic: &str) -> Result<bool> {
-    let config =
-        admin.topic_config(topic).await.with_context(|| format!("cannot read the settings of topic {topic}"))?;
-    Ok(config.get(IMPORT_KEY).is_some_and(|entry| entry.value.as_deref() == Some("true")))
 }

@@ -3,7 +3,7 @@
 //! ```text
 //! backups/CLUSTER-ID/manifests/TIME     written last: a backup exists once its manifest does
 //! backups/CLUSTER-ID/chunks/RUN/NUMBER  records
-//! backups/CLUSTER-ID/leases/RUN.TIME    a run that has not finished
+//! backups/CLUSTER-ID/leases/RUN.TIME    a backup or a restore that has not finished
 //! ```
 //!
 //! No object is ever changed, so the bucket may be immutable.
@@ -175,6 +175,9 @@ impl Archive<'_> {
             }
             problems.insert(time, manifest.chunks().filter_map(|chunk| checked[chunk].clone()).collect());
         }
+        // A backup that has expired meanwhile is not damaged.
+        let times = self.times().await?;
+        problems.retain(|time, _| times.contains(time));
         Ok(problems)
     }
 
@@ -203,6 +206,10 @@ impl Archive<'_> {
                 }
                 break;
             }
+        }
+        // A restore may have taken its lease, and read a manifest, just before that was deleted.
+        if !expired.is_empty() && lease::is_any_held(self).await? {
+            return outcome;
         }
         for run in runs {
             let deleted = self.delete_chunks(&run, needed.get(&run)).await;

@@ -11,7 +11,8 @@
 use std::collections::BTreeMap;
 
 use ottla_records::{
-    BatchBuilder, BatchError, BatchHeader, BatchOptions, BatchView, BuildError, Compression, Decompressor, import,
+    BatchBuilder, BatchError, BatchHeader, BatchOptions, BatchView, BuildError, Compression, Decompressor, Record,
+    TimestampType, import,
 };
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId};
 
@@ -21,7 +22,7 @@ use crate::manifest::Log;
 pub const WINDOW_MS: i64 = 1000;
 /// Markers that are this far apart are taken to end different transactions. They are sent to all leaders at once.
 const PAUSE_MS: i64 = 100;
-/// Bounds the memory for the one batch of a partition that is decompressed.
+/// Bounds the memory for the first and the last batch of a partition, which are decompressed.
 const RECORDS_BYTES_MAX: usize = 256 << 20;
 
 /// The transaction markers around a point in time. The caller numbers the logs.
@@ -39,6 +40,8 @@ struct Producer {
     ended: BTreeMap<usize, Offset>,
     /// The markers within the window, with their logs.
     late: Vec<(usize, BatchHeader)>,
+    /// The epoch and the time of the first of them that a pause separates from the markers in time.
+    omitted: Option<(ProducerEpoch, i64)>,
 }
 
 /// The transactions that had ended at a point in time.
@@ -50,6 +53,7 @@ pub struct Transactions(Markers);
 pub struct Cut<'a> {
     transactions: &'a Transactions,
     index: usize,
+    start: Offset,
     settled: Offset,
     /// The offset after the last batch that was seen.
     read: Offset,
@@ -98,6 +102,7 @@ impl Markers {
             // The first pause that is long enough, or else the longest.
             let count = (0..=late.len()).rev().max_by_key(|place| (times[place + 1] - times[*place]).min(PAUSE_MS));
             late.iter().take(count.unwrap_or(0)).for_each(|(index, marker)| producer.accept(*index, marker));
+            producer.omitted = late.get(count.unwrap_or(0)).map(|(_, marker)| (epoch, marker.max_timestamp.0));
         }
         Transactions(self)
     }
@@ -115,10 +120,17 @@ impl Transactions {
     /// Starts to cut the log with this number.
     pub fn cut(&self, index: usize, log: &Log) -> Cut<'_> {
         let settled = Offset(log.settled.max(log.start));
-        Cut { transactions: self, index, settled, read: Offset(log.start), written: Offset::ZERO, is_past: false }
+        let start = Offset(log.start);
+        Cut { transactions: self, index, start, settled, read: start, written: Offset::ZERO, is_past: false }
     }
 
-    fn include(&self, index: usize, batch: &BatchHeader) -> bool {
+    /// Returns the time of the first marker after the cut, if the batch is from an older producer.
+    pub(crate) fn first_omitted(&self, batch: &BatchHeader) -> Option<i64> {
+        let (epoch, time) = self.0.producers.get(&batch.producer_id)?.omitted?;
+        (epoch == batch.producer_epoch).then_some(time)
+    }
+
+    pub(crate) fn include(&self, index: usize, batch: &BatchHeader) -> bool {
         self.0.producers.get(&batch.producer_id).is_some_and(|producer| {
             producer.last.is_some_and(|(epoch, _)| batch.producer_epoch < epoch)
                 || producer.ended.get(&index).is_some_and(|marker| batch.base_offset < *marker)
@@ -141,14 +153,22 @@ impl Cut<'_> {
             return Ok(None);
         }
         self.read = header.next_offset();
+        // A compacted topic refuses DeleteRecords, so the new log's start cannot hide these records.
+        if header.base_offset < self.start {
+            let start = self.start;
+            return self.import_part(batch, |record| start <= record.offset);
+        }
         let is_restored = if header.base_offset < self.settled {
             true
         } else if header.attributes.is_transactional() {
             self.transactions.include(self.index, header)
         } else if !self.is_past && time < header.max_timestamp.0 {
             self.is_past = true;
-            let Some(shortened) = until(batch, time)? else { return Ok(None) };
-            return Ok(self.import(&BatchView::parse(&shortened)?));
+            let mut is_in_time = true;
+            return self.import_part(batch, |record| {
+                is_in_time &= record.timestamp.0 <= time;
+                is_in_time
+            });
         } else {
             !self.is_past
         };
@@ -165,18 +185,25 @@ impl Cut<'_> {
         self.written = follows.max(batch.header().next_offset());
         (follows < self.written).then(|| import::encode(batch.header(), batch.records_bytes(), follows))
     }
-}
 
-/// Returns a batch with the records before the first one that is later than `time`.
-fn until(batch: &BatchView<'_>, time: i64) -> Result<Option<Vec<u8>>, CutError> {
-    let (base_offset, compression) = (batch.header().base_offset, Compression::new(batch.header().attributes.codec()?));
-    let mut builder = BatchBuilder::new(BatchOptions { base_offset, compression, ..BatchOptions::default() });
-    for record in batch.records(&mut Decompressor::new(), RECORDS_BYTES_MAX)? {
-        let record = record?;
-        if time < record.timestamp.0 {
-            break;
+    fn import_part(
+        &mut self,
+        batch: &BatchView<'_>,
+        mut is_restored: impl FnMut(&Record<'_>) -> bool,
+    ) -> Result<Option<Vec<u8>>, CutError> {
+        let BatchHeader { base_offset, attributes, max_timestamp, .. } = *batch.header();
+        let mut builder = BatchBuilder::new(BatchOptions {
+            base_offset,
+            compression: Compression::new(attributes.codec()?),
+            append_time: (attributes.timestamp_type() == TimestampType::LogAppendTime).then_some(max_timestamp),
+            ..BatchOptions::default()
+        });
+        for record in batch.records(&mut Decompressor::new(), RECORDS_BYTES_MAX)? {
+            let record = record?;
+            if is_restored(&record) {
+                builder.push_record(&record)?;
+            }
         }
-        builder.push_record(&record)?;
+        Ok(if builder.is_empty() { None } else { self.import(&BatchView::parse(&builder.finish()?)?) })
     }
-    Ok(if builder.is_empty() { None } else { Some(builder.finish()?) })
 }

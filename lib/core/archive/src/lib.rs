@@ -2,12 +2,15 @@
 //!
 //! A backup is one [`manifest`], which lists immutable chunks of batches. Later backups list the same chunks again.
 //! [`retain`] decides what is copied anew and what expires. [`point`] combines the two backups around a point in time,
-//! and [`cut`] selects their records. [`document`] adds a checksum to a manifest.
+//! and [`cut`] selects their records. [`journal`] gives groups the offsets that match those records, and [`defaults`] gives
+//! topics the original's retention. [`document`] adds a checksum to a manifest.
 //!
 //! Offsets and times are plain integers here, as in the stored JSON. Times are milliseconds since the Unix epoch.
 
 pub mod cut;
+pub mod defaults;
 pub mod document;
+pub mod journal;
 pub mod manifest;
 pub mod point;
 pub mod retain;

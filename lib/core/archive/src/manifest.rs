@@ -6,6 +6,8 @@ use ottla_records::crc::crc32c;
 use ottla_records::{TimestampType, batches};
 use serde::{Deserialize, Serialize};
 
+use crate::journal::Journal;
+
 /// The settings that a resource overrides.
 pub type Config = BTreeMap<String, String>;
 /// Topics by name.
@@ -20,6 +22,9 @@ pub struct Manifest {
     pub topics: Topics,
     /// The groups' offsets, read before [`Log::settled`].
     pub groups: BTreeMap<String, Group>,
+    /// The offsets that transactions committed after that.
+    #[serde(default)]
+    pub journals: Vec<Journal>,
     /// Everything else.
     pub metadata: Metadata,
     /// Messages about data that the backup lacks.
@@ -35,6 +40,9 @@ pub struct Topic {
     pub replicas: usize,
     /// Its own settings.
     pub config: Config,
+    /// Its own or inherited values of [`crate::defaults::KEYS`]. Empty in the backups of older releases.
+    #[serde(default)]
+    pub effective: Config,
     /// The effective `delete.retention.ms`, if the topic is compacted.
     pub tombstone_ms: Option<i64>,
     /// The partitions, by number.
@@ -57,9 +65,12 @@ pub struct Log {
     pub epoch: Option<i32>,
     /// When a truncation was last found. Copies that differ in this may have different records at one offset.
     pub truncated_at: Option<i64>,
-    /// A time before which no tombstone has been missed.
+    /// When the last round that copied it began; 0 for a new copy.
     pub copied_at: i64,
-    /// Whether a tombstone may have been missed after all, so that the next backup must start over.
+    /// The offset after the last one that had no record when it was copied; 0 if all had one.
+    #[serde(default)]
+    pub gap_end: i64,
+    /// Set from a gap until the chunks are known to hold no record that the partition has lost.
     #[serde(default)]
     pub may_lack_tombstones: bool,
     /// The size after the partition was last copied from its start.
@@ -81,6 +92,9 @@ pub struct Chunk {
     pub first_time: Option<i64>,
     /// Whether it holds a transaction marker.
     pub has_markers: bool,
+    /// The number of its records and markers; 0 if an older release has described it.
+    #[serde(default)]
+    pub records: i64,
     /// Its size.
     pub bytes: u64,
     /// Its CRC-32C. The batches' own checksums do not cover their offsets.
@@ -114,6 +128,9 @@ pub struct Commit {
 pub struct Metadata {
     /// The resource type, name and settings of the brokers' default, of groups, and of client metrics subscriptions.
     pub configs: Vec<(i8, String, Config)>,
+    /// Settings from the brokers' files, which a restore can only compare.
+    #[serde(default)]
+    pub fixed: Config,
     /// The access rules.
     pub acls: Vec<Acl>,
     /// The client quotas.
@@ -175,6 +192,7 @@ impl Chunk {
             Chunk { run: run.to_owned(), number, bytes: bytes.len() as u64, crc: crc32c(bytes), ..Chunk::default() };
         for header in batches(bytes).map_while(Result::ok).map(|batch| *batch.header()) {
             chunk.end = header.next_offset().0;
+            chunk.records += i64::from(header.records_count);
             chunk.has_markers |= header.attributes.is_control();
             let first = match header.attributes.timestamp_type() {
                 TimestampType::LogAppendTime => header.max_timestamp,

@@ -1,13 +1,18 @@
 //! Decides which chunks the next backup reuses, and which backups expire.
 
+use ottla_records::BatchHeader;
+
 use crate::manifest::{Log, Topics};
 
 /// Gives the cluster's current topics the copies that were made of them before. A recreated topic starts empty.
 pub fn inherit(current: &mut Topics, mut earlier: Topics) {
     for (name, topic) in current {
-        let same = earlier.remove(name).filter(|earlier| earlier.id == topic.id);
-        for (log, copied) in topic.logs.iter_mut().zip(same.into_iter().flat_map(|same| same.logs)) {
+        let Some(same) = earlier.remove(name).filter(|earlier| earlier.id == topic.id) else { continue };
+        // Older releases did not look for gaps. And without compaction, a restored topic would keep erased values forever.
+        let is_suspect = same.tombstone_ms.is_some() && (same.effective.is_empty() || topic.tombstone_ms.is_none());
+        for (log, copied) in topic.logs.iter_mut().zip(same.logs) {
             *log = copied;
+            log.may_lack_tombstones |= is_suspect;
         }
     }
 }
@@ -18,10 +23,27 @@ impl Log {
         self.chunks.iter().map(|chunk| chunk.bytes).sum()
     }
 
+    /// Moves the end past the next batch of the partition, even an aborted one. Any offset without a record may have held a
+    /// tombstone, whatever the topic's settings say now.
+    pub fn on_batch(&mut self, header: &BatchHeader) {
+        let is_thinned = header.records_count <= header.last_offset_delta;
+        if is_thinned || self.end < header.base_offset.0 {
+            self.gap_end = if is_thinned { header.next_offset().0 } else { header.base_offset.0 };
+            self.may_lack_tombstones = true;
+        }
+        self.end = header.next_offset().0;
+        self.epoch = Some(header.partition_leader_epoch.0);
+    }
+
     /// Follows the partition's log start offset. Returns how many offsets were deleted before they were copied.
     pub fn start_at(&mut self, start: i64) -> i64 {
         let missed = if self.copied_at == 0 { 0 } else { (start - self.end).max(0) };
-        self.start = start;
+        // A new leader may start earlier. Without an epoch, nothing tells whether it has other records at those offsets.
+        if start < self.start && self.epoch.is_none() {
+            self.start = start;
+            self.start_over();
+        }
+        self.start = self.start.max(start);
         self.chunks.retain(|chunk| start < chunk.end);
         if self.end <= start {
             (self.end, self.epoch) = (start, None);
@@ -40,11 +62,9 @@ impl Log {
         *self = Log { start: self.start, end: self.start, truncated_at: self.truncated_at, ..Log::default() };
     }
 
-    /// Returns whether a compacted partition with new records must be copied from its start. A tombstone that has come
-    /// and gone would leave its key alive in the old chunks; half of its lifetime is reserved for the copying. And
-    /// chunks are never compacted, so they would grow without a bound.
-    pub fn is_outdated(&self, tombstone_ms: i64, chunk_bytes: u64, now: i64) -> bool {
-        tombstone_ms / 2 <= now - self.copied_at || 2 * self.full_bytes + chunk_bytes < self.bytes()
+    /// Returns whether a compacted partition must be copied from its start, because chunks are never compacted.
+    pub fn has_doubled(&self, chunk_bytes: u64) -> bool {
+        2 * self.full_bytes + chunk_bytes < self.bytes()
     }
 }
 

@@ -3,9 +3,10 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 use ottla_archive::cut::Markers;
+use ottla_archive::journal::{Entry, Journal};
 use ottla_archive::manifest::{Chunk, Commit, Group, Log, Manifest, Topic};
 use ottla_archive::{document, point, retain};
-use ottla_records::{BatchBuilder, BatchOptions, BatchView, Decompressor, batches, import};
+use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, BatchView, Decompressor, batches, import};
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 /// Builds a log. `@5,7` is a batch with two timestamps, `a1@5` a batch of producer a in epoch 1, and `A2@9` its marker.
@@ -133,11 +134,10 @@ fn chunks_are_reused_only_while_they_match_the_partition() {
     };
     assert_eq!((inherited("new").bytes(), inherited("new").start_at(5)), (0, 0));
     let mut log = inherited("old");
-    assert!(!log.is_outdated(1000, 20, 599));
-    assert!(log.is_outdated(1000, 20, 600), "a tombstone may be missed");
-    assert!(log.is_outdated(1000, 19, 599), "the copy has grown too much");
+    assert!(!log.has_doubled(20) && log.has_doubled(19));
     assert_eq!((log.start_at(10), log.bytes(), log.end), (0, 10, 20));
     assert_eq!((log.start_at(25), log.bytes(), log.end), (5, 0, 25));
+    assert_eq!((log.start_at(3), log.end), (0, 3), "a new leader may have reused these offsets");
 }
 
 #[test]
@@ -155,5 +155,59 @@ fn any_damage_to_a_manifest_is_noticed() {
         assert!(
             document::decode::<Manifest>(&flipped).is_err() && document::decode::<Manifest>(&bytes[..place]).is_err()
         );
+    }
+}
+
+#[test]
+fn records_before_the_start_are_cut_from_their_batch() {
+    check_with(&Log { start: 2, ..Log::default() }, &["@1 @1,1,1 @1"], "[2, 3, 4]..5");
+}
+
+#[test]
+fn every_offset_without_a_record_is_a_gap() {
+    for (base, records_count, gap_end) in [(5, 3, 0), (4, 3, 0), (6, 3, 6), (5, 2, 8), (5, 0, 8)] {
+        let mut log = Log { end: 5, ..Log::default() };
+        log.on_batch(&BatchHeader { records_count, ..import::empty(Offset(base), 2) });
+        assert_eq!((log.gap_end, log.may_lack_tombstones), (gap_end, 0 < gap_end));
+    }
+}
+
+#[test]
+fn a_group_gets_the_offsets_of_the_restored_transactions() {
+    // Each batch of the journal commits 11 more than its own offset.
+    for (journal, data, end, expected) in [
+        ("a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1001", 20, 11),
+        ("a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1000", 20, 13),
+        ("a1@1 A2@999 a2@1 A3@1000", "a2@1 A3@1001", 12, 12),
+        ("a1@1 A1@1003 a1@1 A1@1500", "a1@1 A1@999", 20, 11),
+        ("a1@990 A1@999 a1@1400 A1@1401", "a1@1 A1@1300", 20, 7),
+        ("a1@1 A2@1001", "@1", 20, 7),
+    ] {
+        let entry = |batch: BatchView<'_>| {
+            let header = batch.header();
+            let commit = Commit { topic: "t".into(), offset: 11 + header.base_offset.0, ..Commit::default() };
+            Entry::new(header, Vec::from_iter((!header.attributes.is_control()).then(|| ("g".into(), commit))))
+        };
+        let entries = batches(&log(journal)).map(Result::unwrap).map(entry).collect();
+        let journals = vec![Journal { entries, ..Journal::default() }];
+        let plan = Manifest { time: 1000, journals, ..backup("old", 0, &[(10, 1)], ("g", 7)) };
+        let mut markers = plan.markers();
+        batches(&log(data)).for_each(|batch| markers.on_batch(0, &Log::default(), batch.unwrap().header()));
+        let groups = plan.groups_after(&markers.decide(), &[(("t".into(), 0), Offset(end))].into());
+        assert_eq!(groups["g"].commits[0].offset, expected, "{journal} | {data}");
+    }
+}
+
+#[test]
+fn no_default_deletes_the_records_of_an_older_release_at_once() {
+    for (tombstone_ms, defaults, expected) in [
+        (None, ["delete", "-1", "999"], ""),
+        (None, ["compact", "9", "998"], "cleanup.policy=delete retention.bytes=-1 retention.ms=-1"),
+        (Some(5), ["delete", "9", "998"], "cleanup.policy=compact delete.retention.ms=5"),
+    ] {
+        let topic = Topic { tombstone_ms, ..backup("old", 0, &[(10, 1)], ("g", 0)).topics["t"].clone() };
+        let keys = ["cleanup.policy", "retention.bytes", "retention.ms"].map(str::to_owned);
+        let overrides = topic.overrides(&keys.into_iter().zip(defaults.map(str::to_owned)).collect(), 1000);
+        assert_eq!(Vec::from_iter(overrides.iter().map(|(key, value)| format!("{key}={value}"))).join(" "), expected);
     }
 }

@@ -125,7 +125,8 @@ fn a_restore_and_the_other_controllers_do_not_undo_each_other() {
     assert!(
         plan.status["listeners"].is_array() && messages(&plan.status).concat().contains("overrides the KafkaTopics")
     );
-    assert_eq!(plan.topics.unwrap().restored["retention.ms"], "-1");
+    let restored = plan.topics.unwrap().restored;
+    assert_eq!([&restored["retention.ms"], &restored["cleanup.policy"]], ["-1", "*"]);
 
     let (mut cluster, mut alice) =
         (Cluster::default(), user("alice", json!({"authentication": {"type": "scram-sha-512"}})));

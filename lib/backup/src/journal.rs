@@ -1,0 +1,76 @@
+//! Reads the commits of transactions from `__consumer_offsets`, because no request tells which transaction has made a commit.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use anyhow::Result;
+use ottla_archive::journal::{Entry, Journal};
+use ottla_archive::manifest::{Commit, Log, Topic, Topics};
+use ottla_client::Admin;
+use ottla_client::authorization::Operation;
+use ottla_client::wire::{GroupRecordKey, GroupRecordValue, Union};
+use ottla_records::{BatchView, Decompressor};
+
+use crate::source::Source;
+
+pub(crate) const TOPIC: &str = "__consumer_offsets";
+/// Bounds the memory for a decompressed batch. A coordinator writes about a megabyte at most.
+const RECORDS_BYTES_MAX: usize = 64 << 20;
+
+/// Returns the offsets topic, unless it is missing or the user may not read it.
+pub(crate) async fn topic(admin: &mut Admin) -> Result<Topics> {
+    let rights = admin.topic_operations(&[TOPIC]).await?;
+    let may_read = rights.get(TOPIC).is_some_and(|rights| rights.contains(Operation::Read));
+    let found = if may_read { admin.topic(TOPIC).await? } else { None };
+    Ok(Topics::from_iter(found.map(|topic| {
+        let logs = vec![Log::default(); topic.partitions.len()];
+        (topic.name, Topic { id: topic.id.to_string(), logs, ..Topic::default() })
+    })))
+}
+
+/// Fills a journal from these offsets. Returns false if commits of transactions may have been removed from them.
+pub(crate) async fn read(source: &mut Source<'_>, offsets: Range<i64>, journal: &mut Journal) -> Result<bool> {
+    // Behind a hanging transaction, the readable commits may be older than those that the coordinator has reported.
+    if offsets.end < journal.settled {
+        return Ok(true);
+    }
+    let mut transactional_groups = BTreeSet::new();
+    let visit = |batch: &BatchView<'_>| {
+        let header = batch.header();
+        if header.attributes.is_control() {
+            journal.entries.push(Entry::new(header, Vec::new()));
+        } else if header.attributes.is_transactional() {
+            let commits = commits(batch)?;
+            transactional_groups.extend(commits.iter().map(|(group, _)| group.clone()));
+            journal.entries.push(Entry::new(header, commits));
+        } else if header.base_offset.0 < journal.settled {
+            // An earlier transaction must not undo a reset of its group's offsets.
+            let mut commits = commits(batch)?;
+            commits.retain(|(group, _)| transactional_groups.contains(group));
+            journal.entries.extend((!commits.is_empty()).then(|| Entry::new(header, commits)));
+        }
+        Ok(())
+    };
+    let scanned = source.scan(offsets, visit).await?;
+    Ok(scanned.is_some_and(|log| log.gap_end == 0 || journal.entries.is_empty()))
+}
+
+/// Returns the commits in a batch, each with its group.
+fn commits(batch: &BatchView<'_>) -> Result<Vec<(String, Commit)>> {
+    let mut commits = Vec::new();
+    for record in batch.records(&mut Decompressor::new(), RECORDS_BYTES_MAX)? {
+        let record = record?;
+        let Ok(key) = GroupRecordKey::from_bytes(record.key.unwrap_or_default()) else { continue };
+        let kind = key.kind();
+        let GroupRecordKey::OffsetCommit(key) = key else { continue };
+        let mut commit = Commit { topic: key.topic.into(), partition: key.partition, offset: -1, ..Commit::default() };
+        if let Some(bytes) = record.value
+            && let GroupRecordValue::OffsetCommit(value) = GroupRecordValue::from_bytes(kind, bytes)?
+        {
+            commit.offset = value.offset;
+            commit.metadata = value.metadata.into();
+        }
+        commits.push((key.group.into(), commit));
+    }
+    Ok(commits)
+}
