@@ -117,3 +117,37 @@ impl Suspects {
         self.0.values().min().map(|first| (self.0.len(), *first))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recovery::{Logs, begin_run};
+    use crate::runs::{Page, Run, TopicIds};
+    use crate::sharing::Foreign;
+
+    #[test]
+    fn expired_records_and_those_that_the_source_never_had_are_not_audited() {
+        let name = ("table".to_owned(), 0);
+        let ids = TopicIds::default();
+        let pages = |runs: &[[i64; 2]]| {
+            let runs =
+                runs.iter().map(|run| Run { source: Offset(run[0]), target: Offset(run[1]), count: 2 }).collect();
+            let (key, value) = Page { ids, number: 0, runs }.encode(&name);
+            let mut pages = Pages::default();
+            pages.replay(&key, &value);
+            pages
+        };
+        let mut own = pages(&[[0, 0], [10, 4]]);
+        let (key, value) = Foreign { topic: ids.target, offsets: Offset(2)..Offset(4) }.encode(&name);
+        own.replay(&key, &value);
+        let logs = Logs { ids, source_start: Offset::ZERO, initial: None, target_end: Offset(6) };
+        let cursor = begin_run(Some(Offset(12)), 1, logs, ProducerId(1)).cursor();
+        let audited = |opposite: Pages, expired| {
+            let scope = Scope::new(&cursor, (&name, &name), (&own, &opposite), Offset(expired));
+            Vec::from_iter((0..8).filter(|offset| scope.contains(ProducerId(2), Offset(*offset))))
+        };
+        assert_eq!(audited(Pages::default(), 0), [0, 1, 4, 5]);
+        assert_eq!(audited(Pages::default(), 11), [5]);
+        assert_eq!(audited(pages(&[[2, 2]]), 0), [0, 1, 2, 3, 4, 5]);
+    }
+}

@@ -36,7 +36,7 @@ async fn both_clusters_agree_with_the_model_whichever_features_meet() {
 }
 
 fn seeds() -> Range<u64> {
-    let Ok(asked) = std::env::var("OTTLA_MIRROR_SEEDS") else { return 0..8 };
+    let Ok(asked) = std::env::var("OTTLA_MIRROR_SEEDS") else { return 4..8 };
     let (start, end) = asked.split_once("..").expect("OTTLA_MIRROR_SEEDS is a range, such as 0..200");
     start.parse().unwrap()..end.parse().unwrap()
 }

@@ -1,6 +1,6 @@
 //! A group is moved back in `b` while no mirror runs. Both logs have the same offsets.
 
-use ottla_client::Offset;
+use ottla_client::{NewRecord, Offset, Producer};
 use ottla_mirroring::formats::Checkpoint;
 
 use super::{Mirror, SETTINGS, holds, mirror, reach, translate, write};
@@ -144,4 +144,18 @@ async fn a_group_that_is_deleted_at_home_returns_only_if_it_reads_on() {
     deliver(&mut pair, "witness", 1).await;
     assert_eq!(pair.target.admin.group_offsets("readers").await.unwrap_or_default(), [].into());
     deliver(&mut pair, "readers", 101).await;
+}
+
+#[tokio::test]
+async fn a_checkpoint_without_a_receipt_still_reveals_a_replay() {
+    const TOPIC: &str = "a.checkpoints.internal";
+    let (mut pair, there) = mirrored().await;
+    there.translating.stop().await;
+    let last = pair.target.read(TOPIC, 1).await.unwrap()[0].pop().unwrap();
+    let mut producer = Producer::connect(&pair.target.bootstrap, Default::default()).await.unwrap();
+    producer.send(TOPIC, &[NewRecord { key: last.key, value: last.value, ..NewRecord::default() }]).await.unwrap();
+    commit(&mut pair.target, "readers", 10).await;
+    pair.turn();
+    let _back = mirror(&pair).await;
+    settles_at(&mut pair, 10).await;
 }

@@ -156,10 +156,15 @@ impl Play {
         self.send("erased", true).await;
         self.agree().await;
         self.stop().await;
-        self.send("erased", false).await;
-        self.write().await;
         set(&mut self.pair.source, &self.topic, "delete.retention.ms", Some("0")).await;
+        self.write().await;
+        let mut attempts = 0_u32;
         until(&format!("{}: the cleaner", self.topic), async || {
+            // A tombstone stays for a day if the cleaner has seen it before the new setting.
+            attempts += 1;
+            if attempts.is_power_of_two() {
+                self.send("erased", false).await;
+            }
             self.send("filler", true).await;
             let records = self.pair.source.read(&self.topic, 1).await?.remove(0);
             records.iter().all(|record| record.key.as_deref() != Some(b"erased")).then_some(())
@@ -323,7 +328,7 @@ impl Play {
             cluster.read(&self.topic, 1).await?.pop().filter(|all| all.iter().any(|one| one.headers == last.headers))
         })
         .await;
-        // Retention may overtake the reader in the records that have expired.
+        // The clusters delete the earlier records at different times, so the returned view leaves them out.
         let is_kept = |headers: &[Header]| self.models[side][self.deleted..].iter().any(|one| one.headers == headers);
         let first_kept = records.iter().find(|record| is_kept(&record.headers)).unwrap().offset;
         let end = records[records.len() - 1].offset.next();
