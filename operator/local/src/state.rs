@@ -1,9 +1,9 @@
 //! The state that persists between runs: the objects, nodes and ports of each namespace, and for each resource the
-//! fields that an API server would keep (uid, generation and status).
+//! fields that an API server would keep (uid, creation time, generation and status).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::connector::still_answered;
 use ottla_crds::raw::{KafkaRebalance, RawResource, WorkerResource};
@@ -13,6 +13,7 @@ use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::platform::Socket;
 use ottla_plan::{WantedNode, World};
+use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -31,6 +32,9 @@ pub(crate) struct State {
     /// The requests for them that the manifests had when they were last read, by namespace and name.
     #[serde(default, skip_serializing_if = "Keys::is_empty")]
     pub(crate) requests: Keys,
+    /// The creation time of new resources.
+    #[serde(skip)]
+    read_at: Option<Time>,
 }
 
 /// The state of one namespace.
@@ -49,6 +53,9 @@ pub(crate) struct Namespace {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Record {
     uid: String,
+    /// Missing in the state of older releases.
+    #[serde(default)]
+    created: Option<Time>,
     generation: i64,
     spec: Value,
     status: Value,
@@ -76,19 +83,32 @@ impl Resource for WorkerResource {
 }
 
 impl State {
-    /// Adds the uid, generation and status to a resource that was read from a file, as an API server would, and
+    /// Begins a reading of the manifests. Its new resources have one age, and are younger than all others, whatever the clock says.
+    pub(crate) fn begin_reading(&mut self, now: Timestamp) {
+        let time = |second| k8s_openapi::jiff::Timestamp::from_second(second).ok().map(Time);
+        let mut second = now.0 / 1000;
+        for record in self.resources.values_mut() {
+            record.created = record.created.take().or(time(now.0 / 1000 - 1));
+            second = second.max(record.created.as_ref().map_or(0, |created| created.0.as_second() + 1));
+        }
+        self.read_at = time(second);
+    }
+
+    /// Adds the uid, creation time, generation and status to a resource that was read from a file, as an API server would, and
     /// removes the annotations that were answered.
     pub(crate) fn identify(&mut self, resource: &mut impl Resource) -> Result<(), random::Unavailable> {
         let (key, metadata, spec, status) = resource.parts();
         let record = self.resources.entry(key).or_default();
         if record.uid.is_empty() {
             record.uid = random::uid()?;
+            record.created.clone_from(&self.read_at);
         }
         if record.generation == 0 || record.spec != *spec {
             record.generation += 1;
             record.spec = spec.clone();
         }
         metadata.uid = Some(record.uid.clone());
+        metadata.creation_timestamp.clone_from(&record.created);
         metadata.generation = Some(record.generation);
         *status = record.status.clone();
         record.answered = still_answered(&record.answered, &metadata.annotations.clone().unwrap_or_default());
@@ -226,6 +246,26 @@ mod tests {
 
     fn stored(state: &State, namespace: &str) -> Vec<String> {
         state.namespaces[namespace].objects.iter().map(|object| object.key.name).collect()
+    }
+
+    #[test]
+    fn resources_keep_the_order_of_their_creation_across_runs_and_changes_of_the_clock() {
+        let record = json!({"uid": "u", "generation": 1, "spec": null, "status": null});
+        let mut stored = json!({"namespaces": {}, "resources": {"KafkaRebalance a/z": record}});
+        let mut run = |second: i64, names: &[&str]| {
+            let mut state: State = serde_json::from_value(stored.take()).unwrap();
+            state.begin_reading(Timestamp(1000 * second));
+            let seconds = Vec::from_iter(names.iter().map(|name| {
+                let mut resource = KafkaRebalance::new("a", name, json!({"edited": second}));
+                state.identify(&mut resource).unwrap();
+                resource.metadata.creation_timestamp.unwrap().0.as_second()
+            }));
+            stored = json!(state);
+            seconds
+        };
+        assert_eq!(run(100, &["x", "y", "z"]), [100, 100, 99]);
+        assert_eq!(run(50, &["w", "x", "z"]), [101, 100, 99]);
+        assert_eq!(run(200, &["v", "w"]), [200, 101]);
     }
 
     #[test]

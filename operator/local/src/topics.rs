@@ -15,7 +15,7 @@ use ottla_model::names;
 use ottla_model::tenancy::{cluster_of, home_of};
 use ottla_plan::Access;
 use ottla_plan::model::TopicController;
-use ottla_plan::topics::{topic_name, topic_unserved};
+use ottla_plan::topics::{claimed_topic, topic_unserved};
 use ottla_plan::validate::entity_section;
 use tokio::time::Instant;
 
@@ -132,7 +132,7 @@ impl<'a> Claims<'a> {
 }
 
 fn claim(topic: &KafkaTopic) -> Claim<'_> {
-    (topic.namespace(), cluster_of(topic), topic_name(topic))
+    (topic.namespace(), cluster_of(topic), claimed_topic(topic))
 }
 
 async fn work(

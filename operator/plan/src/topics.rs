@@ -14,6 +14,7 @@
 //! [`deletes_topic`] makes the final decision.
 
 mod alterable;
+mod owner;
 pub mod replicas;
 pub mod tenant;
 pub mod usage;
@@ -32,6 +33,8 @@ use ottla_model::tenancy::cluster_of;
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
 
+pub use self::owner::claimed_topic;
+use self::owner::winner;
 use crate::effect;
 use crate::outdated;
 
@@ -157,7 +160,12 @@ pub fn plan_limited_topic(
     }
     let (mut warnings, refusal) = check(resource, siblings);
     if let Some((reason, message)) = refusal {
-        let status = with_conditions(resource, not_ready(&warnings, reason, &message), now);
+        let mut status = condition::observed(resource, not_ready(&warnings, reason, &message), now);
+        if reason == Reason::ResourceConflict.name() {
+            status.topic_name = None;
+            status.topic_id = None;
+        }
+        let status = status.encode_over(resource.status.json());
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     let (mut commands, refused) = match observed {
@@ -263,7 +271,11 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Condition>, Opt
         Some(("NotSupported", message))
     } else {
         winner(resource, siblings).map(|winner| {
-            let message = format!("Managed by KafkaTopic {}/{}, which is older", winner.namespace(), winner.name());
+            let message = format!(
+                "Managed by KafkaTopic {}/{}, which claimed the topic first",
+                winner.namespace(),
+                winner.name()
+            );
             ("ResourceConflict", message)
         })
     };
@@ -316,30 +328,6 @@ fn path_of(key: &str) -> Path {
 /// Returns the topic's previous name, if the name has changed.
 fn changed_name(resource: &KafkaTopic) -> Option<&str> {
     resource.status.topic_name.as_deref().filter(|before| *before != topic_name(resource))
-}
-
-/// Returns the older resource that controls the same topic, if any.
-fn winner<'a>(resource: &KafkaTopic, siblings: &'a [KafkaTopic]) -> Option<&'a KafkaTopic> {
-    let age = |topic: &KafkaTopic| {
-        let created = topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
-        (created, topic.namespace().to_owned(), topic.name().to_owned())
-    };
-    siblings
-        .iter()
-        .filter(|other| claims_same(resource, other) && age(other) < age(resource))
-        .min_by_key(|other| age(other))
-}
-
-fn claims_same(resource: &KafkaTopic, other: &KafkaTopic) -> bool {
-    // A resource that was deleted and recreated under the same name is a different resource.
-    let identity =
-        |topic: &KafkaTopic| (topic.namespace().to_owned(), topic.name().to_owned(), topic.metadata.uid.clone());
-    let is_self = identity(other) == identity(resource);
-    !is_self
-        && is_managed(other)
-        && changed_name(other).is_none()
-        && cluster_of(other) == cluster_of(resource)
-        && topic_name(other) == topic_name(resource)
 }
 
 fn create(resource: &KafkaTopic) -> TopicCommand {

@@ -16,7 +16,7 @@ use kube::Resource;
 use kube::core::DynamicResourceScope;
 use ottla_crds::raw::shallow::Content;
 use ottla_crds::raw::{RawResource, WorkerResource};
-use ottla_crds::topic::KafkaTopicSpec;
+use ottla_crds::topic::{KafkaTopicSpec, KafkaTopicStatus};
 use ottla_crds::{Kind, Marker, Part};
 use ottla_model::{names, tenancy};
 use serde::de::IgnoredAny;
@@ -48,7 +48,7 @@ pub(crate) struct CompactResource<K: Marker> {
     /// JSON text, which takes a fraction of the memory of a parsed value; `None` for null.
     spec: Option<Box<str>>,
     status: Option<Box<str>>,
-    /// The `spec.topicName` of a KafkaTopic.
+    /// The topic that a KafkaTopic claims, unless it has the name of the resource.
     topic: Option<Box<str>>,
     is_within_depth_limit: bool,
     marker: PhantomData<K>,
@@ -99,7 +99,13 @@ impl<K: Marker> From<Delivered> for CompactResource<K> {
             metadata.managed_fields = None;
         }
         let text = |value: &Value| (!value.is_null()).then(|| value.to_string().into_boxed_str());
-        let topic = if K::KIND == Kind::KafkaTopic { KafkaTopicSpec::decode(&spec.value).topic_name } else { None };
+        let claimed = || {
+            KafkaTopicStatus::decode(&status.value)
+                .topic_name
+                .or_else(|| KafkaTopicSpec::decode(&spec.value).topic_name)
+        };
+        let topic =
+            (K::KIND == Kind::KafkaTopic).then(claimed).flatten().filter(|topic| Some(topic) != metadata.name.as_ref());
         CompactResource {
             metadata,
             marks,
@@ -169,7 +175,7 @@ impl<K: Marker> CompactResource<K> {
         resource
     }
 
-    /// Returns the topic that a KafkaTopic names, or `None` for other kinds.
+    /// Returns the topic that a KafkaTopic [claims](ottla_plan::topics::claimed_topic), or `None` for other kinds.
     pub(crate) fn topic(&self) -> Option<&str> {
         (K::KIND == Kind::KafkaTopic).then(|| self.topic.as_deref().unwrap_or(self.name()))
     }
@@ -183,6 +189,7 @@ impl<K: Marker> CompactResource<K> {
     pub(crate) fn has_same_desired_state(&self, other: &CompactResource<K>) -> bool {
         let (ours, theirs) = (&self.metadata, &other.metadata);
         self.spec == other.spec
+            && self.topic == other.topic
             && self.marks == other.marks
             && ours.uid == theirs.uid
             && ours.labels == theirs.labels
@@ -357,7 +364,7 @@ mod tests {
         let topic: CompactTopic = serde_json::from_str(&text).unwrap();
         assert_eq!((topic.name(), topic.namespace(), topic.cluster()), ("a", "b", Some("y")));
         assert!(topic.metadata.managed_fields.is_none() && topic.metadata.annotations.is_none());
-        assert_eq!((topic.topic(), &topic.resource().status.json()["topicName"]), (Some("t"), &json!("s")));
+        assert_eq!((topic.topic(), &topic.resource().spec.json()["topicName"]), (Some("s"), &json!("t")));
         assert!(!topic.is_within_depth_limit());
         let bare: CompactTopic = serde_json::from_str(r#"{"metadata": {"name": "a"}, "spec": null}"#).unwrap();
         assert!(bare.topic() == Some("a") && bare.is_within_depth_limit());

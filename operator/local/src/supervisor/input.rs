@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::{LocalError, Supervisor, refused, servers};
 use crate::manifests::{self, ManifestError, Manifests};
-use crate::{topics, users};
+use crate::{now, topics, users};
 
 /// The manifests with which a run starts.
 #[derive(Debug)]
@@ -45,6 +45,7 @@ impl Supervisor {
 
     /// Adopts newly read manifests.
     pub(super) fn take(&mut self, mut manifests: Manifests) -> Result<(), LocalError> {
+        self.state.begin_reading(now());
         manifests.kafkas.iter_mut().try_for_each(|kafka| self.state.identify(kafka))?;
         manifests.pools.iter_mut().try_for_each(|pool| self.state.identify(pool))?;
         manifests.topics.iter_mut().try_for_each(|topic| self.state.identify(topic))?;
@@ -54,6 +55,7 @@ impl Supervisor {
         manifests.connectors.iter_mut().try_for_each(|connector| self.state.identify(connector))?;
         manifests.servers.iter_mut().try_for_each(|servers| self.state.identify(servers))?;
         manifests.schemas.iter_mut().try_for_each(|schema| self.state.identify(schema))?;
+        manifests.schemas.sort_by_key(|schema| schema.metadata.creation_timestamp.clone());
         servers::add_generated_users(&mut manifests, &mut self.state)?;
         servers::forget_removed_schemas(&manifests, &mut self.state);
         self.schemas_due.clear();

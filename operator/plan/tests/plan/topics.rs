@@ -201,6 +201,34 @@ fn the_older_of_two_resources_controls_the_topic() {
 }
 
 #[test]
+fn a_resource_keeps_its_topic_whatever_the_age_and_the_past_of_a_rival() {
+    let spec = |retention: i64| json!({"topicName": "shared", "config": {"retention.ms": retention}});
+    let past = |condition: Value| json!({"topicName": "shared", "conditions": [condition]});
+    let lost = past(json!({"type": "Ready", "status": "False", "reason": "ResourceConflict"}));
+    for status in [Value::Null, lost, past(json!({"type": "Unmanaged", "status": "True"}))] {
+        for second in [-1, 0, 1] {
+            let mut brokers = Brokers::default();
+            let mut owner = resource("orders", spec(-1));
+            run(&mut owner, &[], &mut brokers);
+            let mut rival = resource("clicks", spec(1));
+            rival.metadata.creation_timestamp = Some(Time(jiff::Timestamp::from_second(second).unwrap()));
+            rival.status = status.clone().into();
+            run(&mut owner, &[rival.clone()], &mut brokers);
+            assert_eq!(condition(&owner), "Ready True");
+            let mut mistyped = owner.clone();
+            mistyped.spec = json!({"topicName": "other"}).into();
+            for keeper in [owner, mistyped, resource("orders-renamed", spec(-1))] {
+                assert_eq!(run(&mut rival, &[keeper], &mut brokers), (vec![], Control::Release));
+                assert_eq!(condition(&rival), "Ready False ResourceConflict");
+            }
+            assert_eq!(rival.status.topic_name, None, "it may name another topic");
+            run(&mut rival, &[], &mut brokers);
+            assert_eq!(condition(&rival), "Ready True");
+        }
+    }
+}
+
+#[test]
 fn a_resource_that_was_replaced_leaves_the_topic_to_its_successor() {
     let (mut old, mut new) = (resource("my-topic", Value::Null), resource("my-topic", Value::Null));
     old.metadata.uid = Some("old".to_owned());

@@ -97,3 +97,18 @@ fn more_topics_than_one_batch_become_ready_and_rivals_meet_across_batches() {
     assert_eq!(local.said(&["get", "topics", "-o", "wide"]).unwrap().matches("True").count(), 521);
     local.end().unwrap();
 }
+
+#[test]
+fn a_later_resource_does_not_take_a_topic_even_if_its_owner_names_another_by_mistake() {
+    let local = cluster();
+    let owner =
+        |name: &str| topic("orders", "", &format!("{{topicName: {name}, config: {{retention.ms: 987654321}}}}"));
+    let rival = topic("clicks", "", "{topicName: orders, config: {retention.ms: 1}}");
+    for manifests in [owner("orders"), rival.clone() + &owner("orders"), rival + &owner("other")] {
+        local.write("more.yaml", &manifests).unwrap();
+        let (_, said) = detach(&local);
+        assert_eq!(said.contains("clicks is not ready (ResourceConflict)"), manifests.contains("clicks"), "{said}");
+        assert!(local.said(&["configs", "describe", "--topic", "orders"]).unwrap().contains("987654321"));
+        local.end().unwrap();
+    }
+}
