@@ -12,6 +12,7 @@ mod backup;
 mod balance;
 mod check;
 mod clusters;
+mod compare_replicas;
 mod configs;
 mod console;
 mod consume;
@@ -130,6 +131,9 @@ enum Command {
     /// Move partitions between brokers, by a plan in a file.
     #[command(alias = "reassign-partitions")]
     Reassign(Administration<reassign::Action>),
+    /// Check that the replicas of each partition have the same records.
+    #[command(alias = "replica-verification")]
+    CompareReplicas(compare_replicas::Arguments),
     /// Show the disk usage of partitions.
     LogDirs(Administration<log_dirs::Action>),
     /// Show the controllers and how far each node has copied the metadata.
@@ -218,6 +222,7 @@ fn main() -> ExitCode {
         Command::Transactions(arguments) => arguments.run(&state, transactions::run),
         Command::Balance(arguments) => balance::run(&state, arguments),
         Command::Reassign(arguments) => arguments.run(&state, reassign::run),
+        Command::CompareReplicas(arguments) => compare_replicas::run(&state, &arguments),
         Command::LogDirs(arguments) => arguments.run(&state, log_dirs::run),
         Command::Quorum(arguments) => arguments.run(&state, quorum::run),
         Command::Features(arguments) => arguments.run(&state, features::run),
@@ -273,6 +278,7 @@ fn program() -> clap::Command {
             "transactions" => transactions::EXAMPLES,
             "balance" => balance::EXAMPLES,
             "reassign" => reassign::EXAMPLES,
+            "compare-replicas" => compare_replicas::EXAMPLES,
             "log-dirs" => log_dirs::EXAMPLES,
             "quorum" => quorum::EXAMPLES,
             "features" => features::EXAMPLES,

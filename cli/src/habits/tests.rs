@@ -35,6 +35,7 @@ fn the_lines_of_other_tools_mean_the_same_as_ours() {
         ("console-consumer --topic a --consumer.config f", "consume -t a --command-config f"),
         ("consume a --consumer-property client.id=c", "consume a -X client.id=c"),
         ("consumer-groups --list --state", "groups list"),
+        ("replica-verification --topic a", "compare-replicas -t a"),
         ("get-offsets --topic a", "topics offsets --topic a"),
     ] {
         assert_eq!(parse(theirs), Ok(parse(ours).unwrap()), "{theirs}");
