@@ -45,7 +45,8 @@ fn survive(acknowledgement: Acknowledgement, rounds: impl IntoIterator<Item = Ro
             round.play(number, &mut system, &mut traffic)?;
         }
         system.await_ready()?;
-        traffic.finish(&system)
+        let records = traffic.finish(&system)?;
+        system.compare_replicas().map(|()| records)
     };
     let records = play().inspect_err(|_| eprintln!("{}", system.namespace.diagnosis()));
     // The disks and the store end with the test, so the pods are removed after a failure too.

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use ottla_harness::process;
 use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::backend::Backend;
@@ -125,6 +127,22 @@ impl System {
                 }
             }
             Ok(Some(format!("{topic} is not offloaded")))
+        })
+    }
+
+    /// Fails unless the replicas of all topics agree, including the internal ones.
+    pub(crate) fn compare_replicas(&self) -> Result<()> {
+        let mut ottla = Command::new(process::built("ottla", "OTTLA", "ottla-cli")?);
+        ottla.args(["compare-replicas", "--bootstrap-server", &self.bootstrap(CLUSTER, 9093)]);
+        ottla.args(["-X", &format!("tls.ca={}", self.folder.path().join("ca.crt").display())]);
+        ottla.args(["-X", "sasl.mechanism=SCRAM-SHA-512", "-X", "user=shop"]);
+        ottla.args(["-X", &format!("pass={}", self.secret("shop", "password")?)]);
+        // A replica that is out of sync for a moment is waited for, but a difference is not.
+        await_none(|| match run(kubernetes().within(&ottla)) {
+            Err(error) if error.to_string().contains("ottla: replicas were not compared") => {
+                Ok(Some(error.to_string()))
+            }
+            compared => compared.map(|_| None),
         })
     }
 

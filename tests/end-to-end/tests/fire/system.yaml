@@ -79,7 +79,7 @@ spec:
   authorization:
     type: simple
     acls:
-      - {resource: {type: topic, name: "*"}, operations: [Read, Write]}
+      - {resource: {type: topic, name: "*"}, operations: [Read, Write, DescribeConfigs]}
       - {resource: {type: group, name: copiers}, operations: [Read]}
       - {resource: {type: transactionalId, name: copier}, operations: [Write]}
 ---
