@@ -184,12 +184,16 @@ pub fn plan_limited_topic(
 }
 
 /// Makes a valid resource ask for those of the `restored` settings that its topic has. Its own retention might delete
-/// the restored records at once.
+/// the restored records at once. The value `*` keeps whatever the topic has, unless the resource sets the key.
 pub fn keep_restored(resource: &mut KafkaTopic, observed: Option<&ObservedTopic>, restored: &BTreeMap<String, String>) {
     for (key, value) in restored {
-        let present = observed.and_then(|topic| topic.config.get(key));
-        if present.is_some_and(|present| answered(key, present) == answered(key, value)) {
-            resource.spec.json_mut()["config"][key] = json!(value);
+        let Some(present) = observed.and_then(|topic| topic.config.get(key)) else { continue };
+        let is_kept = match value.as_str() {
+            "*" => resource.spec.json()["config"][key].is_null(),
+            _ => answered(key, present) == answered(key, value),
+        };
+        if is_kept {
+            resource.spec.json_mut()["config"][key] = json!(present);
         }
     }
 }

@@ -354,13 +354,16 @@ fn a_setting_that_changes_nothing_is_warned_of() {
 
 #[test]
 fn the_settings_of_a_restore_or_a_mirror_stay() {
-    let restored = [("retention.ms".to_owned(), "-1".to_owned())].into();
+    let restored =
+        [("retention.ms".to_owned(), "-1".to_owned()), ("retention.bytes".to_owned(), "*".to_owned())].into();
     for (present, config, expected) in [
         (("ottla.import", "true"), json!({}), "true"),
         (("ottla.import", "true"), json!({"ottla.import": false}), "false"),
         (("retention.ms", "-1"), json!({}), "-1"),
         (("retention.ms", "-1"), json!({"retention.ms": 5}), "-1"),
         (("retention.ms", "9"), json!({"retention.ms": 5}), "5"),
+        (("retention.bytes", "9"), json!({}), "9"),
+        (("retention.bytes", "9"), json!({"retention.bytes": 5}), "5"),
     ] {
         let (mut topic, mut brokers) = (resource("t", json!({"config": config})), Brokers::with("t", 1, 1, &[present]));
         keep_restored(&mut topic, brokers.0.get("t"), &restored);
