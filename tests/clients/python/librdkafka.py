@@ -1,5 +1,6 @@
 """librdkafka, through confluent-kafka, behind the commands of the README one folder up."""
 
+import logging
 import os
 import sys
 import time
@@ -129,7 +130,38 @@ def spread(bootstrap, topic, size):
     producer.commit_transaction(records.PATIENCE_SECONDS)
 
 
-if sys.argv[1] == "spread":
+def abort(bootstrap, topic):
+    refusals = []
+    logger = logging.Logger("transactions")
+    logger.addFilter(lambda entry: refusals.append("concurrent operation" in entry.getMessage()))
+    settings = security() | {"bootstrap.servers": bootstrap}
+    other = Producer(settings)
+    producer = Producer(settings | {"transactional.id": "abort", "debug": "eos", "logger": logger})
+    producer.init_transactions(records.PATIENCE_SECONDS)
+    deadline = time.monotonic() + records.PATIENCE_SECONDS
+    is_refused = False
+    while not is_refused:
+        assert time.monotonic() < deadline, "the coordinator has never answered CONCURRENT_TRANSACTIONS"
+        producer.begin_transaction()
+        producer.produce(topic, "committed", partition=0)
+        producer.flush()
+        other.produce(topic, "other", partition=0)
+        other.flush(0.01)
+        refusals.clear()
+        producer.commit_transaction(records.PATIENCE_SECONDS)
+        producer.begin_transaction()
+        delivered = []
+        producer.produce(topic, "aborted", partition=0, on_delivery=lambda *_: delivered.append(True))
+        while not (delivered or is_refused):
+            producer.poll(0.001)
+            is_refused = any(refusals)
+        producer.abort_transaction(records.PATIENCE_SECONDS)
+    other.flush()
+
+
+if sys.argv[1] == "abort":
+    abort(*sys.argv[2:])
+elif sys.argv[1] == "spread":
     spread(*sys.argv[2:])
 elif sys.argv[1] == "tail":
     tail(*sys.argv[2:])

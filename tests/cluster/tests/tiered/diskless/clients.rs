@@ -204,6 +204,21 @@ fn requests_overlap_during_an_upload_and_none_is_lost() {
     });
 }
 
+#[test]
+fn librdkafka_aborts_while_the_markers_of_its_commit_wait_for_a_parcel() {
+    let own = [LONG_SESSIONS, "transaction.state.log.num.partitions=1", "ottla.diskless.window.ms=1000"];
+    Zones::run_without_detour(
+        Shape::Separate { controllers: 1, brokers: 3 },
+        &[&PATIENT[..], &own].concat(),
+        |zones| {
+            zones.create("aborts", 1, DISKLESS)?;
+            let seat = seat(zones, Client::Librdkafka, "aborts", Route::Unrouted);
+            said(seat.command(Client::Librdkafka)?.args(["abort", &seat.bootstrap(), "aborts"]))?;
+            zones.wait_for_equal_logs("aborts")
+        },
+    );
+}
+
 fn check(test: fn(&mut Zones) -> Result<()>) {
     let own = [LONG_SESSIONS, "ottla.diskless.window.ms=50"];
     let properties = [&PATIENT[..], &PROPERTIES, &limits::PROPERTIES, &share::PROPERTIES, &own].concat();
