@@ -167,7 +167,7 @@ pub trait Descriptor: fmt::Debug + Send + Sync + 'static {
     /// As [`LogFile::sync`].
     fn sync(&self) -> Result<(), FileError>;
 
-    /// Returns the operating system's descriptor, from which the shell sends. A simulated file has none.
+    /// Returns the operating system's descriptor, from which the shell sends. A file in memory has none.
     fn fd(&self) -> Option<BorrowedFd<'_>>;
 }
 

@@ -3,6 +3,7 @@
 //! Segments may overlap, because replicas roll at different offsets. After an unclean election, they may also hold
 //! records that the log has lost. A segment counts for exactly those offsets that have its epoch in the log.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ottla_commit_log::{EpochHistory, Log};
@@ -15,6 +16,8 @@ use crate::segment::{Deletion, Run, Segment};
 pub struct Catalog {
     /// Sorted by epoch and end.
     segments: Vec<Segment>,
+    /// Those with a [rank](Catalog::rank) again, in the same order.
+    ranked: BTreeMap<Offset, Vec<Segment>>,
     deletions: Vec<Deletion>,
 }
 
@@ -84,7 +87,14 @@ impl Catalog {
     pub fn parse(names: &[String]) -> Catalog {
         let mut segments: Vec<Segment> = names.iter().filter_map(|name| Segment::parse(name)).collect();
         segments.sort_unstable();
-        Catalog { segments, deletions: names.iter().filter_map(|name| Deletion::parse(name)).collect() }
+        let deletions = names.iter().filter_map(|name| Deletion::parse(name)).collect();
+        let mut catalog = Catalog { segments, ranked: BTreeMap::new(), deletions };
+        for (segment, rank) in names.iter().filter_map(|name| name.split_once('.')) {
+            if let Some((segment, rank)) = Segment::parse(segment).zip(rank.parse().ok()) {
+                catalog.rank(segment, Offset(rank));
+            }
+        }
+        catalog
     }
 
     /// Returns the segments of all lineages.
@@ -99,26 +109,36 @@ impl Catalog {
 
     /// Adds a segment.
     pub fn insert(&mut self, segment: Segment) {
-        if let Err(place) = self.segments.binary_search(&segment) {
-            self.segments.insert(place, segment);
+        insert_sorted(&mut self.segments, segment);
+    }
+
+    /// Notes that a segment comes from a log that has removed tombstones before an offset, which is its rank.
+    ///
+    /// Copies of a lower rank may have the values that those tombstones deleted. So such a log copies all its records
+    /// before that offset, in order, and readers prefer the highest rank.
+    pub fn rank(&mut self, segment: Segment, rank: Offset) {
+        if self.segments.binary_search(&segment).is_ok() {
+            insert_sorted(self.ranked.entry(rank).or_default(), segment);
         }
+    }
+
+    /// Returns the ranks of a segment, from the lowest.
+    pub fn ranks(&self, segment: &Segment) -> Vec<Offset> {
+        self.ranked.iter().filter(|(_, all)| all.binary_search(segment).is_ok()).map(|(rank, _)| *rank).collect()
     }
 
     /// Removes deleted segments.
     pub fn remove(&mut self, deletion: Deletion) {
-        self.segments.retain(|segment| !deletion.covers(segment.run));
+        for segments in self.ranked.values_mut().chain([&mut self.segments]) {
+            segments.retain(|segment| !deletion.covers(segment.run));
+        }
     }
 
     /// Returns consecutive pieces from an offset on, up to the first offset that is not stored.
     pub fn pieces<'a>(&'a self, lineage: &'a Lineage, mut from: Offset) -> impl Iterator<Item = Piece> + 'a {
         std::iter::from_fn(move || {
             let run = lineage.run_from(from)?;
-            let first = self.segments.partition_point(|one| (one.run.epoch, one.run.end) <= (run.epoch, from));
-            let mut later = self.segments[first..].iter().take_while(|one| one.run.epoch == run.epoch);
-            let found = later.find(|one| one.run.base <= from)?;
-            // A shorter segment with the same end may replace a damaged one.
-            let segment =
-                *later.take_while(|one| one.run.end == found.run.end && one.run.base <= from).last().unwrap_or(found);
+            let segment = self.ranked.values().rev().chain([&self.segments]).find_map(|all| find(all, run))?;
             from = segment.run.end.min(run.end);
             Some(Piece { segment, offsets: run.base..from })
         })
@@ -127,6 +147,15 @@ impl Catalog {
     /// Returns the first offset from this one on that is not stored.
     pub fn stored_end(&self, lineage: &Lineage, from: Offset) -> Offset {
         self.pieces(lineage, from).last().map_or(from, |piece| piece.offsets.end)
+    }
+
+    /// Returns the first offset of a local log that is not stored, or only with a lower rank than the log's.
+    pub fn copied_end(&self, log: &Log) -> Offset {
+        let rank = log.removals().end;
+        let lineage = Lineage::of(log, log.high_watermark());
+        let is_current = |piece: &Piece| rank <= piece.offsets.start || Some(rank) <= self.ranks(&piece.segment).pop();
+        let last = self.pieces(&lineage, log.log_start()).take_while(is_current).last();
+        last.map_or(log.log_start(), |piece| piece.offsets.end)
     }
 
     /// Returns the first offset from this one on that is stored.
@@ -205,6 +234,21 @@ impl Catalog {
         }
         start
     }
+}
+
+fn insert_sorted(segments: &mut Vec<Segment>, segment: Segment) {
+    if let Err(place) = segments.binary_search(&segment) {
+        segments.insert(place, segment);
+    }
+}
+
+/// Returns the one of some sorted segments that has the first offset of a run.
+fn find(segments: &[Segment], run: Run) -> Option<Segment> {
+    let first = segments.partition_point(|one| (one.run.epoch, one.run.end) <= (run.epoch, run.base));
+    let mut later = segments[first..].iter().take_while(|one| one.run.epoch == run.epoch);
+    let found = later.find(|one| one.run.base <= run.base)?;
+    // A shorter segment with the same end may replace a damaged one.
+    later.take_while(|one| one.run.end == found.run.end && one.run.base <= run.base).last().or(Some(found)).copied()
 }
 
 #[cfg(test)]

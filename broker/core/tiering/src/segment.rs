@@ -93,6 +93,11 @@ impl Folder {
         format!("{}/{run}_{bytes}_{}_{}", self.segments(), latest.0, u8::from(*has_producers))
     }
 
+    /// Returns the key of the empty object that gives a segment a [rank](crate::Catalog::rank).
+    pub fn rank(&self, segment: &Segment, rank: Offset) -> String {
+        format!("{}.{}", self.index(segment), rank.0)
+    }
+
     /// Returns the key of a notice.
     pub fn deletion(&self, deletion: Deletion) -> String {
         format!("{}/deleted_{}_{}", self.segments(), deletion.epoch.0, deletion.before.0)

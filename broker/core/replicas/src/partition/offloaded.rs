@@ -125,7 +125,7 @@ impl Partition {
     /// Returns the first offset that is not known to be in tiered storage, if the topic is tiered.
     pub(crate) fn first_unstored(&self, log: &Log) -> Option<Offset> {
         let remote = self.remote.as_ref().filter(|_| self.settings.load().tiering.is_enabled)?;
-        Some(remote.catalog().stored_end(&Lineage::of(log, log.high_watermark()), log.log_start()))
+        Some(remote.catalog().copied_end(log))
     }
 
     /// Gives up a leader's offloaded records that are beyond the retention. It needs no store. `is_complete` says that

@@ -2,8 +2,8 @@
 //!
 //! An interrupted copy needs no cleaning up. The next attempt writes the same objects again.
 //!
-//! Followers copy only what the leader has passed: a lost segment, or a gap from compaction that has another epoch in
-//! their logs.
+//! Followers copy only what the leader has passed: a lost segment, a gap from compaction that has another epoch in their
+//! logs, or records that they have compacted further.
 
 use ottla_commit_log::offload::{LocalSegment, crc};
 use ottla_commit_log::{Log, ReadLimits};
@@ -47,9 +47,9 @@ impl Tiered {
         mut index: Index,
         epoch: LeaderEpoch,
     ) -> Result<Segment, Failure> {
-        let (tier, folder) = (&self.tier, &self.remote.folder);
-        let mark = tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
         mark().await?;
+        let rank = self.on_disk(|this| this.with_log(|log| Ok(log.removals().end))).await?;
         let copied = async {
             index.chunks = self.copy_chunks(run, epoch).await?;
             let latest = index.chunks.iter().map(|chunk| chunk.latest).max().filter(|time| Timestamp::NONE < *time);
@@ -60,10 +60,7 @@ impl Tiered {
                 latest: latest.unwrap_or(written),
                 has_producers: !index.state.producers.is_empty(),
             };
-            let put = tier.store.put(&folder.index(&segment), index.render()).await;
-            // It may exist nevertheless, and an immutable bucket would refuse the next one for its later log end.
-            put.inspect_err(|_| *self.remote.listed_in.lock() = None)?;
-            self.remote.change_catalog(|catalog| catalog.insert(segment));
+            self.put_index(segment, &index, rank).await?;
             tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
             Ok(segment)
         };
@@ -73,10 +70,28 @@ impl Tiered {
         copied
     }
 
+    /// Makes a segment count, with the rank of its log if it starts before that.
+    async fn put_index(&self, segment: Segment, index: &Index, rank: Offset) -> Result<(), Failure> {
+        let folder = &self.remote.folder;
+        // An immutable bucket refuses to replace an index, although only its log end may differ.
+        if let Err(error) = self.tier.store.put(&folder.index(&segment), index.render()).await
+            && !self.remote.read_index(&segment).await.is_ok_and(|stored| stored.chunks == index.chunks)
+        {
+            return Err(error.into());
+        }
+        self.remote.change_catalog(|catalog| catalog.insert(segment));
+        if segment.run.base < rank {
+            self.tier.store.put(&folder.rank(&segment, rank), Vec::new()).await?;
+            self.remote.change_catalog(|catalog| catalog.rank(segment, rank));
+        }
+        Ok(())
+    }
+
     /// Returns the next run that is due, the time of its segment, and its index without the chunks.
     fn decide_copy(&self, log: &mut Log, leads: bool) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
         let Some(from) = self.partition.first_unstored(log) else { return Ok(None) };
-        if !leads && self.remote.catalog().next_stored(&committed(log), from).is_none() {
+        let is_half_copied = log.log_end() < log.compacted_end();
+        if !leads && (is_half_copied || self.remote.catalog().next_stored(&committed(log), from).is_none()) {
             return Ok(None);
         }
         let Some(segment) = log.local_segment(from)? else { return Ok(None) };

@@ -82,7 +82,7 @@ impl Tiered {
     /// segment after which it can continue, and then the markers of the transactions that are open there.
     fn decide_offload(&self, log: &mut Log, catalog: &Catalog, end_max: Offset) -> Result<Offset, Failure> {
         let stored = catalog.continuations(&committed(log), log.log_start()).next_back().map(|one| one.run.end);
-        let end = stored.unwrap_or(Offset::NONE).min(end_max).min(log.recovery_point());
+        let end = stored.unwrap_or(Offset::NONE).min(end_max).min(catalog.copied_end(log)).min(log.recovery_point());
         let end = log.local_segment(end)?.map_or(end, |segment| segment.offsets.start.min(end));
         let is_allowed = log.markers_start() <= end && self.partition.settings.load().tiering.is_enabled;
         Ok(if is_allowed { end } else { Offset::NONE })

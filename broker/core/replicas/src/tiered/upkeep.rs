@@ -120,6 +120,9 @@ impl Tiered {
         }
         for segment in catalog.segments() {
             if deletion.covers(segment.run) {
+                for rank in catalog.ranks(segment) {
+                    store.delete(&folder.rank(segment, rank)).await?;
+                }
                 store.delete(&folder.index(segment)).await?;
             }
         }

@@ -38,6 +38,8 @@ pub(super) struct Archive {
     pub(super) topic: &'static str,
     /// The key of new records. With one, the log may have gaps.
     pub(super) key: Option<&'static [u8]>,
+    /// The value of new records.
+    pub(super) value: Option<&'static [u8]>,
     /// The lowest timestamp of new records. At first, they are about 1,000 seconds old.
     pub(super) time: i64,
     count: i64,
@@ -62,6 +64,7 @@ impl Archive {
             acknowledged: Times::new(),
             topic: TOPIC,
             key: None,
+            value: Some(b"a record"),
             time: 1_699_999_000_000,
             count: 0,
         };
@@ -142,7 +145,7 @@ impl Archive {
             self.count += 1;
             // The timestamps go up and down.
             let time = self.time + self.count * 7919 % 100_003;
-            builder.push(Timestamp(time), self.key, Some(b"a record"), &[]);
+            builder.push(Timestamp(time), self.key, self.value, &[]);
             time
         });
         let mut batch = builder.finish().unwrap();

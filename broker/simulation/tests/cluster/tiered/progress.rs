@@ -53,6 +53,35 @@ fn a_follower_offloads_a_gap_that_it_has_copied() {
 }
 
 #[test]
+fn a_key_that_was_deleted_while_tiering_was_disabled_does_not_return_from_the_store() {
+    let configs = "local.retention.bytes=-2 min.cleanable.dirty.ratio=0 delete.retention.ms=0";
+    let mut archive = Archive::start(1, configs, "log.cleaner.backoff.ms=500");
+    // Retention would remove a first segment without records.
+    archive.key = Some(b"first");
+    archive.write(1);
+    archive.key = Some(b"deleted");
+    archive.write(19);
+    assert_eq!(archive.first_stored(), Some(0));
+    let compacted = "remote.storage.enable=false remote.log.delete.on.disable=true cleanup.policy=compact";
+    archive.configure(OF_TOPIC, TOPIC, compacted);
+    let value = archive.value.take();
+    archive.write(1);
+    archive.key = Some(b"kept");
+    archive.value = value;
+    archive.until(|archive| {
+        archive.write(10);
+        BROKERS.iter().all(|place| archive.read(*place, 0).unwrap().range(2..42).count() == 0)
+    });
+    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true cleanup.policy=delete local.retention.ms=1");
+    for place in BROKERS {
+        assert_eq!(archive.local_bytes(place), 0);
+        assert_eq!(archive.read(place, 0).unwrap().range(2..42).count(), 0);
+    }
+    archive.configure(OF_TOPIC, TOPIC, "retention.ms=1");
+    assert!(!archive.store.bucket().objects.keys().any(|key| key.contains("/segments/0")));
+}
+
+#[test]
 fn a_timestamp_in_the_future_keeps_no_segment_on_the_disk() {
     let mut archive = Archive::start(1, "local.retention.bytes=-2 local.retention.ms=1000", "");
     archive.time += 4_000_000;
