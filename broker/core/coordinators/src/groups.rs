@@ -158,19 +158,33 @@ impl GroupCoordinators {
 impl Coordinator<GroupShard> {
     /// Submits a request to the shard, and completes when the reply is committed.
     async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
+        // An exactly-once application that resumed at an outdated offset would write its output twice.
+        if matches!(request, Request::OffsetFetch { require_stable: true, .. }) && !self.is_only_replica() {
+            self.confirm_leadership().await?;
+        }
         self.submit(|shard, journal, to| {
             observe(shard, journal);
-            // An exactly-once application that resumed at an outdated offset would write its output twice.
-            if matches!(request, Request::OffsetFetch { require_stable: true, .. })
-                && !is_only_replica(journal)
-                && let Err(code) = journal.append_barrier()
-            {
-                return journal.reply(to, Reply::OffsetFetch(Err(code)));
-            }
             let actions = shard.on_request(journal.now, request, to);
             execute(shard, journal, actions);
         })
         .await
+    }
+
+    /// Returns whether no other broker can have taken over the partition.
+    fn is_only_replica(&self) -> bool {
+        let image = self.context.view.image();
+        let described = image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| topic.partition(self.partition.index()));
+        described.is_some_and(|described| described.replicas.len() == 1)
+    }
+
+    /// Waits until a batch that was appended after this call is committed. It first lets the earlier batches commit, so
+    /// that concurrent calls share one barrier, and a coordinator that cannot commit writes only one.
+    async fn confirm_leadership(self: &Arc<Self>) -> Result<(), ErrorCode> {
+        let end = Arc::clone(self).submit(|_, journal, to| journal.reply(to, journal.end())).await?;
+        let confirmed = Arc::clone(self).submit(move |_, journal, to| {
+            journal.reply(to, if end < journal.end() { Ok(()) } else { journal.append_barrier() });
+        });
+        confirmed.await?
     }
 }
 
@@ -227,17 +241,6 @@ impl Hosted for GroupShard {
         let actions = self.on_topics_deleted(topics);
         execute(self, journal, actions);
     }
-}
-
-/// Returns whether no other broker can have taken over the coordinator's partition.
-fn is_only_replica(journal: &Journal<'_, GroupShard>) -> bool {
-    let image = journal.coordinator.context.view.image();
-    let index = journal.coordinator.partition.index();
-    image
-        .topics
-        .by_text(OFFSETS_TOPIC)
-        .and_then(|topic| topic.partition(index))
-        .is_some_and(|one| one.replicas.len() == 1)
 }
 
 /// Gives the shard the current metadata and configuration.

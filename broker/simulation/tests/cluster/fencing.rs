@@ -166,3 +166,20 @@ fn a_deposed_coordinator_returns_no_stable_offset() {
     }));
     assert!(answering.len() == 1 && answering != [deposed], "{answering:?} answer, and {deposed} is deposed");
 }
+
+#[test]
+fn concurrent_fetches_of_stable_offsets_share_their_barriers() {
+    let cluster = &mut started();
+    let (coordinator, _) = join(cluster, 600_000);
+    let written = |cluster: &Cluster| -> i64 {
+        cluster.node(coordinator).unwrap().replicas.all_partition_metrics().iter().map(|one| one.log_end.0).sum()
+    };
+    let before = written(cluster);
+    let requests = Vec::from_iter((0..50).map(|_| cluster.send(coordinator, &fetch_stable(), 7).unwrap()));
+    cluster.pass(1000).unwrap();
+    for request in requests {
+        let bytes = request.answered().unwrap().flatten().unwrap();
+        assert_eq!(cluster.read::<OffsetFetchResponse<'_>>(&bytes, 7).unwrap().error_code, 0);
+    }
+    assert!((1..=2).contains(&(written(cluster) - before)));
+}
