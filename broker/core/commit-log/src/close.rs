@@ -45,7 +45,7 @@ impl Log {
     fn write_last_files(&mut self) -> Result<(), FileError> {
         let (place, active) = self.active();
         active.finish_indexes(place)?;
-        if self.log_end > self.log_start || !self.snapshots.is_empty() || 0 < self.producers.producers().len() {
+        if 0 < self.bytes() || !self.snapshots.is_empty() || 0 < self.producers.producers().len() {
             self.take_snapshot(self.log_end)?;
         }
         if self.are_epochs_unwritten { self.write_epochs() } else { Ok(()) }

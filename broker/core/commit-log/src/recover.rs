@@ -133,7 +133,6 @@ impl Log {
     }
 
     fn load(&mut self, checkpointed: Checkpointed, now: Now) -> Result<Recovery, FileError> {
-        let had_snapshots = !self.snapshots.is_empty();
         let epochs_are_lost = !self.read_epochs()?;
         let stored_epochs = self.epochs.clone();
         let mut recovery = Recovery::default();
@@ -173,9 +172,7 @@ impl Log {
             // A failed sync may have left the file's content in the page cache alone.
             self.are_epochs_unwritten = 0 < recovery.segments_scanned;
         }
-        if clean_end.is_some() && !had_snapshots {
-            self.producers = ProducerState::starting_at(self.log_end); // like Kafka, assume that there are no producers
-        } else if clean_end.is_none() && self.offloaded.is_none() && self.producers.end() == self.log_end {
+        if clean_end.is_none() && self.offloaded.is_none() && self.producers.end() == self.log_end {
             // The scan has just replayed every batch.
             self.expire_producers(now.wall);
             self.producers.on_high_watermark(self.high_watermark);

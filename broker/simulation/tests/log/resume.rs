@@ -75,3 +75,16 @@ fn a_truncation_reads_from_the_point_before_it_and_removes_those_after_it() {
         assert_eq!(disk.after_power_loss(seed).facts(&path(300, RESUME_POINT)), Ok(None), "seed {seed}");
     }
 }
+
+#[test]
+fn a_log_without_producers_is_not_replayed_after_a_clean_stop() {
+    let disk = SimulatedDisk::new(1);
+    let mut machine = Machine::start(&disk).unwrap();
+    machine.log.set_settings(Arc::default());
+    append(&mut machine, 0);
+    machine.log.advance_log_start(Offset(100)).unwrap();
+    machine.stop().unwrap();
+    let disk = disk.after_kill(1);
+    Machine::start(&disk).unwrap();
+    assert!(disk.bytes_read() < STRETCH_BYTES / 10, "{} bytes were read", disk.bytes_read());
+}
