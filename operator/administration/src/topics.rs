@@ -4,7 +4,7 @@ mod brokers;
 mod caps;
 mod replicas;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -197,8 +197,8 @@ async fn plan_round<R: TopicResource>(
     open: &[Task<R>],
     now: Timestamp,
 ) -> Result<Vec<Result<TopicPlan, ClientError>>, ClientError> {
-    let names: Vec<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
-    let mut topics = brokers::observe(admin, &names).await?;
+    let names: BTreeSet<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
+    let mut topics = brokers::observe(admin, &Vec::from_iter(names)).await?;
     let mut plans = Vec::new();
     for task in open {
         plans.push(match topics.remove(task.resource.topic_name()).transpose() {
@@ -208,6 +208,8 @@ async fn plan_round<R: TopicResource>(
                     let resource = task.resource.to_kafka_topic();
                     plan = caps.reserve(admin, &resource, observed.as_ref(), &plan, now).await?.unwrap_or(plan);
                 }
+                // A rival for the topic may follow.
+                topics.extend(observed.map(|topic| (task.resource.topic_name().to_owned(), Ok(topic))));
                 Ok(plan)
             }
             Err(error) => Err(error),

@@ -140,12 +140,13 @@ pub fn plan_limited_topic(
     now: Timestamp,
 ) -> TopicPlan {
     let topic = TopicName::new(topic_name(resource)).ok();
-    let control =
-        match (controls_topic(resource, siblings), observed.map(|topic| topic.id).or_else(|| topic_id(resource))) {
-            (true, Some(id)) => Control::Take(id),
-            (true, None) => Control::Keep,
-            (false, _) => Control::Release,
-        };
+    let id = observed.map(|topic| topic.id);
+    let winner = winner(resource, siblings, id);
+    let control = match (winner.is_none() && may_control(resource), id.or_else(|| topic_id(resource))) {
+        (true, Some(id)) => Control::Take(id),
+        (true, None) => Control::Keep,
+        (false, _) => Control::Release,
+    };
     // A foreign finalizer holds the resource. The topic's fate is decided once the resource is gone.
     if resource.metadata.deletion_timestamp.is_some() {
         return TopicPlan { topic, control, ..TopicPlan::default() };
@@ -158,7 +159,7 @@ pub fn plan_limited_topic(
         let status = with_conditions(resource, vec![Condition::new("Unmanaged", "True")], now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
-    let (mut warnings, refusal) = check(resource, siblings);
+    let (mut warnings, refusal) = check(resource, winner);
     if let Some((reason, message)) = refusal {
         let mut status = condition::observed(resource, not_ready(&warnings, reason, &message), now);
         if reason == Reason::ResourceConflict.name() {
@@ -200,13 +201,13 @@ pub fn keep_restored(resource: &mut KafkaTopic, observed: Option<&ObservedTopic>
 
 /// Returns the status of a KafkaTopic whose commands were refused or could not be sent.
 pub fn topic_failed(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
-    let (warnings, _) = check(resource, &[]);
+    let (warnings, _) = check(resource, None);
     with_conditions(resource, not_ready(&warnings, "KafkaError", message), now)
 }
 
 /// Like [`topic_failed`], for settings that the brokers will never accept.
 pub fn topic_rejected(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
-    let (mut others, _) = check(resource, &[]);
+    let (mut others, _) = check(resource, None);
     others.push(condition::for_kstatus(true, "KafkaError", message));
     with_conditions(resource, not_ready(&others, "KafkaError", message), now)
 }
@@ -225,23 +226,26 @@ pub fn deletes_topic(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
         is_related && topic_name(other) == topic_name(last) && other.metadata.deletion_timestamp.is_none()
     };
     // Deleting an internal topic would reset all groups or transactions.
-    !is_internal(last) && controls_topic(last, others) && !others.iter().any(inherits)
+    !is_internal(last)
+        && may_control(last)
+        && winner(last, others, topic_id(last)).is_none()
+        && !others.iter().any(inherits)
 }
 
 fn is_internal(resource: &KafkaTopic) -> bool {
     TopicName::new(topic_name(resource)).is_ok_and(|name| name.is_internal())
 }
 
-/// Returns whether the resource controls the topic that it names.
-fn controls_topic(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> bool {
+/// Returns whether the resource controls the topic that it names, unless another one does.
+fn may_control(resource: &KafkaTopic) -> bool {
     // If the name is not a string, or has changed since the topic was created, it is unclear which topic is meant.
     let is_certain =
         matches!(resource.spec.json()["topicName"], Value::Null | Value::String(_)) && changed_name(resource).is_none();
-    is_managed(resource) && !is_paused(resource) && is_certain && winner(resource, siblings).is_none()
+    is_managed(resource) && !is_paused(resource) && is_certain
 }
 
 /// Validates a resource independently of its topic. Returns the warnings and any refusal.
-fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Condition>, Option<(&'static str, String)>) {
+fn check(resource: &KafkaTopic, winner: Option<&KafkaTopic>) -> (Vec<Condition>, Option<(&'static str, String)>) {
     let spec = if resource.spec.is_null() { json!({}) } else { resource.spec.json().clone() };
     let problems = Kind::KafkaTopic.schema().check(&json!({ "spec": spec }));
     let (unknown, wrong): (Vec<_>, Vec<_>) =
@@ -274,7 +278,7 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Condition>, Opt
             format!("spec.topicName was {before} and is {}: changing it is not supported", topic_name(resource));
         Some(("NotSupported", message))
     } else {
-        winner(resource, siblings).map(|winner| {
+        winner.map(|winner| {
             let message = format!(
                 "Managed by KafkaTopic {}/{}, which claimed the topic first",
                 winner.namespace(),

@@ -6,7 +6,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff;
 use ottla_crds::raw::KafkaTopic;
 use ottla_plan::topics::{
-    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, keep_restored, plan_topic, topic_failed, topic_name,
+    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, keep_restored, plan_topic, topic_failed,
+    topic_name, topic_unserved,
 };
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
@@ -225,6 +226,27 @@ fn a_resource_keeps_its_topic_whatever_the_age_and_the_past_of_a_rival() {
             run(&mut rival, &[], &mut brokers);
             assert_eq!(condition(&rival), "Ready True");
         }
+    }
+}
+
+#[test]
+fn an_older_resource_whose_cluster_label_has_changed_does_not_take_a_topic() {
+    let spec = |retention: i64| json!({"topicName": "shared", "config": {"retention.ms": retention}});
+    let mut brokers = Brokers::with("shared", 1, 1, &[]);
+    let mut owner = resource("orders", spec(-1));
+    owner.metadata.creation_timestamp = Some(Time(jiff::Timestamp::from_second(60).unwrap()));
+    let mut moved = resource("clicks", spec(1));
+    let mut returned = moved.clone();
+    run(&mut moved, &[], &mut Brokers::default());
+    run(&mut returned, &[], &mut brokers);
+    returned.status = topic_unserved(&returned, "its label is mistyped", NOW).into();
+    run(&mut owner, &[], &mut brokers);
+    for mut rival in [moved, returned] {
+        let both = [owner.clone(), rival.clone()];
+        assert!(plan_topic(&owner, &both, None, NOW).depends_on_topic, "it loses before the brokers are asked");
+        assert_eq!(run(&mut owner, &both, &mut brokers), (vec![], Control::Take(Uuid::ONE)));
+        assert_eq!(run(&mut rival, &both, &mut brokers), (vec![], Control::Release));
+        assert_eq!(condition(&rival), "Ready False ResourceConflict");
     }
 }
 
