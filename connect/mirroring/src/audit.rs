@@ -14,7 +14,7 @@ use crate::batches::records;
 use crate::kind::PartitionName;
 use crate::progress::Cursor;
 use crate::recovery::hash;
-use crate::translation::{Pages, Syncs, translate};
+use crate::translation::Pages;
 
 /// The number of keys that are looked for at a time, in about 25 MiB. Further keys take another reading of the source.
 const KEYS_MAX: usize = 1_000_000;
@@ -22,15 +22,13 @@ const KEYS_MAX: usize = 1_000_000;
 /// The records of a target partition that the source has had too, and that its retention has not deleted.
 #[derive(Debug)]
 pub struct Scope {
-    /// The first offset.
-    pub start: Offset,
     producer: ProducerId,
-    /// The end of the saved copies.
-    copied_end: Offset,
+    /// The offsets from the first copy whose original is retained to the end of the saved ones.
+    copied: Range<Offset>,
     /// The offsets among them that may have other writers.
     mixed: Vec<Range<Offset>>,
-    /// The end of the records that the opposite mirror has dealt with.
-    returned_end: Offset,
+    /// The offsets whose originals the opposite mirror has copied into the retained part of the source.
+    returned: Range<Offset>,
 }
 
 /// Hashes of keys that have a value in the target and were not found in the source yet, with the offset of that value.
@@ -58,22 +56,23 @@ impl Scope {
         let returned = |end| opposite.mirrored_before(source, ids.reversed(), end).unwrap_or(Offset::ZERO);
         // Without runs, only the cursor's is known.
         let (first, last) = own.extent(target, ids).unwrap_or((cursor.run.target, cursor.run));
-        let copied = translate((own, &Syncs::default()), source, (&target.0, ids), expired).map(|found| found.target);
-        let copied = copied.unwrap_or(Offset(first.0 + (expired.0 - last.source.0).max(0)));
+        // Copies that no run covers, such as a killed task's, may be of expired records.
+        let retained = own.runs(target, ids).chain([cursor.run]).filter(|run| expired < run.source_end());
+        let start = retained.map(|run| Offset(run.target.0 + (expired.0 - run.source.0).max(0))).min();
+        let start = if expired == Offset::ZERO { expired } else { start.unwrap_or(cursor.target_end) };
         let mut mixed = own.mixed(target, ids);
         mixed.extend(own.extent(target, ids).is_none().then_some(Offset::ZERO..first));
         Scope {
-            start: if expired == Offset::ZERO { expired } else { copied.max(returned(expired)) },
             producer: cursor.producer,
-            copied_end: last.target_end(),
+            copied: start..last.target_end(),
             mixed,
-            returned_end: returned(Offset(i64::MAX)),
+            returned: returned(expired)..returned(Offset(i64::MAX)),
         }
     }
 
     fn contains(&self, producer: ProducerId, offset: Offset) -> bool {
-        let is_copy = offset < self.copied_end && !self.mixed.iter().any(|mixed| mixed.contains(&offset));
-        self.start <= offset && (producer == self.producer || is_copy || offset < self.returned_end)
+        let is_copy = offset < self.copied.end && !self.mixed.iter().any(|mixed| mixed.contains(&offset));
+        if producer == self.producer || is_copy { self.copied.start <= offset } else { self.returned.contains(&offset) }
     }
 }
 
@@ -149,5 +148,9 @@ mod tests {
         assert_eq!(audited(Pages::default(), 0), [0, 1, 4, 5]);
         assert_eq!(audited(Pages::default(), 11), [5]);
         assert_eq!(audited(pages(&[[2, 2]]), 0), [0, 1, 2, 3, 4, 5]);
+        assert_eq!(audited(pages(&[[2, 2]]), 3), [3, 4, 5]);
+        let after_kill =
+            Scope::new(&cursor, (&name, &name), (&pages(&[[0, 0], [10, 4]]), &Pages::default()), Offset(9));
+        assert!(!after_kill.contains(cursor.producer, Offset(3)), "no run covers this copy");
     }
 }

@@ -130,6 +130,12 @@ impl Pages {
         foreign.map(|page| page.last.target_end()).max().filter(|end| start < *end)
     }
 
+    /// Returns the stored runs of a target partition.
+    pub(crate) fn runs(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Run> {
+        let pages = self.of_target(partition, ids).filter(move |page| page.ids.agree(ids));
+        pages.filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs)
+    }
+
     /// Returns whether a source topic was ever mirrored into a partition of this name.
     pub fn has_source(&self, partition: &PartitionName, source: TopicId) -> bool {
         self.pages.get(partition).is_some_and(|pages| pages.iter().any(|page| page.ids.source == source))

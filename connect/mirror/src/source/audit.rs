@@ -132,7 +132,7 @@ impl Auditor {
         let Some(scope) = self.scope(audit, attempt).await? else { return Ok(None) };
         let source = (&audit.source, isolation(&self.context));
         let target = (&audit.target, Isolation::ReadCommitted);
-        let mut next = scope.start;
+        let mut next = Offset::ZERO;
         loop {
             let mut suspects = Suspects::default();
             let is_last = scan(&mut self.target, target, next, attempt, |batch, decompressor| {
