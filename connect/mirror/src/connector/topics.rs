@@ -280,7 +280,12 @@ impl Clusters<'_> {
             }
         }
         for rule in copied.difference(&rules).filter(|rule| rule.permission == Permission::Allow) {
-            tracing::warn!(topic = rule.pattern.name, principal = rule.principal, operation = ?rule.operation, "the source no longer grants a mirrored permission; delete it in the target too");
+            tracing::warn!(
+                topic = rule.pattern.name,
+                principal = rule.principal,
+                "the source no longer grants a mirrored permission ({:?}); delete it in the target too",
+                rule.operation
+            );
         }
         *copied = rules;
         Ok(())
