@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::{MemberId, PartitionIndex, Timestamp, TopicId};
+use ottla_vocabulary::{Duration, MemberId, PartitionIndex, Timestamp, TopicId};
 
 use crate::request::Protocol;
 
@@ -50,6 +50,15 @@ pub struct TargetEpoch {
     pub epoch: i32,
     /// When it was computed; 0 if unknown.
     pub at: Timestamp,
+}
+
+impl TargetEpoch {
+    /// Returns that of a group whose last member leaves now. Its offsets age from this time, for which Kafka writes 0.
+    /// The time is one assignment interval ago, so that no coordinator makes the next member wait.
+    pub(crate) fn emptied(epoch: i32, now: Timestamp, assignment_interval: Duration) -> TargetEpoch {
+        let interval_ms = i64::try_from(assignment_interval.as_millis()).unwrap_or(i64::MAX);
+        TargetEpoch { epoch, at: Timestamp(now.0.saturating_sub(interval_ms).max(0)) }
+    }
 }
 
 /// A member's identity and subscription.

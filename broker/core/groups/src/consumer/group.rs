@@ -175,7 +175,7 @@ impl ConsumerGroup {
         self.epoch.unwrap_or(GroupEpoch { epoch: FIRST_EPOCH, topics_hash: 0 })
     }
 
-    pub(super) fn target_epoch(&self) -> TargetEpoch {
+    pub(crate) fn target_epoch(&self) -> TargetEpoch {
         self.target_epoch.unwrap_or(TargetEpoch { epoch: FIRST_EPOCH, at: Timestamp(0) })
     }
 

@@ -1,6 +1,6 @@
 //! Members that leave a consumer group: on request, for a restart, or because a deadline has passed.
 
-use ottla_vocabulary::{Duration, MemberId, Timestamp};
+use ottla_vocabulary::{Duration, MemberId};
 
 use super::change::{Change, Current, Held, TargetEpoch};
 use super::deadlines::Step;
@@ -38,9 +38,10 @@ impl Draft<'_> {
         }
         self.update_epoch(true);
         if self.group().is_empty() {
-            // The target of an empty group is up to date, and its next member need not wait for the assignment interval.
-            let epoch = self.group().epoch().epoch;
-            self.write(Change::TargetEpoch(Some(TargetEpoch { epoch, at: Timestamp(0) })));
+            // The target of an empty group is up to date.
+            let emptied =
+                TargetEpoch::emptied(self.group().epoch().epoch, self.now.wall, self.timing.assignment_interval);
+            self.write(Change::TargetEpoch(Some(emptied)));
         }
     }
 

@@ -1,7 +1,5 @@
 //! Offset expiration (KIP-211). Offsets expire after `offsets.retention.minutes` if their group is empty or no longer
 //! subscribes to their topic. An empty group is deleted with its last offset.
-//!
-//! A consumer or streams group does not record when it became empty, so its offsets age from their commit, as in Kafka.
 
 use ottla_vocabulary::{GroupId, Now, Timestamp, TopicName};
 
@@ -26,7 +24,9 @@ impl<To> Shard<To> {
     fn expired(&self, now: Timestamp, id: &GroupId) -> Vec<Record> {
         let (group, consumer) = (self.groups.get(id), self.consumers.get(id));
         let is_empty = group.is_none_or(|group| group.state == State::Empty);
-        let emptied = group.filter(|group| group.protocol_type.is_some()).and_then(|group| group.since);
+        let emptied = (group.filter(|group| group.protocol_type.is_some()).and_then(|group| group.since))
+            .or_else(|| consumer.filter(|group| group.is_empty()).map(|group| group.target_epoch().at))
+            .or_else(|| self.streams.get(id).filter(|group| group.is_empty()).map(|group| group.target_epoch().at));
         let read = match group {
             Some(group) if !is_empty => match group.subscribed_topics() {
                 Some(topics) if group.state == State::Stable => Some(topics),

@@ -205,7 +205,7 @@ impl StreamsGroup {
         self.epoch.as_ref().unwrap_or(&FIRST)
     }
 
-    pub(super) fn target_epoch(&self) -> TargetEpoch {
+    pub(crate) fn target_epoch(&self) -> TargetEpoch {
         self.target_epoch.unwrap_or(TargetEpoch { epoch: FIRST.epoch, at: Timestamp(0) })
     }
 

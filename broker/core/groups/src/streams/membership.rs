@@ -1,6 +1,6 @@
 //! Members of a streams group join, prove their epoch, change their profile, and leave.
 
-use ottla_vocabulary::{MemberId, Timestamp};
+use ottla_vocabulary::MemberId;
 use ottla_wire::ErrorCode;
 
 use super::change::{Change, Current, GroupEpoch, Profile, Role, TargetEpoch, Tasks};
@@ -117,7 +117,8 @@ impl Draft<'_> {
         let epoch = known.epoch.saturating_add(1);
         self.write(Change::Epoch(Some(GroupEpoch { epoch, ..known })));
         if self.group().is_empty() {
-            self.write(Change::TargetEpoch(Some(TargetEpoch { epoch, at: Timestamp(0) })));
+            let emptied = TargetEpoch::emptied(epoch, self.now.wall, self.settings.assignment_interval);
+            self.write(Change::TargetEpoch(Some(emptied)));
         }
     }
 
