@@ -9,6 +9,7 @@ mod advice;
 mod backup;
 mod balance;
 mod check;
+mod compare_replicas;
 mod directories;
 mod dump_log;
 mod examples;

@@ -16,6 +16,7 @@ mod interruptions;
 mod lanes;
 mod lost_controllers;
 mod lost_disks;
+mod mixed;
 mod moves;
 mod mutants;
 mod nearest;
