@@ -183,13 +183,13 @@ impl<'a> Mirror<'a> {
             let has_source_failed = self.partitions.iter().any(|partition| partition.source.has_failed());
             let has_target_failed = self.partitions.iter().any(|partition| partition.target.has_failed());
             tokio::select! {
-                Some(done) = self.fetches.join_next() => self.on_fetched(joined(done)),
-                Some(done) = self.produces.join_next() => self.on_produced(joined(done)),
-                Some(done) = self.recoveries.join_next() => self.recoverer = Some(joined(done)),
+                Some(done) = self.fetches.join_next() => self.on_fetched(joined(done).await),
+                Some(done) = self.produces.join_next() => self.on_produced(joined(done).await),
+                Some(done) = self.recoveries.join_next() => self.recoverer = Some(joined(done).await),
                 Some(first) = self.recovered.recv() => self.on_recovered(first),
-                Some(done) = self.surveys.join_next() => self.on_surveyed(joined(done)),
-                Some(done) = self.audits.join_next() => self.on_audited(joined(done)),
-                Some(done) = self.saves.join_next() => self.on_saved(joined(done)),
+                Some(done) = self.surveys.join_next() => self.on_surveyed(joined(done).await),
+                Some(done) = self.audits.join_next() => self.on_audited(joined(done).await),
+                Some(done) = self.saves.join_next() => self.on_saved(joined(done).await),
                 () = self.source.look_up(&source_topics, has_source_failed) => {
                     self.partitions.iter_mut().for_each(|partition| partition.follow_source(self.context, &self.source));
                 }
@@ -205,10 +205,10 @@ impl<'a> Mirror<'a> {
     async fn finish(&mut self) {
         let deadline = Instant::now() + DRAIN_MAX;
         while let Ok(Some(done)) = tokio::time::timeout_at(deadline, self.produces.join_next()).await {
-            self.on_produced(joined(done));
+            self.on_produced(joined(done).await);
         }
         if let Some(done) = self.saves.join_next().await {
-            self.on_saved(joined(done));
+            self.on_saved(joined(done).await);
         }
         self.start_save();
         self.saves.join_next().await;
@@ -410,6 +410,10 @@ fn isolation(context: &Context) -> Isolation {
     if context.settings.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
 }
 
-fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
-    result.expect("a request neither panics nor is cancelled")
+/// Returns the output of a request. Only a runtime that shuts down cancels one, and it is about to drop the caller too.
+async fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
+    match result {
+        Err(error) if error.is_cancelled() => std::future::pending().await,
+        result => result.expect("a request does not panic"),
+    }
 }

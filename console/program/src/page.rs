@@ -85,7 +85,7 @@ impl Page {
         if let Some(known) = self.compressed.lock().get(name) {
             return known.clone();
         }
-        let compressed = tokio::task::spawn_blocking(move || gzip(&content)).await.expect("compressing does not panic");
+        let compressed = ottla_console_screens::output(tokio::task::spawn_blocking(move || gzip(&content))).await;
         if self.folder.is_none() {
             self.compressed.lock().insert(name.to_owned(), compressed.clone());
         }

@@ -34,7 +34,15 @@ pub async fn route(call: &Call) -> Result<Reply, Problem> {
     // A change must reach the journal even if its visitor disconnects, which drops this future.
     let call = call.clone();
     let applying = tokio::spawn(async move { dispatch(&call).await });
-    applying.await.expect("an action neither panics nor is cancelled")
+    output(applying).await
+}
+
+/// Waits for a task. Only a runtime that shuts down cancels it, and that is about to drop the caller too.
+pub async fn output<T>(task: tokio::task::JoinHandle<T>) -> T {
+    match task.await {
+        Err(error) if error.is_cancelled() => std::future::pending().await,
+        result => result.expect("a task does not panic"),
+    }
 }
 
 async fn dispatch(call: &Call) -> Result<Reply, Problem> {

@@ -28,6 +28,7 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::record::Record;
+use crate::task;
 use edges::FoundEdges;
 use memory::Memory;
 pub use memory::MemoryPool;
@@ -134,6 +135,7 @@ pub struct Consumer {
     positions: Offsets,
     /// The topic to which each position belongs.
     topic_ids: BTreeMap<PartitionName, TopicId>,
+    has_gap: bool,
     edges: FoundEdges,
     memory: Memory,
     progress: mpsc::Receiver<Result<Progress, ClientError>>,
@@ -234,6 +236,7 @@ impl Consumer {
             starts,
             positions,
             topic_ids,
+            has_gap: false,
             edges,
             memory,
             progress,
@@ -250,7 +253,8 @@ impl Consumer {
     /// [`ClientError::Partition`] if a partition cannot be read. The consumer remains usable: later calls return
     /// records of the other partitions, and of this one once it recovers.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
-        let progress = self.progress.recv().await.expect("the reader runs for as long as the consumer lives")?;
+        let progress = self.progress.recv().await.ok_or_else(|| task::cancelled("read records"))??;
+        self.has_gap = progress.has_gap;
         if let Some(id) = progress.topic_id
             && self.topic_ids.get(&progress.partition) != Some(&id)
         {
@@ -258,6 +262,15 @@ impl Consumer {
         }
         self.positions.insert(progress.partition, progress.next);
         Ok(progress.records)
+    }
+
+    /// Returns whether compaction has removed records just before or within the batch that [`Consumer::next`] last read.
+    /// Transaction markers and aborted records that are still in the log are not gaps.
+    ///
+    /// A gap may have held a tombstone. A caller that keeps the last value of each key, and has been at the end of the
+    /// topic, must then read it again from the beginning.
+    pub fn has_passed_gap(&self) -> bool {
+        self.has_gap
     }
 
     /// Returns the offset from which [`Consumer::next`] continues in each partition.

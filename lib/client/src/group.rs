@@ -35,6 +35,7 @@ use crate::consumer::memory::Memory;
 use crate::consumer::{Consumer, ConsumerSettings, MemoryPool, Offsets};
 use crate::error::ClientError;
 use crate::record::Record;
+use crate::task;
 use coordinator::Coordinator;
 use member::{Command, Member, Role};
 use subscription::Selection;
@@ -206,7 +207,7 @@ impl GroupConsumer {
                 // Assignment changes take priority over records.
                 biased;
                 changed = self.role.changed() => {
-                    changed.expect(MEMBER_LIVES);
+                    changed.map_err(|_| task::cancelled("read records"))?;
                     self.take_role();
                     if self.must_release && !self.auto_commit && self.consumer.is_some() {
                         return Err(ClientError::Rebalancing);
@@ -235,7 +236,7 @@ impl GroupConsumer {
         if !self.must_release && !self.is_rebalancing() {
             return;
         }
-        let permit = self.commands.reserve().await.expect(MEMBER_LIVES);
+        let Ok(permit) = self.commands.reserve().await else { return };
         // The role changes again only after the command.
         self.role.mark_unchanged();
         permit.send(Command::Release(if self.auto_commit { self.positions() } else { Offsets::new() }));
@@ -307,7 +308,7 @@ impl GroupConsumer {
     /// Reads the partitions again from their committed offsets, as after an aborted transaction. In a classic group this may
     /// cause a rebalance.
     pub async fn rewind(&mut self) {
-        let permit = self.commands.reserve().await.expect(MEMBER_LIVES);
+        let Ok(permit) = self.commands.reserve().await else { return };
         if self.consumer.take().is_some() {
             permit.send(Command::Rewind);
         }
@@ -350,13 +351,10 @@ impl GroupConsumer {
         command: Command,
         answered: oneshot::Receiver<Result<(), ClientError>>,
     ) -> Result<(), ClientError> {
-        self.commands.send(command).await.expect(MEMBER_LIVES);
-        answered.await.expect(MEMBER_LIVES)
+        self.commands.send(command).await.map_err(|_| task::cancelled("reach the group"))?;
+        answered.await.map_err(|_| task::cancelled("reach the group"))?
     }
 }
-
-/// The invariant behind each `expect` on the channels to the member's task.
-const MEMBER_LIVES: &str = "the member's task ends only when it is told to leave";
 
 /// Sleeps until `time`, or forever if it is `None`.
 async fn sleep_until(time: Option<Instant>) {

@@ -20,6 +20,7 @@ use crate::backoff::Backoff;
 use crate::connection::{Answer, Connection};
 use crate::error::ClientError;
 use crate::metadata::{Leader, Metadata, Missing, Partitions, Topic, look_up};
+use crate::task;
 
 /// How long to wait for a topic or partition to appear. New ones reach every broker quickly, so a longer wait would
 /// only delay the error for a misspelled name.
@@ -127,10 +128,9 @@ impl Leaders {
             let lookup = self.ask(topics.iter().map(|topic| (*topic).to_owned()).collect(), Missing::StaysMissing);
             self.lookup.spawn(lookup);
         }
-        match self.lookup.join_next().await {
-            Some(Ok(Ok(metadata))) => self.learn(metadata),
-            Some(Ok(Err(error))) => tracing::debug!(%error, "cannot look up leaders"),
-            Some(Err(error)) => tracing::error!(%error, "the lookup of leaders has failed"),
+        match self.lookup.join_next().await.and_then(task::output) {
+            Some(Ok(metadata)) => self.learn(metadata),
+            Some(Err(error)) => tracing::debug!(%error, "cannot look up leaders"),
             None => {}
         }
     }

@@ -50,6 +50,7 @@ pub mod producer;
 pub mod record;
 pub mod relay;
 pub mod socket;
+mod task;
 pub mod tls;
 mod tokens;
 pub mod traffic;

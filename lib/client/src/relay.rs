@@ -207,6 +207,27 @@ impl Link {
         wanted: &[(Route, Position)],
         limits: FetchLimits,
     ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
+        self.send_fetch(wanted, limits, false).await
+    }
+
+    /// Like [`Link::fetch`], but also asks for [`Fetched::removals`].
+    ///
+    /// # Errors
+    /// If the whole request fails.
+    pub async fn fetch_with_removals(
+        &mut self,
+        wanted: &[(Route, Position)],
+        limits: FetchLimits,
+    ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
+        self.send_fetch(wanted, limits, true).await
+    }
+
+    async fn send_fetch(
+        &mut self,
+        wanted: &[(Route, Position)],
+        limits: FetchLimits,
+        include_removals: bool,
+    ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
         self.connection.wait_until_unmuted(THROTTLE_MAX).await;
         let topics = wanted.chunk_by(|(one, _), (other, _)| one.partition.0 == other.partition.0).map(|chunk| {
             let partitions = chunk.iter().map(|(route, position)| FetchPartition {
@@ -232,6 +253,7 @@ impl Link {
             max_bytes: i32::try_from(limits.bytes_max).unwrap_or(i32::MAX),
             isolation_level: limits.isolation as i8,
             topics: topics.collect(),
+            include_removals,
             ..FetchRequest::default()
         };
         let index = Index::new(wanted.iter().map(|(route, _)| route));

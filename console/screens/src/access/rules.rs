@@ -63,7 +63,7 @@ pub(crate) async fn change_rules<Input: Sync>(
         let (new, old) = (created.clone(), deleted.clone());
         // A rule for all topics of a large cluster takes up to a second.
         let inspected = tokio::task::spawn_blocking(move || inspect_change(&before, (&new, &old), &active, &visitor));
-        for (severity, text) in inspected.await.expect("inspecting a change does not panic") {
+        for (severity, text) in crate::output(inspected).await {
             preview = preview.consequence(severity.into(), text);
         }
         preview = admit_hidden(&view, preview).consequence(Severity::Note, BASIS);

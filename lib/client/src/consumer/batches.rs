@@ -19,6 +19,9 @@ pub struct Fetched {
     pub(super) aborted: Vec<(ProducerId, Offset)>,
     /// The end of the partition at the fetch's isolation level, if the broker has said.
     pub end: Option<Offset>,
+    /// The offset below which tombstones may have been removed, and a stamp that changes with every removal. Only Ottla
+    /// reports them, to [`crate::relay::Link::fetch_with_removals`].
+    pub removals: Option<(Offset, i64)>,
 }
 
 /// The batches of a fetch that applications see.
@@ -82,6 +85,8 @@ pub(super) struct Part {
     pub(super) bytes: usize,
     /// The offset after them, if the batch may have more.
     pub(super) next: Option<Offset>,
+    /// See [`has_gap`].
+    pub(super) has_gap: bool,
 }
 
 impl BatchReader {
@@ -160,6 +165,12 @@ pub(super) fn encoded_bytes(record: &ottla_records::Record<'_>) -> usize {
     let headers = record.headers.iter().map(|header| length(Some(header.key)) + length(header.value));
     // The length, the attributes, two deltas and the number of headers take at least a byte each.
     5 + length(record.key) + length(record.value) + headers.sum::<usize>()
+}
+
+/// Returns whether records are missing between `from` and a batch, or within the batch.
+pub(super) fn has_gap(batch: &BatchView<'_>, from: Offset) -> bool {
+    let header = batch.header();
+    from < header.base_offset || header.records_count <= header.last_offset_delta
 }
 
 #[cfg(test)]

@@ -142,7 +142,9 @@ pub(crate) fn found(partition: &PartitionData<'_>) -> Found {
     // Only a response for `read_committed` has a list of aborted transactions.
     let end =
         if partition.aborted_transactions.is_some() { partition.last_stable_offset } else { partition.high_watermark };
-    Found::Batches(Fetched { bytes, aborted: aborted.collect(), end: (0 <= end).then_some(Offset(end)) })
+    let removed_before = partition.removed_before;
+    let removals = (0 <= removed_before).then_some((Offset(removed_before), partition.removal_stamp));
+    Found::Batches(Fetched { bytes, aborted: aborted.collect(), end: (0 <= end).then_some(Offset(end)), removals })
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::batches::{BatchReader, Fetched, Part, encoded_bytes};
+use super::batches::{BatchReader, Fetched, Part, encoded_bytes, has_gap};
 use super::edges::FoundEdges;
 use super::fetch::{Found, Position};
 use super::memory::{Held, Memory};
@@ -31,6 +31,7 @@ use crate::error::ClientError;
 use crate::leaders::{AGE_MAX, Leaders, QUIET_MAX, SILENCE_MAX, State};
 use crate::metadata::Missing;
 use crate::record::Record;
+use crate::task;
 
 /// How long the rack is left out after a failure. A leader would name the same replica again, even if this consumer
 /// cannot reach it.
@@ -49,6 +50,7 @@ pub(super) struct Progress {
     pub(super) next: Offset,
     pub(super) topic_id: Option<TopicId>,
     pub(super) records: Vec<Record>,
+    pub(super) has_gap: bool,
     _held: Held,
 }
 
@@ -162,7 +164,8 @@ impl Reader {
             let quiet_since = self.partitions.values().map(|partition| partition.quiet_since).min();
             tokio::select! {
                 Some(round) = self.rounds.join_next() => {
-                    self.process(round.expect("a request neither panics nor is cancelled")).await;
+                    let Some(round) = task::output(round) else { return };
+                    self.process(round).await;
                 }
                 () = self.leaders.look_up(&topics, has_failed, quiet_since) => self.on_looked_up().await,
             }
@@ -172,8 +175,8 @@ impl Reader {
     /// Returns partitions to their leaders if they have failed or moved, or if their nearer replica is silent.
     async fn on_looked_up(&mut self) {
         // A broker is not silent if its response only waits for a slow caller.
-        while let Some(round) = self.rounds.try_join_next() {
-            self.process(round.expect("a request neither panics nor is cancelled")).await;
+        while let Some(round) = self.rounds.try_join_next().and_then(task::output) {
+            self.process(round).await;
         }
         let silence_max = self.settings.fetch_wait_max.saturating_add(SILENCE_MAX);
         for (name, partition) in &mut self.partitions {
@@ -377,6 +380,7 @@ impl Reader {
         let bytes_max = self.memory.is_pooled().then_some(PART_BYTES_MAX);
         let mut decompressor = std::mem::take(&mut self.decompressor);
         let (mut part, mut buffer) = (Part::default(), None);
+        let has_gap = has_gap(batch, from);
         if let Some(mut rest) = reader.open(batch, &mut decompressor)? {
             let whole = rest.clone();
             part = reader.take(batch, &mut rest, from, bytes_max)?;
@@ -384,7 +388,7 @@ impl Reader {
                 // The decompressed batch stays in memory while the caller takes its time.
                 let bytes = || whole.clone().flatten().map(|record| encoded_bytes(&record)).sum::<usize>();
                 buffer.get_or_insert_with(|| self.memory.hold(bytes()));
-                self.progress(name, Position { offset, last_epoch }, part).await;
+                self.progress(name, Position { offset, last_epoch }, Part { has_gap, ..part }).await;
                 part = reader.take(batch, &mut rest, from, bytes_max)?;
             }
         }
@@ -393,7 +397,7 @@ impl Reader {
             .unwrap_or_default();
         drop(buffer);
         self.partition(name).quiet_since = Instant::now();
-        self.progress(name, Position { offset: after, last_epoch }, part).await;
+        self.progress(name, Position { offset: after, last_epoch }, Part { has_gap, ..part }).await;
         Ok(())
     }
 
@@ -406,7 +410,9 @@ impl Reader {
         partition.position = Start::At(position.offset);
         partition.last_epoch = position.last_epoch;
         let (topic_id, records, held) = (partition.topic_id, part.records, self.memory.hold(part.bytes));
-        let progress = Progress { partition: name.clone(), next: position.offset, topic_id, records, _held: held };
+        let has_gap = part.has_gap;
+        let progress =
+            Progress { partition: name.clone(), next: position.offset, topic_id, records, has_gap, _held: held };
         // This fails only when the consumer is gone, and then the task is about to be aborted.
         let _ = self.progress.send(Ok(progress)).await;
     }

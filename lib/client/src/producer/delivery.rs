@@ -20,6 +20,7 @@ use crate::admin::unanswered;
 use crate::error::ClientError;
 use crate::leaders::{Leaders, State};
 use crate::record::NewRecord;
+use crate::task;
 
 /// The state of one send.
 pub(crate) struct Delivery<'a> {
@@ -74,7 +75,7 @@ impl<'a> Delivery<'a> {
             let has_failed = self.waiting.values().any(|queue| queue.state == State::Failed);
             tokio::select! {
                 Some(sent) = self.requests.join_next() => {
-                    self.process(sent.expect("a request neither panics nor is cancelled"))?;
+                    self.process(task::output(sent).ok_or_else(|| task::cancelled("send a record"))?)?;
                 }
                 () = self.leaders.look_up(&topics, has_failed, None) => {
                     for (partition, queue) in &mut self.waiting {

@@ -17,6 +17,7 @@ use super::{ProducerSettings, Written};
 use crate::error::ClientError;
 use crate::leaders::APPEARANCE_MAX;
 use crate::record::NewRecord;
+use crate::task;
 
 /// What a waiting record takes beyond its data. Without it, tiny records would exceed the buffer many times over.
 const RECORD_OVERHEAD_BYTES: usize = 256;
@@ -133,9 +134,7 @@ impl Drop for Tally {
     fn drop(&mut self) {
         // The room is free before the caller can send again.
         self.room = None;
-        let stopped = || {
-            Err(Arc::new(ClientError::OutOfOrder { attempt: "send a record", state: "the runtime is shutting down" }))
-        };
+        let stopped = || Err(Arc::new(task::cancelled("send a record")));
         let outcomes = std::mem::take(self.outcomes.get_mut().unwrap_or_else(PoisonError::into_inner));
         if let Some(receipt) = self.receipt.take() {
             // The caller may have dropped the receipt.

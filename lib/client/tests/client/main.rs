@@ -13,4 +13,5 @@ mod proxy;
 mod records;
 mod scripted;
 mod security;
+mod shutdown;
 mod transactions;

@@ -20,6 +20,7 @@ use crate::metadata::{Metadata, Missing};
 use crate::producer::partitioner::Partitioner;
 use crate::producer::request::{Batches, Sent, Terms, has_room, produce};
 use crate::producer::{ProducerSettings, new_identity};
+use crate::task;
 
 /// The pause between lookups of a topic that is being created, as in the Java client.
 const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
@@ -75,10 +76,11 @@ impl Sender {
                     received.drain(..).for_each(|submission| self.accept(submission));
                 }
                 Some(sent) = self.requests.join_next() => {
-                    self.process(sent.expect("a request neither panics nor is cancelled"));
+                    let Some(sent) = task::output(sent) else { return };
+                    self.process(sent);
                 }
                 Some(found) = self.lookup.join_next() => {
-                    let (topics, metadata) = found.expect("a lookup neither panics nor is cancelled");
+                    let Some((topics, metadata)) = task::output(found) else { return };
                     self.place_waiting(topics, metadata);
                 }
                 () = self.leaders.look_up(&topics, has_failed, None) => {
