@@ -4,6 +4,7 @@
 //! neither a long comparison nor a large record makes a read by id wait.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ottla_client::backoff::Backoff;
@@ -18,6 +19,8 @@ use tokio::task::JoinSet;
 const FETCH_BYTES_MAX: usize = 512 * 1024;
 /// How long a lookup of the log's end is retried. Replay pauses meanwhile.
 const RETRY_TIME_MAX: Duration = Duration::from_secs(5);
+/// The time limit for reading the whole topic again, which may lose records meanwhile.
+pub(crate) const READ_TIME_MAX: Duration = Duration::from_secs(5 * 60);
 /// The number of callers that can queue for the end of the log. Further callers wait for a place.
 const QUERIES_MAX: usize = 256;
 /// The most bytes that are replayed under the write lock, which takes a fraction of a millisecond.
@@ -40,10 +43,19 @@ pub(crate) struct Snapshot {
 /// The topic and its replayed state.
 #[derive(Debug)]
 pub(crate) struct Log {
+    /// The number of [losses](Snapshot::losses) that have been mended without a conflict.
+    pub(crate) mended_losses: Arc<AtomicU64>,
     current: Arc<RwLock<Arc<Snapshot>>>,
     position: watch::Receiver<i64>,
     end_queries: mpsc::Sender<EndQuery>,
     _reader: JoinSet<()>,
+}
+
+/// What the reader needs to replace a state that may have missed a tombstone.
+struct Source {
+    endpoint: Endpoint,
+    topic: String,
+    mended_losses: Arc<AtomicU64>,
 }
 
 impl Log {
@@ -53,9 +65,12 @@ impl Log {
         let (reached, position) = watch::channel(snapshot.position);
         let (end_queries, queries) = mpsc::channel(QUERIES_MAX);
         let current = Arc::new(RwLock::new(Arc::new(snapshot)));
+        let mended_losses = Arc::default();
+        let source =
+            Source { endpoint: endpoint.clone(), topic: topic.to_owned(), mended_losses: Arc::clone(&mended_losses) };
         let mut reader = JoinSet::new();
-        reader.spawn(Box::pin(follow(consumer, Arc::clone(&current), reached, queries)));
-        Ok(Log { current, position, end_queries, _reader: reader })
+        reader.spawn(Box::pin(follow(source, consumer, Arc::clone(&current), reached, queries)));
+        Ok(Log { mended_losses, current, position, end_queries, _reader: reader })
     }
 
     /// Borrows the state, which may lag behind the topic. Replay waits meanwhile, and so do all other reads.
@@ -107,6 +122,31 @@ impl Snapshot {
     }
 }
 
+impl Source {
+    /// Replaces the state by that of the whole topic, and returns the consumer that continues from there. Returns `None`
+    /// if the topic has lost records, because the state may then have the only copy of a schema.
+    async fn reload(&self, current: &RwLock<Arc<Snapshot>>) -> Option<Consumer> {
+        let previous = Arc::clone(&current.read());
+        if self.mended_losses.load(Ordering::Relaxed) < previous.losses {
+            return None;
+        }
+        tracing::info!(topic = self.topic, "compaction has removed unread records; reading the topic again");
+        let mut backoff = Backoff::new();
+        loop {
+            match tokio::time::timeout(READ_TIME_MAX, Box::pin(read(&self.endpoint, &self.topic))).await {
+                Ok(Ok((_, stored))) if stored.position < previous.position => return None,
+                Ok(Ok((consumer, stored))) => {
+                    *current.write() = Arc::new(Snapshot { losses: previous.losses, ..stored });
+                    return Some(consumer);
+                }
+                Ok(Err(error)) => tracing::warn!("{error}"),
+                Err(_) => tracing::warn!(topic = self.topic, "cannot read the topic to its end in time"),
+            }
+            backoff.wait().await;
+        }
+    }
+}
+
 /// Reads the topic from its beginning to its end.
 pub(crate) async fn read(endpoint: &Endpoint, topic: &str) -> Result<(Consumer, Snapshot), ClientError> {
     let settings = ConsumerSettings {
@@ -128,6 +168,7 @@ pub(crate) async fn read(endpoint: &Endpoint, topic: &str) -> Result<(Consumer, 
 }
 
 async fn follow(
+    source: Source,
     mut consumer: Consumer,
     current: Arc<RwLock<Arc<Snapshot>>>,
     reached: watch::Sender<i64>,
@@ -139,10 +180,12 @@ async fn follow(
             records = consumer.next() => match records {
                 Ok(records) => {
                     let position = only(consumer.positions());
-                    if !replay_in_place(&current, &records, position) {
+                    if consumer.has_passed_gap() && let Some(reloaded) = source.reload(&current).await {
+                        consumer = reloaded;
+                    } else if !replay_in_place(&current, &records, position) {
                         replay_on_copy(&current, records, position).await;
                     }
-                    reached.send_replace(position);
+                    reached.send_replace(only(consumer.positions()));
                 }
                 Err(error) => {
                     tracing::warn!("{error}");

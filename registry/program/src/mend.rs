@@ -3,7 +3,7 @@
 //! Any eligible replica restores lost records, because the leader may have restarted since and know nothing of them. It
 //! fences the leader to do so, which costs the leader's next change a retry.
 
-use std::time::Duration;
+use std::sync::atomic::Ordering;
 
 use anyhow::{Result, anyhow, ensure};
 use ottla_client::backoff::Backoff;
@@ -11,12 +11,10 @@ use ottla_schema_log::{Entry, Restoration};
 use tokio::time::timeout;
 
 use crate::config::Config;
-use crate::log;
+use crate::log::{self, READ_TIME_MAX};
 use crate::replica::{Replica, refusal};
 use crate::writer::{WriteError, Writer};
 
-/// The time limit for reading the whole topic, which may lose records again meanwhile.
-const READ_TIME_MAX: Duration = Duration::from_secs(5 * 60);
 /// The most conflicts that an error names.
 const CONFLICTS_SHOWN_MAX: usize = 10;
 
@@ -24,14 +22,15 @@ const CONFLICTS_SHOWN_MAX: usize = 10;
 /// Returns once the replica has a [conflict](Replica::conflict).
 pub(crate) async fn run(replica: &Replica, config: &Config) {
     let (mut positions, mut leaders) = (replica.log.watch(), replica.leader.subscribe());
-    let (mut mended_losses, mut backoff) = (0, Backoff::new());
-    while replica.conflict.get().is_none() {
+    let mended_losses = &replica.log.mended_losses;
+    let mut backoff = Backoff::new();
+    loop {
         let leads = leaders.borrow_and_update().as_ref().is_some_and(|leader| leader.is_self);
         let (losses, has_overruled) = {
             let snapshot = replica.log.borrow();
             (snapshot.losses, snapshot.state.has_overruled())
         };
-        if losses == mended_losses && !(leads && has_overruled) {
+        if losses == mended_losses.load(Ordering::Relaxed) && !(leads && has_overruled) {
             // Both senders live as long as the replica.
             tokio::select! {
                 _ = positions.changed() => {}
@@ -40,7 +39,11 @@ pub(crate) async fn run(replica: &Replica, config: &Config) {
             continue;
         }
         match Box::pin(mend(replica, config, leads)).await {
-            Ok(()) => (mended_losses, backoff) = (losses, Backoff::new()),
+            Ok(()) if replica.conflict.get().is_some() => return,
+            Ok(()) => {
+                mended_losses.store(losses, Ordering::Relaxed);
+                backoff = Backoff::new();
+            }
             Err(error) => {
                 tracing::warn!(topic = config.topic.name, "cannot mend the topic: {error}");
                 backoff.wait().await;

@@ -1,5 +1,6 @@
 //! Several workers: forwarding, and tasks that move when a worker comes, leaves, dies or is cut off.
 
+use ottla_client::{NewRecord, Producer};
 use serde_json::{Value, json};
 
 use crate::rig::{Rig, Worker, eventually};
@@ -71,5 +72,37 @@ fn a_worker_without_its_coordinator_stops_its_tasks_and_recovers() {
     eventually(|| worker.process.output(), |log| log.lines().any(has_ended));
     rig.broker.process.signal("CONT").unwrap();
     worker.await_health(200, "ready");
+    rig.check_mirroring();
+}
+
+#[test]
+fn a_worker_that_has_missed_a_tombstone_forgets_the_connector() {
+    let properties = [
+        "log.roll.ms=1",
+        "log.initial.task.delay.ms=0",
+        "log.cleaner.backoff.ms=100",
+        "log.cleaner.delete.retention.ms=1",
+        "log.cleaner.min.cleanable.ratio=0",
+    ];
+    let mut rig = Rig::with_properties(&properties.map(str::to_owned));
+    let worker = rig.worker(LONG_SESSION);
+    worker.expect(201, "PUT", "/config", &rig.config(1));
+    rig.check_mirroring();
+    let mut producer = rig.runtime.block_on(Producer::connect(&rig.bootstrap(), Default::default())).unwrap();
+    let mut delete = |key: &str| {
+        let tombstone = NewRecord { key: Some(key.into()), ..NewRecord::default() };
+        rig.runtime.block_on(producer.send("mirror-config", &[tombstone])).unwrap();
+        rig.records("mirror-config").into_iter().filter_map(|record| record.key).collect::<Vec<_>>()
+    };
+
+    worker.process.signal("STOP").unwrap();
+    // This answers the fetch that is still in flight.
+    delete("other");
+    delete("connector-a->b");
+    eventually(|| delete("other"), |keys| keys.iter().all(|key| key != b"connector-a->b"));
+    worker.process.signal("CONT").unwrap();
+
+    // 200 would mean that it has replaced the connector.
+    worker.expect(201, "PUT", "/config", &rig.config(1));
     rig.check_mirroring();
 }

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use ottla_client::{Admin, Consumer, Edge, NewRecord, NewTopic, Producer};
+use ottla_client::{Admin, Consumer, Edge, NewRecord, NewTopic, Producer, Record};
 use ottla_harness::process::{self, Process};
 use ottla_harness::{OttlaBroker, http, ports};
 use serde_json::{Value, json};
@@ -112,14 +112,20 @@ impl Rig {
 
     /// Returns the values in a topic, which are none if it does not exist.
     pub(crate) fn values(&self, topic: &str) -> Vec<String> {
+        let values = self.records(topic).into_iter().filter_map(|record| record.value);
+        values.map(|value| String::from_utf8(value).unwrap()).collect()
+    }
+
+    pub(crate) fn records(&self, topic: &str) -> Vec<Record> {
         self.runtime.block_on(async {
             let opened = Consumer::read_topic(&self.bootstrap(), Default::default(), topic, Edge::Beginning).await;
             let Ok(mut consumer) = opened else { return Vec::new() };
-            let (ends, mut values) = (consumer.end_offsets().await.unwrap(), Vec::new());
+            let ends = consumer.end_offsets().await.unwrap();
+            let mut records = Vec::new();
             while !consumer.has_reached(&ends) {
-                values.extend(consumer.next().await.unwrap().into_iter().filter_map(|record| record.value));
+                records.extend(consumer.next().await.unwrap());
             }
-            values.into_iter().map(|value| String::from_utf8(value).unwrap()).collect()
+            records
         })
     }
 

@@ -4,7 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ottla_client::{Admin, ErrorCode, ExclusiveProducer, NewRecord, NewTopic};
+use ottla_client::{Admin, ErrorCode, ExclusiveProducer, NewRecord, NewTopic, Producer};
+use ottla_schema_log::Record;
 use serde_json::{Value, json};
 
 use crate::rig::{Client, Rig, eventually, schema, urls};
@@ -144,4 +145,31 @@ async fn a_replica_whose_lost_id_was_assigned_again_stops_and_keeps_its_schema()
     assert_eq!(old.client.get("/schemas/ids/1").await.1["schema"], schema(1));
     assert_eq!(new.client.get("/schemas/ids/1").await.1["schema"], schema(2));
     assert_eq!(new.client.id("c-value", 3).await, 5, "the other lost ids are restored");
+}
+
+#[tokio::test]
+async fn a_replica_that_has_missed_a_tombstone_forgets_the_schema() {
+    let rig = Rig::start(
+        "log.roll.ms=1\nlog.initial.task.delay.ms=0\nlog.cleaner.backoff.ms=100\nlog.cleaner.delete.retention.ms=1\n\
+         log.cleaner.min.cleanable.ratio=0",
+    );
+    let registry = rig.registry("").await;
+    assert_eq!([registry.client.id("a-value", 1).await, registry.client.id("b-value", 2).await], [1, 2]);
+    let key = rig.records().await.0.into_iter().find(|record| record.value.is_some()).unwrap().key;
+    let noop = [NewRecord { key: Some(Record::Noop.encode().key), ..NewRecord::default() }];
+    let mut producer = Producer::connect(&rig.bootstrap(), Default::default()).await.unwrap();
+
+    registry.process.signal("STOP").unwrap();
+    // This answers the fetch that is still in flight.
+    producer.send("_schemas", &noop).await.unwrap();
+    producer.send("_schemas", &[NewRecord { key: key.clone(), ..NewRecord::default() }]).await.unwrap();
+    let roll = async || {
+        producer.send("_schemas", &noop).await.unwrap();
+        rig.records().await.0
+    };
+    Box::pin(eventually(roll, |records| records.iter().all(|record| record.key != key))).await;
+    registry.process.signal("CONT").unwrap();
+
+    assert_eq!(registry.client.id("c-value", 3).await, 3);
+    assert_eq!(registry.client.get("/subjects").await.1, json!(["b-value", "c-value"]));
 }
