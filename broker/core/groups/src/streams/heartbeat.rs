@@ -55,12 +55,13 @@ impl<To> Shard<To> {
 
 impl Draft<'_> {
     fn heartbeat(&mut self, mut heartbeat: Heartbeat) -> Result<Accepted, Refusal> {
-        if self.group().is_empty() && self.initial_delay_left().is_zero() {
+        let is_first = self.group().is_empty();
+        if is_first && self.initial_delay_left().is_zero() {
             self.finish.delayed_until = Some(self.now.instant + self.settings.initial_delay);
         }
         self.admit(&heartbeat)?;
         let has_new_profile = self.update_profile(&heartbeat)?;
-        let topology = self.update_topology(heartbeat.topology.take())?;
+        let topology = self.update_topology(heartbeat.topology.take(), is_first)?;
         let layout = self.update_layout(&topology)?;
         heartbeat.owned.iter().try_for_each(|owned| check_tasks(owned, &layout))?;
         self.update_report(&mut heartbeat, &layout);
@@ -70,9 +71,14 @@ impl Draft<'_> {
         Ok(self.respond(&heartbeat, &layout, has_new_tasks))
     }
 
-    /// Returns the group's topology, which is that of its first member.
-    fn update_topology(&mut self, offered: Option<Arc<Topology>>) -> Result<Arc<Topology>, Refusal> {
-        match (self.group().topology().cloned(), offered) {
+    /// Returns the group's topology, which is that of the member that found it empty. Kafka keeps an empty group's
+    /// topology, so a changed application would have to give up its offsets.
+    fn update_topology(&mut self, offered: Option<Arc<Topology>>, is_first: bool) -> Result<Arc<Topology>, Refusal> {
+        let is_replaced = |known: &Arc<Topology>| {
+            is_first && offered.as_ref().is_some_and(|new| known.epoch <= new.epoch && known != new)
+        };
+        let known = self.group().topology().filter(|known| !is_replaced(known)).cloned();
+        match (known, offered) {
             (Some(known), Some(offered)) if known.epoch <= offered.epoch && known != offered => {
                 Err(Refusal::new(ErrorCode::InvalidRequest, "Topology updates are not supported yet."))
             }
@@ -80,6 +86,7 @@ impl Draft<'_> {
             (None, Some(offered)) => {
                 self.check_size("Topology", offered.bytes())?;
                 self.write(Change::Topology(Some(Arc::clone(&offered))));
+                self.finish.layout = None;
                 Ok(offered)
             }
             (None, None) => Err(Refusal::new(ErrorCode::FencedMemberEpoch, "The group has no topology; rejoin.")),
