@@ -184,6 +184,8 @@ pub(crate) struct Role {
     pub(crate) elected_at: Instant,
     /// The local replica is in the ISR.
     pub(crate) is_in_sync: bool,
+    /// The local replica is outside the ISR, but may be elected (KIP-966).
+    is_eligible: bool,
 }
 
 impl Role {

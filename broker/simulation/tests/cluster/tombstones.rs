@@ -135,6 +135,11 @@ fn set(cluster: &mut Cluster, config: (i8, &str, &str, &str)) {
     assert_eq!(configs::set(cluster, LEADER, &[config]), [ErrorCode::None]);
 }
 
+fn throttle(cluster: &mut Cluster, rate: &str) {
+    set(cluster, (configs::TOPIC, TOPIC, "follower.replication.throttled.replicas", "*"));
+    set(cluster, (configs::BROKER, "", "follower.replication.throttled.rate", rate));
+}
+
 fn with_log<T>(cluster: &Cluster, place: usize, act: impl FnOnce(&mut Log) -> T) -> T {
     let topic = cluster.newest_image().unwrap().topics.by_text(TOPIC).unwrap().id;
     cluster.node(place).unwrap().replicas.get(topic, PartitionIndex(0)).unwrap().with_log(act).unwrap()
@@ -150,6 +155,71 @@ fn delete_for_good(cluster: &mut Cluster) {
     write(cluster, "a");
     churn(cluster, GRACE_MS + 10_000);
     wait_for(cluster, LEADER, "b=1 z=1");
+}
+
+/// Kills the other two replicas, and elects the absent one uncleanly.
+fn elect_absent(cluster: &mut Cluster) {
+    kill(cluster, OTHER);
+    kill(cluster, LEADER);
+    start(cluster, ABSENT);
+    let elect = ElectLeadersRequest { election_type: 1, topic_partitions: None, timeout_ms: 5000 };
+    cluster.ask(ABSENT, &elect, 2, 6000).unwrap().unwrap();
+}
+
+/// Loses `c=2` in an unclean election, after a follower has copied the gap of `c=1` and reached `end`.
+fn lose_during_a_copy(end: Offset) -> Cluster {
+    let mut started = started();
+    let cluster = &mut started;
+    set(cluster, (configs::TOPIC, TOPIC, "min.insync.replicas", "1"));
+    kill(cluster, OTHER);
+    ["c=1", "d=1", "e=1"].into_iter().for_each(|record| write(cluster, record));
+    kill(cluster, ABSENT);
+    write(cluster, "c=2");
+    wait_for(cluster, LEADER, "a=1 b=1 d=1 e=1 c=2");
+    throttle(cluster, "20");
+    start(cluster, OTHER);
+    assert!(cluster.until(60_000, |cluster| with_log(cluster, OTHER, |log| log.log_end() == end)).unwrap());
+    elect_absent(cluster);
+    cluster.pass(1000).unwrap();
+    started
+}
+
+#[test]
+fn a_copy_starts_afresh_if_the_winner_of_an_unclean_election_has_reused_its_offsets() {
+    let cluster = &mut lose_during_a_copy(Offset(4));
+    write(cluster, "f=1");
+    start(cluster, OTHER);
+    wait_for(cluster, OTHER, "a=1 b=1 c=1 d=1 e=1 f=1");
+}
+
+#[test]
+fn an_eligible_replica_never_starts_afresh() {
+    let cluster = &mut lose_during_a_copy(Offset(5));
+    start(cluster, OTHER);
+    cluster.pass(3000).unwrap();
+    assert_eq!(
+        configs::set(cluster, ABSENT, &[(configs::TOPIC, TOPIC, "min.insync.replicas", "2")]),
+        [ErrorCode::None]
+    );
+    kill(cluster, OTHER); // it stays eligible
+    assert_eq!(produce(cluster, TOPIC, "f=1", 1), ErrorCode::None);
+    start(cluster, OTHER);
+    let end = |cluster: &Cluster| with_log(cluster, OTHER, |log| log.log_end());
+    assert!(cluster.until(60_000, |cluster| end(cluster) != Offset(5)).unwrap());
+    assert_eq!(end(cluster), Offset(6));
+}
+
+#[test]
+fn an_expired_tombstone_waits_for_a_paused_follower_as_long_as_a_new_one_would() {
+    let cluster = &mut started();
+    kill(cluster, ABSENT);
+    write(cluster, "a");
+    churn(cluster, 6000);
+    set(cluster, (configs::TOPIC, TOPIC, "delete.retention.ms", &(2 * GRACE_MS).to_string()));
+    for expected in ["b=1 a z=1", "b=1 z=1"] {
+        churn(cluster, GRACE_MS);
+        wait_for(cluster, LEADER, expected);
+    }
 }
 
 #[test]
@@ -189,8 +259,7 @@ fn a_slow_copy_ends_although_tombstones_keep_expiring() {
     (0..25).for_each(|key| write(cluster, &format!("{key}={}", "x".repeat(2000))));
     write(cluster, "a");
     churn(cluster, GRACE_MS + 10_000);
-    set(cluster, (configs::TOPIC, TOPIC, "follower.replication.throttled.replicas", "*"));
-    set(cluster, (configs::BROKER, "", "follower.replication.throttled.rate", "1000"));
+    throttle(cluster, "1000");
     start(cluster, ABSENT);
     let rounds = (0..60).position(|round| {
         write(cluster, &format!("gone-{round}"));
@@ -226,11 +295,7 @@ fn an_unclean_election_is_counted_and_brings_back_the_same_values_everywhere() {
     write(cluster, "a=2");
     wait_for(cluster, LEADER, "b=1 a=2");
     cluster.pass(6000).unwrap(); // the high watermark is checkpointed
-    kill(cluster, OTHER);
-    kill(cluster, LEADER);
-    start(cluster, ABSENT);
-    let elect = ElectLeadersRequest { election_type: 1, topic_partitions: None, timeout_ms: 5000 };
-    cluster.ask(ABSENT, &elect, 2, 6000).unwrap().unwrap();
+    elect_absent(cluster);
     start(cluster, LEADER);
     wait_for(cluster, LEADER, "a=1 b=1");
     assert_eq!(discarded(cluster, LEADER), 1);

@@ -4,7 +4,7 @@
 //! takes over the leader's [`Removals`], and continues below their end for as long as they stay the same.
 
 use ottla_records::stored_batches;
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 
 use super::removals::{Compacted, Removals};
 use crate::files::FileError;
@@ -17,8 +17,10 @@ pub struct Replication {
     pub removals: Option<Removals>,
     /// The leader's high watermark.
     pub high_watermark: Offset,
-    /// Whether the follower is in the ISR. It then gives up its log only if it lacks committed records.
-    pub is_in_sync: bool,
+    /// The leader's epoch.
+    pub epoch: LeaderEpoch,
+    /// Whether the follower is in sync or eligible, as far as it knows.
+    pub is_electable: bool,
 }
 
 /// The missing offsets among the committed batches of a response.
@@ -30,6 +32,18 @@ struct Gaps {
     epoch_end: Offset,
     /// The end of all those batches, with or without gaps.
     batches_end: Offset,
+    /// The lowest offset at which an epoch after [`Compacted::epoch`] may have begun, if a batch has one.
+    later_epoch_start: Option<Offset>,
+}
+
+impl Replication {
+    /// Returns whether the controller may elect a follower that ends at `next`, which then must keep its log. One that has
+    /// reached the leader's epoch may have joined the ISR with this very fetch.
+    fn may_be_elected(self, next: Offset, batches: &[u8]) -> bool {
+        let first = stored_batches(batches).next().and_then(Result::ok);
+        let has_reached_epoch = first.is_some_and(|batch| batch.header().partition_leader_epoch == self.epoch);
+        self.high_watermark <= next && (self.is_electable || has_reached_epoch)
+    }
 }
 
 impl Log {
@@ -44,11 +58,12 @@ impl Log {
         // Starting afresh would restore the same producers from tiered storage.
         let is_empty = self.log_start == next && (self.has_offloaded() || self.producers.oldest_open().is_none());
         self.is_first_copy |= is_empty;
-        let Compacted { mut removals, mut end } = self.compacted;
+        let Compacted { mut removals, mut end, mut epoch } = self.compacted;
         let mut is_stale = false;
-        if next.max(committed) < end {
+        let is_overwritten = epoch != from.epoch && gaps.later_epoch_start.is_some_and(|start| start < end);
+        if next < end && (is_empty || committed < end || is_overwritten) {
             // An unclean election may have lost the records that replaced those in the gaps.
-            is_stale = !from.is_in_sync;
+            is_stale = !from.may_be_elected(next, batches);
             end = next;
         }
         match from.removals {
@@ -76,7 +91,11 @@ impl Log {
         if removals != self.compacted.removals {
             self.flush()?; // a power failure must not bring truncated records back under the new stamp
         }
-        self.store_compacted(Compacted { removals, end: if end < gaps.end { committed } else { end } })?;
+        if end < gaps.end {
+            end = committed;
+            epoch = from.epoch;
+        }
+        self.store_compacted(Compacted { removals, end, epoch })?;
         self.is_first_copy &= gaps.batches_end < committed;
         Ok(true)
     }
@@ -86,6 +105,9 @@ impl Log {
         let mut epoch = self.last_epoch();
         let headers = stored_batches(batches).map_while(Result::ok).map(|batch| *batch.header());
         for header in headers.take_while(|header| header.next_offset() <= committed) {
+            if self.compacted.epoch < header.partition_leader_epoch {
+                gaps.later_epoch_start.get_or_insert(gaps.batches_end);
+            }
             let follows_gap = gaps.batches_end < header.base_offset;
             gaps.batches_end = header.next_offset();
             if follows_gap || header.records_count <= header.last_offset_delta {

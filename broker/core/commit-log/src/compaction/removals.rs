@@ -3,7 +3,7 @@
 //! The file is durable before the change that it describes, so it may claim too much but never too little.
 //! [`super::copying`] draws the conclusions on a follower.
 
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 
 use crate::files::{Durability, FileError, read_whole, replace_whole};
 use crate::layout::REMOVALS;
@@ -28,6 +28,8 @@ pub(crate) struct Compacted {
     pub(super) removals: Removals,
     /// See [`Log::compacted_end`].
     pub(super) end: Offset,
+    /// The leader epoch in which a copy learned that all records before `end` were committed.
+    pub(super) epoch: LeaderEpoch,
 }
 
 impl Removals {
@@ -51,14 +53,15 @@ impl Removals {
 
 impl Compacted {
     fn render(self) -> String {
-        let line = format!("{} {} {}", self.removals.end, self.removals.stamp, self.end);
+        let line = format!("{} {} {} {}", self.removals.end, self.removals.stamp, self.end, self.epoch);
         format!("{line} {}\n", crc(line.as_bytes()))
     }
 
     fn parse(bytes: &[u8]) -> Option<Compacted> {
         let mut numbers = str::from_utf8(bytes).ok()?.split(' ').map_while(|word| word.parse().ok());
         let removals = Removals::reported(numbers.next()?, numbers.next()?)?;
-        let parsed = Compacted { removals, end: Offset(numbers.next()?) };
+        let end = Offset(numbers.next()?);
+        let parsed = Compacted { removals, end, epoch: LeaderEpoch(i32::try_from(numbers.next()?).ok()?) };
         (parsed.render().as_bytes() == bytes).then_some(parsed)
     }
 }
@@ -82,14 +85,14 @@ impl Log {
             return Ok(());
         }
         self.flush()?;
-        self.store_compacted(Compacted { removals: self.removals(), end: self.log_end })
+        self.store_compacted(Compacted { removals: self.removals(), end: self.log_end, ..self.compacted })
     }
 
     /// Records that a pass has applied the records before `end`, and is about to remove these tombstones and markers.
     pub(super) fn record_pass(&mut self, end: Offset, removed: Option<Removals>) -> Result<(), FileError> {
         let known = self.compacted.removals;
         let removals = removed.map_or(known, |removed| known.changed(known.end.max(removed.end), removed.stamp));
-        self.store_compacted(Compacted { removals, end: self.compacted.end.max(end) })
+        self.store_compacted(Compacted { removals, end: self.compacted.end.max(end), ..self.compacted })
     }
 
     pub(crate) fn store_compacted(&mut self, compacted: Compacted) -> Result<(), FileError> {

@@ -138,10 +138,10 @@ impl Position {
     ) -> bool {
         let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
         let last_sent = self.last_sent.map_or(first, |(high_watermark, _)| high_watermark);
-        let seen = partition.on_follower(disks, follower, &self.asked);
+        let (log_start, seen) = partition.on_follower(disks, follower, &self.asked);
         read.high_watermark = seen.mark;
         // The watch begins at `seen`, so it would miss a log start that has moved since the read.
-        read.log_start = read.log_start.max(partition.status().log_start.min(self.asked.offset));
+        read.log_start = read.log_start.max(log_start.min(self.asked.offset));
         if self.watch_committed.is_none() {
             self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
         }

@@ -57,7 +57,9 @@ impl Partition {
             let has_more = self.log.with(|slot| {
                 let state = slot.as_mut().ok_or(CompactionError::Interrupted)?;
                 let reader = (1 < Arc::strong_count(&state.readers)).then_some(Offset::ZERO);
-                pass.keep_from(reader.or_else(|| self.followers.with(|followers| followers.slowest(lag_max, now))));
+                let retention_ms = state.log.settings().compaction.map_or(0, |settings| settings.delete_retention_ms);
+                let retention = Duration::from_millis(retention_ms.unsigned_abs());
+                pass.keep_from(reader.or(self.followers.with(|followers| followers.slowest(lag_max, retention, now))));
                 state.log.advance_compaction(pass)
             })?;
             if has_more {

@@ -11,7 +11,7 @@ use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
 use ottla_waiting::{BoxFuture, Disks, Seen, Work};
 
-use super::{Follower, LogState, Partition, PartitionRequest, Phase, Read};
+use super::{Follower, LogState, Partition, PartitionRequest, Phase, Read, Role};
 use crate::agenda::Chore;
 
 /// A follower's fetch position.
@@ -113,7 +113,7 @@ impl Partition {
             let committed = state.log.high_watermark();
             let applied = match copied.is_cut() {
                 true => self.cut(recovery_points, state, &copied, now),
-                false => self.append_copies(recovery_points, state, &copied, role.is_in_sync, now),
+                false => self.append_copies(recovery_points, state, &copied, role, now),
             };
             // An error may have come after a part of the work.
             let is_cut =
@@ -150,14 +150,19 @@ impl Partition {
         recovery_points: &RecoveryPoints,
         state: &mut LogState,
         copied: &Copied<'_>,
-        is_in_sync: bool,
+        role: Role,
         now: Now,
     ) -> Result<(), AppendError> {
         let log = &mut state.log;
         if let Some(start) = log.start_for(copied.records) {
             recovery_points.reset_to(&self.name, log, start, now)?;
         }
-        let replication = Replication { removals: copied.removals, high_watermark: copied.high_watermark, is_in_sync };
+        let replication = Replication {
+            removals: copied.removals,
+            high_watermark: copied.high_watermark,
+            epoch: role.epoch,
+            is_electable: role.is_in_sync || role.is_eligible,
+        };
         if !copied.records.is_empty() && !log.prepare_copy(copied.records, replication, now.wall)? {
             return Ok(self.start_afresh(recovery_points, state, now)?);
         }
@@ -176,14 +181,14 @@ impl Partition {
 
 /// The leader's side.
 impl Partition {
-    /// Handles a fetch of a follower, which can raise the high watermark. Returns the high watermark. The follower
-    /// has caught up when it reaches `offered_end` or the log end.
+    /// Handles a fetch of a follower, which can raise the high watermark. Returns the log start and the high watermark.
+    /// The follower has caught up when it reaches `offered_end` or the log end.
     pub(crate) fn on_follower(
         self: &Arc<Self>,
         disks: &Disks,
         (follower, offered_end): (Follower, Offset),
         asked: &PartitionRequest,
-    ) -> Seen {
+    ) -> (Offset, Seen) {
         let (status, seen) = self.read_and_mark();
         let now = disks.runtime().now().instant;
         let (committed, start) = self.followers.with(|followers| {
@@ -202,7 +207,7 @@ impl Partition {
         if is_new && self.now(disks, Partition::refresh).is_none() {
             self.refresh_later(disks);
         }
-        self.status.seen()
+        self.status.read_and_mark(|status, _| status.log_start)
     }
 
     /// Returns whether a follower that does not ask for removals, such as Apache Kafka, may have missed one.

@@ -7,7 +7,7 @@ use ottla_commit_log::layout::REMOVALS;
 use ottla_commit_log::{AppendError, CompactionError, Files, ReadLimits};
 use ottla_simulation::Fault;
 use ottla_simulation::random::Random;
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{LeaderEpoch, Offset};
 
 use super::Writer::{Anonymous, Transactional};
 use super::{RETENTION_MS, Table, settings};
@@ -25,7 +25,8 @@ impl Table {
         let limits = ReadLimits { upper_bound: high_watermark, bytes_max: 1, at_least_one: true };
         let Some(span) = leader.log.read(self.log.log_end(), limits).unwrap() else { return Ok(false) };
         let batch = span.read().unwrap();
-        let from = Replication { removals: report(leader.log.removals()), high_watermark, is_in_sync: false };
+        let removals = report(leader.log.removals());
+        let from = Replication { removals, high_watermark, epoch: LeaderEpoch(0), is_electable: false };
         if !self.log.prepare_copy(&batch, from, now.wall)? {
             self.directory.recovery_points().reset_to(&partition(), &mut self.log, Offset::ZERO, now)?;
             return Ok(true);

@@ -10,15 +10,15 @@ use super::{Followers, PartitionRequest};
 const GRACE_LAGS: u32 = 10;
 
 impl Followers {
-    /// Returns the lowest log end of the followers that are worth waiting for, if this node leads.
-    pub(crate) fn slowest(&self, lag_max: Duration, now: Instant) -> Option<Offset> {
+    /// Returns the lowest log end of the followers that are worth waiting for, if this node leads. One that has fetched
+    /// from it gets at least `delete.retention.ms`: a throttled copy pauses for long, and would never end otherwise.
+    pub(crate) fn slowest(&self, lag_max: Duration, retention: Duration, now: Instant) -> Option<Offset> {
+        let grace = lag_max.saturating_mul(GRACE_LAGS);
         let is_leader = self.described.leader == Some(self.own);
         let followers = self.described.replicas.iter().filter(|node| is_leader && **node != self.own);
-        let awaited = followers.filter_map(|node| {
-            let progress = self.progress.get(node);
-            let active_at = progress.map_or(self.since, |one| one.moved_at.max(one.caught_up_at));
-            let end = progress.map_or(Offset::ZERO, |one| one.end);
-            (now.since(active_at) <= lag_max.saturating_mul(GRACE_LAGS)).then_some(end)
+        let awaited = followers.filter_map(|node| match self.progress.get(node) {
+            Some(one) => (now.since(one.moved_at.max(one.caught_up_at)) <= grace.max(retention)).then_some(one.end),
+            None => (now.since(self.since) <= grace).then_some(Offset::ZERO),
         });
         awaited.min()
     }
