@@ -15,6 +15,15 @@ const COMPACTION_KEYS: [&str; 2] = ["delete.retention.ms", "min.compaction.lag.m
 /// gives it another storage format if it implements KIP-1150.
 const DISKLESS: &str = "diskless.enable";
 
+/// The keys that turn on schema validation. The target would refuse records whose ids or subjects its registry lacks, so they
+/// are copied only with identical offsets: an import is not validated.
+const VALIDATION_KEYS: [&str; 4] = [
+    "confluent.key.schema.validation",
+    "confluent.value.schema.validation",
+    "redpanda.key.schema.id.validation",
+    "redpanda.value.schema.id.validation",
+];
+
 /// Where the value of a source topic's configuration key comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
@@ -40,6 +49,7 @@ fn decide_key<'a>(
     let loses_records = own.or(inherited).map_or(key == "cleanup.policy", |current| keeps_less(current, value));
     match origin {
         _ if key == IMPORT || key == DISKLESS || settings.excluded_configs.matches(key) => None,
+        _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         _ if is_guarded && loses_records => Some(Some(value)),
         // The override hides a default that may keep less.

@@ -88,6 +88,16 @@ fn the_target_gets_the_overrides_of_the_source() {
 }
 
 #[test]
+fn schema_validation_is_copied_only_to_topics_that_import() {
+    let source = ["confluent.value.schema.validation", "redpanda.key.schema.id.validation"];
+    let source = source.map(|key| (key.to_owned(), ("true".to_owned(), Origin::Dynamic))).into();
+    for (line, copied) in [("", 0), ("ottla.identical.offsets=true", 2)] {
+        let settings = Settings::parse(&config(line)).unwrap();
+        assert_eq!(plan_config(&settings, &source, &config(""), &config("")).len(), copied, "{line}");
+    }
+}
+
+#[test]
 fn each_cluster_decides_which_of_its_topics_are_diskless() {
     for line in ["", "ottla.identical.offsets=true", "config.properties.exclude=none", "use.defaults.from=source"] {
         let settings = Settings::parse(&config(line)).unwrap();
