@@ -127,6 +127,13 @@ impl Catalog {
         self.ranked.iter().filter(|(_, all)| all.binary_search(segment).is_ok()).map(|(rank, _)| *rank).collect()
     }
 
+    /// Returns whether the copies of a rank reach back to the start of a lineage. Those of a replica that starts later lack
+    /// the tombstones of values that the lineage still has.
+    fn applies(&self, rank: Offset, lineage: &Lineage) -> bool {
+        rank <= lineage.start()
+            || self.ranked.get(&rank).into_iter().flatten().any(|one| one.run.base <= lineage.start())
+    }
+
     /// Removes deleted segments.
     pub fn remove(&mut self, deletion: Deletion) {
         for segments in self.ranked.values_mut().chain([&mut self.segments]) {
@@ -138,7 +145,11 @@ impl Catalog {
     pub fn pieces<'a>(&'a self, lineage: &'a Lineage, mut from: Offset) -> impl Iterator<Item = Piece> + 'a {
         std::iter::from_fn(move || {
             let run = lineage.run_from(from)?;
-            let segment = self.ranked.values().rev().chain([&self.segments]).find_map(|all| find(all, run))?;
+            let mut ranked = self.ranked.iter().rev().filter(|(rank, _)| self.applies(**rank, lineage));
+            let segment = ranked
+                .find_map(|(_, all)| find(all, run, |_| true))
+                .or_else(|| find(&self.segments, run, |one| self.ranks(one).is_empty()))
+                .or_else(|| find(&self.segments, run, |_| true))?;
             from = segment.run.end.min(run.end);
             Some(Piece { segment, offsets: run.base..from })
         })
@@ -153,7 +164,13 @@ impl Catalog {
     pub fn copied_end(&self, log: &Log) -> Offset {
         let rank = log.removals().end;
         let lineage = Lineage::of(log, log.high_watermark());
-        let is_current = |piece: &Piece| rank <= piece.offsets.start || Some(rank) <= self.ranks(&piece.segment).pop();
+        // A log cannot make its rank apply once its first records have left the disk.
+        let ranked_end = if log.has_offloaded() && !self.applies(rank, &lineage) { Offset::ZERO } else { rank };
+        let is_current = |piece: &Piece| {
+            let ranks = self.ranks(&piece.segment);
+            let highest = ranks.iter().copied().rfind(|one| *one == rank || self.applies(*one, &lineage));
+            (ranks.is_empty() || highest.is_some()) && (ranked_end <= piece.offsets.start || Some(rank) <= highest)
+        };
         let last = self.pieces(&lineage, log.log_start()).take_while(is_current).last();
         last.map_or(log.log_start(), |piece| piece.offsets.end)
     }
@@ -243,9 +260,9 @@ fn insert_sorted(segments: &mut Vec<Segment>, segment: Segment) {
 }
 
 /// Returns the one of some sorted segments that has the first offset of a run.
-fn find(segments: &[Segment], run: Run) -> Option<Segment> {
+fn find(segments: &[Segment], run: Run, counts: impl Fn(&Segment) -> bool) -> Option<Segment> {
     let first = segments.partition_point(|one| (one.run.epoch, one.run.end) <= (run.epoch, run.base));
-    let mut later = segments[first..].iter().take_while(|one| one.run.epoch == run.epoch);
+    let mut later = segments[first..].iter().take_while(|one| one.run.epoch == run.epoch).filter(|one| counts(one));
     let found = later.find(|one| one.run.base <= run.base)?;
     // A shorter segment with the same end may replace a damaged one.
     later.take_while(|one| one.run.end == found.run.end && one.run.base <= run.base).last().or(Some(found)).copied()
@@ -277,6 +294,16 @@ mod tests {
         let pieces = catalog.pieces(&lineage, Offset(0)).map(|piece| (piece.segment.run.epoch.0, piece.offsets.end.0));
         assert_eq!(pieces.collect::<Vec<_>>(), [(0, 10), (0, 15), (2, 25), (2, 28)]);
         assert_eq!(catalog.continuations(&lineage, Offset(0)).map(|one| one.run.end.0).collect::<Vec<_>>(), [10, 25]);
+    }
+
+    #[test]
+    fn a_rank_is_preferred_only_if_its_copies_reach_back_to_the_start() {
+        let catalog = catalog("0_5_0_1_1_1 5_15_0_9_1_1 5_10_0_1_1_1 5_10_0_1_1_1.8");
+        let mut lineage = lineage();
+        let end = |lineage: &Lineage| catalog.pieces(lineage, Offset(5)).next().unwrap().offsets.end.0;
+        assert_eq!(end(&lineage), 15);
+        lineage.epochs.truncate_from_start(Offset(5));
+        assert_eq!(end(&lineage), 10);
     }
 
     #[test]

@@ -24,8 +24,8 @@ impl Log {
     /// removes.
     pub(super) fn swap_in(&mut self, output: &Output, offsets: Range<Offset>) -> Result<Vec<PathBuf>, CompactionError> {
         let replaced = self.index_of_segment(offsets.start)?..self.index_of_segment(offsets.end)?;
-        let (place, last) = self.segment(replaced.end - 1);
-        let touched = last.latest_time(place)?;
+        // Local retention and the expiry of producers count from the last write, whatever the timestamps say.
+        let written = self.segments[replaced.end - 1].written();
         let suffixes = if output.has_aborted { &FILES[..] } else { &FILES[..3] };
         self.commit_output(offsets.start, suffixes).map_err(|error| self.noted(error))?;
         self.unfinished_output = None;
@@ -35,7 +35,7 @@ impl Log {
             self.fail(error);
             self.unreadable = Some(error.clone());
         })?;
-        self.segments.splice(replaced, [Segment::found(offsets.start, output.size, touched)]);
+        self.segments.splice(replaced, [Segment::found(offsets.start, output.size, written)]);
         self.snapshots.retain(|offset| *offset <= offsets.start || offsets.end <= *offset);
         self.sealed_bytes = self.count_sealed();
         self.forget_reached();

@@ -70,7 +70,7 @@ impl Tiered {
         copied
     }
 
-    /// Makes a segment count, with the rank of its log if it starts before that.
+    /// Makes a segment count, with the rank of its log if it starts before that or another log has ranked it.
     async fn put_index(&self, segment: Segment, index: &Index, rank: Offset) -> Result<(), Failure> {
         let folder = &self.remote.folder;
         // An immutable bucket refuses to replace an index, although only its log end may differ.
@@ -80,7 +80,7 @@ impl Tiered {
             return Err(error.into());
         }
         self.remote.change_catalog(|catalog| catalog.insert(segment));
-        if segment.run.base < rank {
+        if segment.run.base < rank || !self.remote.catalog().ranks(&segment).is_empty() {
             self.tier.store.put(&folder.rank(&segment, rank), Vec::new()).await?;
             self.remote.change_catalog(|catalog| catalog.rank(segment, rank));
         }
