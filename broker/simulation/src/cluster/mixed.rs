@@ -37,6 +37,9 @@ const DELETE_RETENTION_MS: u128 = 1000;
 /// Longer than a producer retries a batch, as in a real cluster.
 const PRODUCER_EXPIRATION_MS: i64 = 20_000;
 
+/// One seed in this many has only the changes that rewrite or copy a log, so that long chains of them are likely.
+const COPIES_EVERY: u64 = 4;
+
 const PROPERTIES: &str = "broker.session.timeout.ms=4000\nbroker.heartbeat.interval.ms=1000\n\
     log.initial.task.delay.ms=1\nlog.retention.check.interval.ms=1000\nlog.segment.delete.delay.ms=1000\n\
     log.cleaner.backoff.ms=1000\nlog.cleaner.max.compaction.lag.ms=2000\nlog.cleaner.min.cleanable.ratio=0.01\n\
@@ -79,6 +82,16 @@ impl Mixed {
         let changes = Change::ALL.into_iter().filter(|change| random.percent(change.percent())).collect();
         tracing::info!(?changes, "mixed");
         Mixed { random, brokers, store, changes, producers: Vec::new(), tally: MixedTally::default() }
+    }
+
+    /// Overrides the drawn kinds of changes for some seeds.
+    pub(super) fn focus(&mut self, seed: u64) {
+        if seed.is_multiple_of(Meetings::ALL_FEATURES_EVERY) {
+            self.changes = Change::ALL.into();
+        } else if seed % COPIES_EVERY == 2 {
+            self.changes =
+                vec![Change::Tiering, Change::Compaction, Change::BrokerMove, Change::DirectoryMove, Change::Restart];
+        }
     }
 
     /// Creates the topics with their first features, and the producers.

@@ -5,7 +5,7 @@ use ottla_simulation::cluster::mutant::Mutant;
 use ottla_simulation::cluster::trouble::{Tally, run_mixed};
 
 /// Any change to a node shifts what a seed does, so the seeds after the named one may find its bug instead.
-const FOUND_WITHIN: usize = 100;
+const FOUND_WITHIN: usize = 200;
 
 fn tally(seed: u64) -> Tally {
     run_mixed(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {}", violation.0))
@@ -14,12 +14,22 @@ fn tally(seed: u64) -> Tally {
 #[test]
 fn every_copy_agrees_and_every_pair_of_features_meets() {
     let mut meetings = Meetings::default();
-    let last = (0..Meetings::SEEDS_MIN).find(|seed| {
+    let last = (0..Meetings::SEEDS_MIN).map(|turn| turn * Meetings::ALL_FEATURES_EVERY).find(|seed| {
         meetings.add(&tally(*seed).mixed.meetings);
         0 < meetings.rarest().0
     });
     let last = last.unwrap_or_else(|| panic!("{:?} never met", meetings.rarest().1));
     println!("all pairs have met after seed {last}");
+}
+
+#[test]
+fn the_seeds_of_rare_cases_pass() {
+    tally(132); // a follower crashes after DeleteRecords, and then leads
+    tally(170); // a follower that starts later than its leader copies a compacted log to the store
+    tally(271); // the cleaner removes the only record of a batch that has not expired
+    tally(318); // a compacted segment has a timestamp in the future, and must be offloaded
+    tally(319); // a reopened log shows a transaction whose marker is not committed yet
+    tally(793); // a topic is tiered, compacted and tiered again
 }
 
 #[test]
@@ -30,7 +40,7 @@ fn a_seed_is_deterministic() {
 #[test]
 fn every_planted_bug_is_found_and_nothing_without_it() {
     for (mutant, first) in
-        [(Mutant::MarkersDropped, 3), (Mutant::RemovalsUnreported, 13), (Mutant::EarlierBatchesForgotten, 5)]
+        [(Mutant::MarkersDropped, 3), (Mutant::RemovalsUnreported, 18), (Mutant::EarlierBatchesForgotten, 53)]
     {
         let found = (first..).take(FOUND_WITHIN).find_map(|seed| Some((seed, run_mixed(seed, Some(mutant)).err()?)));
         let (seed, violation) = found.unwrap_or_else(|| panic!("no seed finds {}", mutant.name()));

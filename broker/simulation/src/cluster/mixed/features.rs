@@ -62,6 +62,9 @@ impl Meetings {
     /// Every pair must meet in a sweep of this many seeds. In a shorter one, a rare pair can be missing by chance.
     pub const SEEDS_MIN: u64 = 300;
 
+    /// The multiples of this number are the seeds that enable all features.
+    pub const ALL_FEATURES_EVERY: u64 = 8;
+
     /// Adds the counts of another run.
     pub fn add(&mut self, other: &Meetings) {
         self.0.as_flattened_mut().iter_mut().zip(other.0.as_flattened()).for_each(|(count, more)| *count += more);

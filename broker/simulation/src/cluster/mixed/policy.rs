@@ -54,9 +54,9 @@ impl Policy {
         let effective = |key| own(key).or_else(|| image.configs.value(&Resource::all_brokers(), &format!("log.{key}")));
         let limit = |key| effective(key)?.parse::<u64>().ok();
         let is_tiered = own("remote.storage.enable") == Some("true");
-        let cleanup = effective("cleanup.policy").filter(|_| !is_tiered).unwrap_or("delete");
+        let cleanup = effective("cleanup.policy").unwrap_or("delete");
         Policy {
-            compacts: cleanup.contains("compact"),
+            compacts: cleanup.contains("compact") && !is_tiered,
             retention_ms: limit("retention.ms").filter(|_| cleanup.contains("delete")).map(|ms| ms as i64),
             retention_bytes: limit("retention.bytes").filter(|_| cleanup.contains("delete")),
             is_tiered,

@@ -107,7 +107,9 @@ impl Mixed {
             self.brokers.clone().for_each(|place| cluster.end(place, Death::Kill));
             cluster.start_all();
         }
-        let settings = ["retention.ms=2000", "retention.bytes=1000"][self.random.index(2)];
+        // A race can leave the topic under a default of compact. Then only a change that also sets its policy is accepted.
+        let settings = ["cleanup.policy=delete retention.ms=2000", "cleanup.policy=delete retention.bytes=1000"]
+            [self.random.index(2)];
         let until = cluster.now().instant + DONE_WITHIN;
         while !configure(cluster, self.brokers.start, (TOPIC_RESOURCE, TOPICS[topic]), settings)? {
             if until <= cluster.now().instant {

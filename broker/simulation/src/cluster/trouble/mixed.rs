@@ -24,6 +24,7 @@ pub fn run_mixed(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
     let mut run = Run::of(seed, Scenario { features: Vec::new(), steps: STEPS, ..scenario }, random);
     let brokers = run.brokers();
     let mut mixed = Mixed::attach(&mut run.cluster, brokers, run.scenario.syncs, run.random.fork());
+    mixed.focus(seed);
     run.start(mutant)?;
     mixed.begin(&mut run.cluster, run.scenario.delays_requests())?;
     for _ in 0..run.scenario.steps {
