@@ -1,7 +1,8 @@
 //! Fetches the new batches of partitions and uploads them as chunks, without decompressing them.
 //!
 //! A tombstone that comes and goes unseen would leave its key alive in an older chunk. It leaves a gap in the offsets, and
-//! the cleaner has removed the key's values before. So after a gap, the chunks are compared with the partition.
+//! the cleaner has removed the key's values before. So after a gap, the chunks are compared with the partition. Where
+//! gaps are common, Ottla's report of removed tombstones takes their place.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -95,15 +96,13 @@ impl<'a> Copier<'a> {
     async fn update(&self, source: &mut Source<'_>, topic: &Topic, log: &mut Log, round: &Round) -> Result<bool> {
         let is_compacted = topic.tombstone_ms.is_some();
         let has_doubled = is_compacted && !round.is_last && log.has_doubled(self.chunk_bytes() as u64);
-        // Imports leave gaps in place of markers and aborted records.
         let is_imported = metadata::is_imported(topic);
         for is_full in [has_doubled || self.predates_full_copy(log), true] {
-            if !self.copy_log(source, log, round, is_full).await? {
+            if !self.copy_log(source, topic, log, round, is_full).await? {
                 return Ok(false);
             }
             if is_imported && !is_compacted {
-                log.gap_end = 0;
-                log.may_lack_tombstones = false;
+                log.gap_end = log.gap_end.min(log.removals.map_or(0, |(before, _)| before));
             }
             // A gap in the last round may also be a value that was replaced after the backup's time, which no comparison shows.
             if log.may_lack_tombstones && (!round.is_last || is_imported) {
@@ -150,7 +149,14 @@ impl<'a> Copier<'a> {
 
     /// Copies one partition, and returns whether it still exists. It always fetches once where the last copy ended,
     /// because that reveals a truncation.
-    async fn copy_log(&self, source: &mut Source<'_>, log: &mut Log, round: &Round, is_full: bool) -> Result<bool> {
+    async fn copy_log(
+        &self,
+        source: &mut Source<'_>,
+        topic: &Topic,
+        log: &mut Log,
+        round: &Round,
+        is_full: bool,
+    ) -> Result<bool> {
         let name = source.name;
         let mut buffer = Vec::new();
         let mut target = round.ends[name].0;
@@ -168,7 +174,10 @@ impl<'a> Copier<'a> {
                     self.start_at(name, log, start);
                 }
                 Read::Batches(fetched) if is_from_start || !is_full => {
+                    log.on_removals(fetched.removals.map(|(before, stamp)| (before.0, stamp)));
+                    let heeds_gaps = log.may_lack_tombstones || !are_gaps_harmless(topic, log, round);
                     advance(log, &fetched)?.iter().for_each(|batch| buffer.extend(batch.bytes()));
+                    log.may_lack_tombstones &= heeds_gaps;
                     self.count(log.end.min(target) - before, 0);
                     if target <= log.end {
                         break;
@@ -249,5 +258,16 @@ impl<'a> Copier<'a> {
 
     fn chunk_bytes(&self) -> usize {
         self.lease.archive.store.config.chunk_bytes as usize
+    }
+}
+
+/// Returns whether a gap needs no comparison unless the leader reports a removal.
+fn are_gaps_harmless(topic: &Topic, log: &Log, round: &Round) -> bool {
+    match topic.tombstone_ms {
+        // Imports leave gaps in place of markers and aborted records.
+        None => metadata::is_imported(topic),
+        // The copy will get the record that has replaced the missing one, and the restored topic will be compacted too. An
+        // import's last round relies on the comparison, which fails if the chunks still have replaced records.
+        Some(_) => log.removals.is_some() && !round.is_last && !metadata::is_imported(topic),
     }
 }

@@ -12,7 +12,7 @@ use ottla_archive::journal::Journal;
 use ottla_archive::manifest::{Manifest, Topics};
 use ottla_client::admin::members::PartitionName;
 use ottla_client::relay::Relay;
-use ottla_client::{Admin, Edge, Isolation, Offsets};
+use ottla_client::{Admin, Edge, Isolation, Offset, Offsets};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::{edges, logs, retry};
@@ -48,6 +48,10 @@ struct Draft {
     offsets_topic: Topics,
     /// The offsets from which it is read.
     journal_starts: Offsets,
+    /// See [`Journal::completed`].
+    completed: BTreeSet<i64>,
+    /// Set if the journals may end a transaction that has records outside the last round.
+    may_lack_records: bool,
     settled: Offsets,
     decided: Offsets,
     round: Round,
@@ -161,10 +165,10 @@ async fn read_journals(draft: &mut Draft, copier: &Copier<'_>) -> Result<Vec<Par
     let incomplete = RefCell::new(Vec::new());
     let work = async |relay: &mut Relay, name: PartitionName| {
         let mut journal =
-            Journal { settled: draft.settled[&name].0, decided: draft.decided[&name].0, entries: Vec::new() };
+            Journal { settled: draft.settled[&name].0, decided: draft.decided[&name].0, ..Journal::default() };
         let mut source = copier.source(relay, &name, &draft.offsets_topic[&name.0]);
-        let is_whole =
-            journal::read(&mut source, draft.journal_starts[&name].0..draft.round.ends[&name].0, &mut journal).await;
+        let offsets = draft.journal_starts[&name].0..draft.round.ends[&name].0;
+        let is_whole = journal::read(&mut source, offsets, &draft.completed, &mut journal).await;
         if !is_whole.with_context(|| format!("cannot read {}-{}", name.0, name.1))? {
             incomplete.borrow_mut().push(name);
         }
@@ -172,7 +176,15 @@ async fn read_journals(draft: &mut Draft, copier: &Copier<'_>) -> Result<Vec<Par
         Ok(())
     };
     copier.cluster.for_each(PARALLEL, logs(&draft.offsets_topic).map(|(name, _)| name), work).await?;
-    draft.manifest.journals = journals.take();
+    if !draft.may_lack_records {
+        draft.manifest.journals = journals.take();
+    } else if !journals.take().is_empty() {
+        draft.manifest.warnings.push(
+            "partitions were created or transactions stayed open during the backup, so exactly-once applications may repeat \
+             records after a restore"
+                .to_owned(),
+        );
+    }
     Ok(incomplete.take())
 }
 
@@ -193,30 +205,54 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
     let mut topics = metadata::topics(admin).await?;
     let offsets_topic = Box::pin(journal::topic(admin)).await?;
     // Starts come before the offsets, because Kafka Streams deletes records as soon as it has committed them.
-    let starts = edges(admin, &topics, Edge::Beginning, Isolation::ReadCommitted).await?;
+    let mut starts = edges(admin, &topics, Edge::Beginning, Isolation::ReadCommitted).await?;
     let journal_starts = edges(admin, &offsets_topic, Edge::End, Isolation::ReadCommitted).await?;
     // Offsets come before the ends, so the backup has all that a group had read, and all that it had written by then.
     let groups = Box::pin(metadata::groups(admin)).await?;
     let mut settled = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
+    Box::pin(add_new_partitions(admin, &mut topics, &mut starts)).await?;
     settled.extend(edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?);
     topics.extend(offsets_topic.clone());
     // Every transaction with a settled record ends before the backup's time.
     let mut open = await_transactions(admin, &topics, wait).await?;
-    let decided = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
+    let journal_decided = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
+    let completed = Box::pin(journal::completed_producers(admin)).await;
+    let mut decided = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
+    decided.extend(journal_decided);
     let time = now();
     // Every transaction that ended in time becomes readable in all partitions, even behind another one.
     sleep(Duration::from_millis(WINDOW_MS.unsigned_abs())).await;
+    let journal_ends = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
+    let has_new_partitions = Box::pin(metadata::has_new_partitions(admin, &topics)).await?;
     open.extend(await_transactions(admin, &topics, wait).await?);
+    let may_lack_records = has_new_partitions || !open.is_empty();
     warnings.extend(open.keys().map(|(topic, number)| {
         format!(
             "{topic}-{number} has a transaction that stayed open for over {wait:?}, so later records may be missing and \
              transactions incomplete; see `ottla transactions`"
         )
     }));
-    let round = Round { starts, is_last: true, ..Round::observe(admin, &topics).await? };
+    let mut round = Round { starts, is_last: true, ..Round::observe(admin, &topics).await? };
+    for (name, end) in journal_ends {
+        round.ends.entry(name).and_modify(|stable| *stable = end.min(*stable));
+    }
     topics.remove(journal::TOPIC);
     let manifest = Manifest { time, topics, groups, journals: Vec::new(), metadata, warnings };
-    Ok(Draft { manifest, hidden, offsets_topic, journal_starts, settled, decided, round })
+    Ok(Draft { manifest, hidden, offsets_topic, journal_starts, completed, may_lack_records, settled, decided, round })
+}
+
+/// Adds the partitions that were created while the groups were read, because they may hold the output for those offsets. A
+/// recreated topic is left out, because the offsets may be its predecessor's.
+async fn add_new_partitions(admin: &mut Admin, topics: &mut Topics, starts: &mut Offsets) -> Result<()> {
+    if metadata::has_new_partitions(admin, topics).await? {
+        let mut current = metadata::topics(admin).await?;
+        current.retain(|name, topic| topics.get(name).is_none_or(|known| known.id == topic.id));
+        for (name, _) in logs(&current) {
+            starts.entry(name).or_insert(Offset::ZERO);
+        }
+        topics.extend(current);
+    }
+    Ok(())
 }
 
 /// Waits for the transactions that are open now. Returns the partitions in which one has not ended.

@@ -7,6 +7,7 @@ use anyhow::Result;
 use ottla_archive::journal::{Entry, Journal};
 use ottla_archive::manifest::{Commit, Log, Topic, Topics};
 use ottla_client::Admin;
+use ottla_client::admin::transactions::TransactionFilter;
 use ottla_client::authorization::Operation;
 use ottla_client::wire::{GroupRecordKey, GroupRecordValue, Union};
 use ottla_records::{BatchView, Decompressor};
@@ -16,6 +17,8 @@ use crate::source::Source;
 pub(crate) const TOPIC: &str = "__consumer_offsets";
 /// Bounds the memory for a decompressed batch. A coordinator writes about a megabyte at most.
 const RECORDS_BYTES_MAX: usize = 64 << 20;
+/// The states of a transactional id in which no marker is pending.
+const COMPLETED_STATES: [&str; 4] = ["CompleteAbort", "CompleteCommit", "Empty", "Ongoing"];
 
 /// Returns the offsets topic, unless it is missing or the user may not read it.
 pub(crate) async fn topic(admin: &mut Admin) -> Result<Topics> {
@@ -28,8 +31,25 @@ pub(crate) async fn topic(admin: &mut Admin) -> Result<Topics> {
     })))
 }
 
+/// Returns the producers that are known to have no pending markers. One that is missing can only cause repeats.
+pub(crate) async fn completed_producers(admin: &mut Admin) -> BTreeSet<i64> {
+    let listed = admin.transactions_by_broker(&TransactionFilter::default()).await.unwrap_or_default();
+    let all = listed.values().flat_map(|ids| ids.values());
+    let mut completed = BTreeSet::from_iter(all.clone().map(|one| one.producer_id.0));
+    // A former coordinator may still list an earlier state.
+    for pending in all.filter(|one| !COMPLETED_STATES.contains(&one.state.as_str())) {
+        completed.remove(&pending.producer_id.0);
+    }
+    completed
+}
+
 /// Fills a journal from these offsets. Returns false if commits of transactions may have been removed from them.
-pub(crate) async fn read(source: &mut Source<'_>, offsets: Range<i64>, journal: &mut Journal) -> Result<bool> {
+pub(crate) async fn read(
+    source: &mut Source<'_>,
+    offsets: Range<i64>,
+    completed: &BTreeSet<i64>,
+    journal: &mut Journal,
+) -> Result<bool> {
     // Behind a hanging transaction, the readable commits may be older than those that the coordinator has reported.
     if offsets.end < journal.settled {
         return Ok(true);
@@ -38,6 +58,7 @@ pub(crate) async fn read(source: &mut Source<'_>, offsets: Range<i64>, journal: 
     let visit = |batch: &BatchView<'_>| {
         let header = batch.header();
         if header.attributes.is_control() {
+            journal.completed.extend(completed.get(&header.producer_id.0));
             journal.entries.push(Entry::new(header, Vec::new()));
         } else if header.attributes.is_transactional() {
             let commits = commits(batch)?;

@@ -60,6 +60,15 @@ pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {
     Ok(topics)
 }
 
+/// Returns whether the cluster has a partition that these topics lack.
+pub(crate) async fn has_new_partitions(admin: &mut Admin, known: &Topics) -> Result<bool> {
+    let listed = admin.topics().await?;
+    Ok(listed.iter().filter(|topic| !topic.is_internal && is_covered(&topic.name)).any(|topic| {
+        let same = known.get(&topic.name).filter(|known| known.id == topic.id.to_string());
+        same.is_none_or(|same| same.logs.len() < topic.partitions.len())
+    }))
+}
+
 /// Returns the topics that a backup should cover, but that brokers hide from its user.
 pub(crate) async fn hidden_topics(admin: &mut Admin) -> Result<Vec<String>> {
     // Both requests need only a right on the cluster, and name all topics. Kafka has the first since 4.1.

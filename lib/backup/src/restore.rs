@@ -19,7 +19,7 @@ use crate::lease::Lease;
 use crate::marker::{Marker, SIZE_KEY};
 use crate::metadata::{self, imports, unless};
 use crate::store::{Archive, Store};
-use crate::{Cluster, Outcome, Progress, contents, defaults, import, now, shown};
+use crate::{Cluster, Outcome, Progress, contents, defaults, import, now, shown, some_of};
 
 /// The settings of a topic during the restore. Its limit for batches may have been higher when they were written.
 const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), (SIZE_KEY, "104857600")];
@@ -101,7 +101,7 @@ impl Run<'_> {
         if found.is_none_or(|found| !found.is_written) {
             self.needs_backup.set(true);
             retry(async || mark(admin, &marker).await).await?;
-            bytes = Box::pin(self.write(admin, &plan)).await?;
+            bytes = Box::pin(self.write(admin, &plan, &mut warnings)).await?;
             // These come late, because quotas and ACLs would hinder the restore itself.
             warnings.extend(retry(async || metadata::write_users(admin, &plan.metadata).await).await?);
             let written = [(SIZE_KEY.to_owned(), ConfigChange::Delete)].into();
@@ -115,7 +115,7 @@ impl Run<'_> {
     }
 
     /// Writes the records and the groups' offsets. Returns the size of the chunks that it needed.
-    async fn write(&self, admin: &mut Admin, plan: &Manifest) -> Result<u64> {
+    async fn write(&self, admin: &mut Admin, plan: &Manifest, warnings: &mut Vec<String>) -> Result<u64> {
         let transactions = import::read_transactions(self.archive, plan).await?;
         let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
         let bytes = import::records(self.cluster, self.archive, plan, &transactions, &ends, self.progress).await?;
@@ -123,6 +123,13 @@ impl Run<'_> {
         let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
         for (id, group) in &plan.groups_after(&transactions, &ends) {
             retry(async || metadata::write_group(admin, id, group).await).await?;
+        }
+        let repeating = plan.repeating_groups(&transactions);
+        if !repeating.is_empty() {
+            warnings.push(format!(
+                "these groups may repeat their last transactions, which the backup cannot prove to be whole: {}",
+                some_of(&repeating)
+            ));
         }
         Ok(bytes)
     }

@@ -101,7 +101,7 @@ impl Source<'_> {
                 route => route?,
             };
             let mut link = self.relay.lend(route.leader);
-            let results = link.fetch(&[(route, position)], limits).await;
+            let results = link.fetch_with_removals(&[(route, position)], limits).await;
             self.relay.take_back(link);
             match results?.pop().expect("every partition has a result") {
                 Ok(Found::Batches(fetched)) => Ok(Read::Batches(fetched)),

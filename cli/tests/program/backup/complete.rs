@@ -1,11 +1,15 @@
 //! A backup is complete or says that it is not, and a restore keeps what the original would have kept.
 
 use std::cell::Cell;
+use std::sync::Mutex;
 
-use ottla_client::Membership;
+use ottla_client::{Membership, TransactionProtocol, TransactionSettings};
 use ottla_test_cluster::until;
 
 use super::*;
+
+const ERASE: &str = "echo erased:NULL | ottla produce users -K : --null-marker NULL";
+const UNCLEANED: &str = "-c min.compaction.lag.ms=86400000";
 
 /// Starts a broker that cleans its logs promptly.
 pub(super) fn start(store: &TempDir, properties: &[&str]) -> (Shell, OttlaBroker) {
@@ -17,6 +21,38 @@ pub(super) fn start(store: &TempDir, properties: &[&str]) -> (Shell, OttlaBroker
 fn connect(shell: &Shell) -> (ottla_backup::Cluster, Store) {
     let cluster = ottla_backup::Cluster { bootstrap: vec![shell.bootstrap.clone()], settings: Settings::default() };
     (cluster, Store::open(&shell.folder.path().join("store.properties")).unwrap())
+}
+
+fn back_up(shell: &Shell, progress: ottla_backup::Progress<'_>) -> ottla_backup::Outcome {
+    let (cluster, store) = connect(shell);
+    Runtime::new().unwrap().block_on(create::create(&cluster, &store, OPTIONS, progress)).unwrap()
+}
+
+/// Starts a broker whose topic `users` has 301 keys, which is more than one fetch takes. The cleaner leaves it alone.
+fn start_with_users(store: &TempDir, policy: &str) -> (Shell, OttlaBroker) {
+    let (shell, broker) = start(store, &[]);
+    let eager = "-c segment.ms=1 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0";
+    shell.run(&format!("ottla topics create users {eager} {UNCLEANED} -c cleanup.policy={policy}"));
+    shell.run("(echo erased:1; seq -f %g:kept 300) | ottla produce users -K :");
+    (shell, broker)
+}
+
+/// Compacts `users` until no record has this text, and then sets its policy.
+fn compact_away(shell: &Shell, text: &str, policy: &str) {
+    shell.run("ottla topics alter users -c cleanup.policy=compact -c min.compaction.lag.ms=0");
+    let is_gone = || {
+        std::thread::sleep(FILL_PAUSE);
+        shell.run("date +%s%N:filler | ottla produce users -K :");
+        Ok((!records(shell, "users").contains(text)).then_some(()))
+    };
+    until("the record is removed", is_gone).unwrap();
+    shell.run(&format!("ottla topics alter users {UNCLEANED} -c cleanup.policy={policy}"));
+}
+
+fn restored_users(store: &TempDir) -> String {
+    let (shell, _broker) = start(store, &[]);
+    shell.run(RESTORE);
+    records(&shell, "users")
 }
 
 #[test]
@@ -38,61 +74,141 @@ fn other_defaults_change_neither_what_is_kept_nor_what_is_deleted() {
 
 #[test]
 fn a_key_that_is_erased_during_a_backup_stays_erased() {
-    const DELETE: &str = "echo erased:NULL | ottla produce users -K : --null-marker NULL";
-    for is_between_rounds in [false, true] {
+    for (policy, is_between_rounds) in [("delete", false), ("delete", true), ("compact", false), ("compact", true)] {
         let store = tempfile::tempdir().unwrap();
-        let (old, _old) = start(&store, &[]);
-        old.run("ottla topics create users -c segment.ms=1 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0");
-        // This is more than one fetch takes.
-        old.run("(echo erased:1; seq -f %g:kept 300) | ottla produce users -K :");
-        old.run(if is_between_rounds { "true" } else { DELETE });
+        let (old, _old) = start_with_users(&store, policy);
+        old.run(if is_between_rounds { "true" } else { ERASE });
         let is_erased = Cell::new(false);
         let erase = |done, total| {
             if done == 0 || (is_between_rounds && done < total) || is_erased.replace(true) {
                 return;
             }
-            old.run(if is_between_rounds { DELETE } else { "true" });
-            old.run("ottla topics alter users -c cleanup.policy=compact");
-            let is_gone = || {
-                std::thread::sleep(FILL_PAUSE);
-                old.run("date +%s%N:filler | ottla produce users -K :");
-                Ok((!records(&old, "users").contains("erased")).then_some(()))
-            };
-            until("the key is erased", is_gone).unwrap();
-            old.run("ottla topics alter users -c cleanup.policy=delete");
+            old.run(if is_between_rounds { ERASE } else { "true" });
+            compact_away(&old, "erased", policy);
         };
-        let (cluster, opened) = connect(&old);
-        let taken = Runtime::new().unwrap().block_on(create::create(&cluster, &opened, OPTIONS, &erase)).unwrap();
-        assert_eq!(taken.warnings, [""; 0]);
-        let (new, _new) = start(&store, &[]);
-        new.run(RESTORE);
-        assert_eq!(records(&new, "users"), records(&old, "users"));
+        assert_eq!(back_up(&old, &erase).warnings, [""; 0]);
+        assert_eq!(restored_users(&store), records(&old, "users"));
     }
 }
 
-#[tokio::test]
-async fn an_exactly_once_application_continues_after_its_last_restored_output() {
+#[test]
+fn a_backup_chooses_a_later_time_if_compaction_overtakes_its_last_round() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start_with_users(&store, "compact");
+    // These are the end of the first round and the start of the second.
+    let interfere = |done, total| match (done, total) {
+        (301, 301) => drop(old.run("echo 1:replaced | ottla produce users -K :")),
+        (301, 302) => {
+            old.run("echo 1:last | ottla produce users -K :");
+            compact_away(&old, "replaced", "compact");
+        }
+        _ => {}
+    };
+    assert_eq!(back_up(&old, &interfere).warnings, [""; 0]);
+    assert!(restored_users(&store).contains("last"));
+}
+
+#[test]
+fn a_key_that_is_erased_from_the_target_of_a_mirror_stays_erased() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start_with_users(&store, "delete");
+    old.run(&format!("{BACKUP} && {ERASE}"));
+    compact_away(&old, "erased", "delete");
+    old.run("ottla topics alter users -c ottla.import=true");
+    old.await_cells("ottla configs describe --topic users ottla.import", "value", "true");
+    old.run(BACKUP);
+    assert!(!restored_users(&store).contains("erased"));
+}
+
+#[test]
+fn compaction_that_removes_no_tombstone_causes_no_new_copy() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start_with_users(&store, "compact");
+    old.run(&format!("{BACKUP} && printf '1:replaced\\n1:last\\n' | ottla produce users -K :"));
+    let first_chunks = || old.run("grep -rl erased store/backups/*/chunks");
+    let before = first_chunks();
+    compact_away(&old, "replaced", "compact");
+    old.run(BACKUP);
+    assert_eq!(first_chunks(), before);
+}
+
+#[test]
+fn a_backup_chooses_a_later_time_if_a_truncation_overtakes_its_last_round() {
+    let store = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start(Shape::Combined(1)).unwrap();
+    cluster.create("users", 1, 1, 1).unwrap();
+    let old = Shell::new(&cluster.brokers()[&1]);
+    attach(&old, &store);
+    old.run("seq 5 | ottla produce users");
+    let cluster = Mutex::new(cluster);
+    let truncate = || {
+        let mut cluster = cluster.lock().unwrap();
+        cluster.end_node(1).unwrap();
+        old.run(&format!("cd {}/node-1/data/users-0 && rm -f 0* leader-epoch-checkpoint", cluster.folder().display()));
+        cluster.start_node(1).unwrap();
+        cluster.wait_until_in_sync("users").unwrap();
+        old.run("seq 11 17 | ottla produce users && echo 18 | ottla produce users");
+    };
+    let interfere = |done, total| match (done, total) {
+        (5, 5) => drop(old.run("echo 6 | ottla produce users")),
+        (5, 6) => std::thread::scope(|scope| scope.spawn(truncate).join().unwrap()),
+        _ => {}
+    };
+    assert_eq!(back_up(&old, &interfere).warnings, ["users-0 was truncated, and has been copied anew"]);
+    assert_eq!(restored_users(&store), records(&old, "users"));
+}
+
+/// Restores a backup that was taken while each transaction copied one record to the topic `output(offset)`. Returns how
+/// many records the group will repeat, and the warnings.
+async fn restore_copier(protocol_max: TransactionProtocol, output: fn(i64) -> String) -> (i64, String) {
     let store = tempfile::tempdir().unwrap();
     let (old, _old) = start(&store, &[]);
-    old.run("seq 2000 | ottla produce input && ottla topics create output");
+    old.run("seq 2000 | ottla produce input && ottla topics create ledger --partitions 2");
+    // The backup waits for this transaction after it has read the topics and the groups.
+    let mut open = open_transaction(&old, "open").await;
     let bootstrap = [old.bootstrap.clone()];
-    let mut producer = TransactionalProducer::connect(&bootstrap, Default::default(), "copier").await.unwrap();
+    let settings = TransactionSettings { protocol_max, ..Default::default() };
+    let mut producer = TransactionalProducer::connect(&bootstrap, settings, "copier").await.unwrap();
     let mut backup: Option<std::process::Child> = None;
     for offset in 1..=2000 {
         let offsets = [(("input".to_owned(), 0), Offset(offset))].into();
-        producer.send("output", &[NewRecord::default()]).await.unwrap();
+        producer.send(&output(offset), &[NewRecord::default()]).await.unwrap();
         producer.send_offsets(&Membership::outside("copier"), &offsets).await.unwrap();
         producer.commit().await.unwrap();
+        if offset == 15 {
+            open.commit().await.unwrap();
+        }
         if backup.get_or_insert_with(|| old.command(BACKUP).spawn().unwrap()).try_wait().unwrap().is_some() {
             break;
         }
     }
     assert!(backup.unwrap().wait().unwrap().success());
     let (new, _new) = start(&store, &[]);
-    new.run(RESTORE);
+    let warnings = outcome(&new, RESTORE)["warnings"].to_string();
     let mut admin = Admin::connect(std::slice::from_ref(&new.bootstrap), Settings::default()).await.unwrap();
-    let offsets = Vec::from_iter(admin.group_offsets("copier").await.unwrap().into_values());
-    assert_eq!(offsets, [Offset(records(&new, "output").lines().count() as i64)]);
+    let committed = admin.group_offsets("copier").await.unwrap().pop_first().map_or(0, |(_, offset)| offset.0);
+    let written = records(&new, "$(ottla topics list | grep -o '^output[0-9]*')").lines().count() as i64;
+    (written - committed, warnings)
+}
+
+#[tokio::test]
+async fn an_exactly_once_application_continues_after_its_last_restored_output() {
+    let (repeats, warnings) = restore_copier(TransactionProtocol::V2, |_| "output".to_owned()).await;
+    assert_eq!(repeats, 0, "{warnings}");
+}
+
+#[tokio::test]
+async fn an_application_with_the_older_protocol_skips_nothing() {
+    let (repeats, warnings) = restore_copier(TransactionProtocol::V1, |_| "output".to_owned()).await;
+    // A transaction whose marker is late in the offsets topic is repeated without a warning.
+    assert!((0..=1).contains(&repeats) || 1 < repeats && warnings.contains("copier"), "{repeats} {warnings}");
+}
+
+#[tokio::test]
+async fn an_application_that_writes_to_new_topics_skips_nothing() {
+    let (repeats, warnings) =
+        restore_copier(TransactionProtocol::V2, |offset| format!("output{}", offset.min(15))).await;
+    assert!(repeats == 0 || 0 < repeats && warnings.contains("may repeat"), "{repeats} {warnings}");
 }
 
 #[test]

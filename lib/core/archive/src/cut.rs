@@ -40,8 +40,6 @@ struct Producer {
     ended: BTreeMap<usize, Offset>,
     /// The markers within the window, with their logs.
     late: Vec<(usize, BatchHeader)>,
-    /// The epoch and the time of the first of them that a pause separates from the markers in time.
-    omitted: Option<(ProducerEpoch, i64)>,
 }
 
 /// The transactions that had ended at a point in time.
@@ -102,7 +100,6 @@ impl Markers {
             // The first pause that is long enough, or else the longest.
             let count = (0..=late.len()).rev().max_by_key(|place| (times[place + 1] - times[*place]).min(PAUSE_MS));
             late.iter().take(count.unwrap_or(0)).for_each(|(index, marker)| producer.accept(*index, marker));
-            producer.omitted = late.get(count.unwrap_or(0)).map(|(_, marker)| (epoch, marker.max_timestamp.0));
         }
         Transactions(self)
     }
@@ -124,17 +121,15 @@ impl Transactions {
         Cut { transactions: self, index, start, settled, read: start, written: Offset::ZERO, is_past: false }
     }
 
-    /// Returns the time of the first marker after the cut, if the batch is from an older producer.
-    pub(crate) fn first_omitted(&self, batch: &BatchHeader) -> Option<i64> {
-        let (epoch, time) = self.0.producers.get(&batch.producer_id)?.omitted?;
-        (epoch == batch.producer_epoch).then_some(time)
+    /// Returns whether the batches of this batch's producer epoch are restored in all logs, wherever their markers are.
+    pub(crate) fn include_epoch(&self, batch: &BatchHeader) -> bool {
+        let last = self.0.producers.get(&batch.producer_id).and_then(|producer| producer.last);
+        last.is_some_and(|(epoch, _)| batch.producer_epoch < epoch)
     }
 
     pub(crate) fn include(&self, index: usize, batch: &BatchHeader) -> bool {
-        self.0.producers.get(&batch.producer_id).is_some_and(|producer| {
-            producer.last.is_some_and(|(epoch, _)| batch.producer_epoch < epoch)
-                || producer.ended.get(&index).is_some_and(|marker| batch.base_offset < *marker)
-        })
+        let marker = self.0.producers.get(&batch.producer_id).and_then(|producer| producer.ended.get(&index));
+        self.include_epoch(batch) || marker.is_some_and(|marker| batch.base_offset < *marker)
     }
 }
 

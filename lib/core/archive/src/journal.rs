@@ -1,9 +1,14 @@
 //! The offsets that transactions committed around a backup's time.
 //!
-//! The groups of a manifest are read before its time, so they lag behind its records. A restore adds the offsets of exactly
-//! those transactions whose records it writes. An exactly-once application then repeats nothing.
+//! The groups of a manifest are read before its time, so they lag behind its records. A restore adds the offsets of a
+//! transaction only if it is certain to write all of its records. No clock takes part in that, because a wrong guess would
+//! make the group skip records. Each of these is a proof:
+//!
+//! - The transaction's marker is settled, and so are all its records.
+//! - Its whole producer epoch is restored, which is always so since KIP-890.
+//! - Its marker is decided, and its producer has since been seen without pending markers. Then all its markers are decided.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_records::{BatchHeader, import};
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -12,16 +17,16 @@ use serde::{Deserialize, Serialize};
 use crate::cut::{Markers, Transactions};
 use crate::manifest::{Commit, Group, Log, Manifest};
 
-/// Allows for the clocks of two brokers when a commit is compared with a marker.
-const SKEW_MS: i64 = 10;
-
-/// An excerpt of one partition of `__consumer_offsets`, without aborted transactions.
+/// An excerpt of one partition of `__consumer_offsets`, without aborted transactions. The backup has all records of the
+/// transactions that end in it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Journal {
-    /// See [`Log::settled`].
+    /// Like [`Log::settled`], but read before that of any topic.
     pub settled: i64,
-    /// See [`Log::decided`].
+    /// Like [`Log::decided`], but read before that of any topic.
     pub decided: i64,
+    /// The producers that had no pending markers at some moment between those two readings of `decided`.
+    pub completed: BTreeSet<i64>,
     /// The batches, in the order of the log.
     pub entries: Vec<Entry>,
 }
@@ -38,21 +43,35 @@ pub struct Entry {
     commits: Vec<(String, Commit)>,
 }
 
+/// The effect of the journals on a restore.
+#[derive(Default)]
+struct Replay<'a> {
+    /// The commits that count, each with its group, the oldest first.
+    commits: Vec<(&'a String, &'a Commit)>,
+    repeating: BTreeSet<&'a String>,
+}
+
 impl Journal {
-    /// Returns the entries of the restored transactions.
-    fn restored(&self, index: usize, transactions: &Transactions) -> Vec<&Entry> {
-        // An older producer's first omitted marker belongs to its last commit before that marker. If a pause has split that
-        // transaction, the group must repeat it rather than skip it.
-        let precedes_marker = |entry: &&Entry| {
-            !entry.is_marker
-                && transactions.first_omitted(&entry.header()).is_some_and(|time| entry.time <= time + SKEW_MS)
-        };
-        let mut incomplete = BTreeMap::new();
-        incomplete.extend(self.entries.iter().filter(precedes_marker).map(|entry| (entry.producer_id, entry.offset)));
-        let is_restored = |entry: &Entry| {
-            transactions.include(index, &entry.header()) && incomplete.get(&entry.producer_id) != Some(&entry.offset)
-        };
-        self.entries.iter().filter(|entry| entry.offset < self.settled || is_restored(entry)).collect()
+    /// Returns the offsets of the commits whose transactions may not be restored whole.
+    fn unproven(&self, transactions: &Transactions) -> BTreeSet<i64> {
+        let mut unproven = BTreeSet::new();
+        let mut completed = self.completed.clone();
+        // Whether the next marker of each producer proves its transaction.
+        let mut markers = BTreeMap::new();
+        for entry in self.entries.iter().rev().filter(|entry| entry.is_transactional()) {
+            let producer = entry.producer_id;
+            let is_decided = entry.offset < self.decided;
+            if entry.is_marker {
+                markers.insert(producer, entry.offset < self.settled || is_decided && completed.contains(&producer));
+                continue;
+            }
+            if !markers.get(&producer).is_some_and(|proves| *proves || transactions.include_epoch(&entry.header())) {
+                unproven.insert(entry.offset);
+            }
+            // A transaction begins only after all markers of the one before are written.
+            completed.extend(is_decided.then_some(producer));
+        }
+        unproven
     }
 }
 
@@ -67,6 +86,10 @@ impl Entry {
             is_marker: header.attributes.is_control(),
             commits,
         }
+    }
+
+    fn is_transactional(&self) -> bool {
+        0 <= self.producer_id
     }
 
     fn header(&self) -> BatchHeader {
@@ -99,9 +122,8 @@ impl Manifest {
         ends: &BTreeMap<(String, i32), Offset>,
     ) -> BTreeMap<String, Group> {
         let saved = self.groups.iter().flat_map(|(id, group)| group.commits.iter().map(move |commit| (id, commit)));
-        let entries = self.numbered_journals().flat_map(|(index, journal)| journal.restored(index, transactions));
         let mut latest = BTreeMap::new();
-        for (id, commit) in saved.chain(entries.flat_map(|entry| &entry.commits).map(|(id, commit)| (id, commit))) {
+        for (id, commit) in saved.chain(self.replay(transactions).commits) {
             latest.insert((id, (commit.topic.clone(), commit.partition)), commit);
         }
         let mut groups = BTreeMap::new();
@@ -115,6 +137,11 @@ impl Manifest {
         groups
     }
 
+    /// Returns the groups that do not get the offsets of a transaction although it may be restored.
+    pub fn repeating_groups(&self, transactions: &Transactions) -> Vec<&String> {
+        Vec::from_iter(self.replay(transactions).repeating)
+    }
+
     /// Moves the groups to the beginning wherever their offsets refer to other records than the backup has.
     pub fn rewind(&mut self, is_void: impl Fn(&Commit) -> bool) {
         let entries = self.journals.iter_mut().flat_map(|journal| &mut journal.entries);
@@ -124,6 +151,27 @@ impl Manifest {
             commit.offset = 0;
             commit.metadata.clear();
         }
+    }
+
+    fn replay(&self, transactions: &Transactions) -> Replay<'_> {
+        let mut replay = Replay::default();
+        // Another producer may have continued after an unproven commit, and its offsets would skip that transaction too.
+        let mut stopped = BTreeSet::new();
+        for (index, journal) in self.numbered_journals() {
+            let unproven = journal.unproven(transactions);
+            for entry in &journal.entries {
+                for (id, commit) in &entry.commits {
+                    let key = (id, &commit.topic, commit.partition);
+                    stopped.extend(unproven.contains(&entry.offset).then_some(key));
+                    if !entry.is_transactional() || !stopped.contains(&key) {
+                        replay.commits.push((id, commit));
+                    } else if transactions.include(index, &entry.header()) {
+                        replay.repeating.insert(id);
+                    }
+                }
+            }
+        }
+        replay
     }
 
     fn numbered_journals(&self) -> impl Iterator<Item = (usize, &Journal)> {

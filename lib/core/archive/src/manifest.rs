@@ -73,6 +73,8 @@ pub struct Log {
     /// Set from a gap until the chunks are known to hold no record that the partition has lost.
     #[serde(default)]
     pub may_lack_tombstones: bool,
+    /// The offset below which the leader had removed tombstones at the last fetch, and its stamp for that state.
+    pub removals: Option<(i64, i64)>,
     /// The size after the partition was last copied from its start.
     pub full_bytes: u64,
     /// The chunks, in the order of their offsets.

@@ -35,6 +35,14 @@ impl Log {
         self.epoch = Some(header.partition_leader_epoch.0);
     }
 
+    /// Notes the removals that the leader reports with the next batches. A copy that has reached their end has seen the
+    /// tombstones, and one that has begun after the last removal has none of the erased values.
+    pub fn on_removals(&mut self, removals: Option<(i64, i64)>) {
+        let is_behind = removals.is_some_and(|(before, _)| self.end < before);
+        self.may_lack_tombstones |= is_behind && self.start < self.end && removals != self.removals;
+        self.removals = removals;
+    }
+
     /// Follows the partition's log start offset. Returns how many offsets were deleted before they were copied.
     pub fn start_at(&mut self, start: i64) -> i64 {
         let missed = if self.copied_at == 0 { 0 } else { (start - self.end).max(0) };

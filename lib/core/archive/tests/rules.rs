@@ -173,29 +173,58 @@ fn every_offset_without_a_record_is_a_gap() {
 }
 
 #[test]
-fn a_group_gets_the_offsets_of_the_restored_transactions() {
-    // Each batch of the journal commits 11 more than its own offset.
-    for (journal, data, end, expected) in [
-        ("a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1001", 20, 11),
-        ("a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1000", 20, 13),
-        ("a1@1 A2@999 a2@1 A3@1000", "a2@1 A3@1001", 12, 12),
-        ("a1@1 A1@1003 a1@1 A1@1500", "a1@1 A1@999", 20, 11),
-        ("a1@990 A1@999 a1@1400 A1@1401", "a1@1 A1@1300", 20, 7),
-        ("a1@1 A2@1001", "@1", 20, 7),
-    ] {
-        let entry = |batch: BatchView<'_>| {
-            let header = batch.header();
-            let commit = Commit { topic: "t".into(), offset: 11 + header.base_offset.0, ..Commit::default() };
-            Entry::new(header, Vec::from_iter((!header.attributes.is_control()).then(|| ("g".into(), commit))))
-        };
-        let entries = batches(&log(journal)).map(Result::unwrap).map(entry).collect();
-        let journals = vec![Journal { entries, ..Journal::default() }];
-        let plan = Manifest { time: 1000, journals, ..backup("old", 0, &[(10, 1)], ("g", 7)) };
-        let mut markers = plan.markers();
-        batches(&log(data)).for_each(|batch| markers.on_batch(0, &Log::default(), batch.unwrap().header()));
-        let groups = plan.groups_after(&markers.decide(), &[(("t".into(), 0), Offset(end))].into());
-        assert_eq!(groups["g"].commits[0].offset, expected, "{journal} | {data}");
+fn a_copy_is_suspect_only_if_a_removal_has_overtaken_it() {
+    for (end, removals, is_suspect) in [(5, (9, 2), true), (5, (9, 1), false), (9, (9, 2), false), (0, (9, 2), false)] {
+        let mut log = Log { end, removals: Some((9, 1)), ..Log::default() };
+        log.on_removals(Some(removals));
+        assert_eq!(log.may_lack_tombstones, is_suspect, "{end} {removals:?}");
     }
+}
+
+/// Checks a group whose saved offset is 7. Each batch of the journal commits 11 more than its own offset.
+#[track_caller]
+fn check_group(bounds: &Journal, journal: &str, data: &str, expected: &str) {
+    let entry = |batch: BatchView<'_>| {
+        let header = batch.header();
+        let commit = Commit { topic: "t".into(), offset: 11 + header.base_offset.0, ..Commit::default() };
+        Entry::new(header, Vec::from_iter((!header.attributes.is_control()).then(|| ("g".into(), commit))))
+    };
+    let entries = batches(&log(journal)).map(Result::unwrap).map(entry).collect();
+    let journals = vec![Journal { entries, ..bounds.clone() }];
+    let plan = Manifest { time: 1000, journals, ..backup("old", 0, &[(10, 1)], ("g", 7)) };
+    let mut markers = plan.markers();
+    batches(&log(data)).for_each(|batch| markers.on_batch(0, &Log::default(), batch.unwrap().header()));
+    let transactions = markers.decide();
+    let groups = plan.groups_after(&transactions, &[(("t".into(), 0), Offset(14))].into());
+    let warning = if plan.repeating_groups(&transactions).is_empty() { "" } else { ", repeats" };
+    assert_eq!(format!("{}{warning}", groups["g"].commits[0].offset), expected);
+}
+
+#[test]
+fn a_group_gets_the_offsets_of_the_restored_transactions() {
+    let bounds = &Journal::default();
+    check_group(bounds, "a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1001", "11");
+    check_group(bounds, "a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1000", "13");
+    check_group(bounds, "a1@1 A2@1001", "@1", "7");
+    // The restored partition ends at 14.
+    check_group(bounds, "a1@1 A2@998 a2@1 A3@999 a3@1 A4@1000", "a3@1 A4@1001", "14");
+    // The backup may lack records of a transaction that does not end in the journal.
+    check_group(bounds, "a1@1", "a1@1 A2@999", "7, repeats");
+}
+
+#[test]
+fn the_group_of_an_older_producer_repeats_a_transaction_that_may_be_split() {
+    let bounds = |settled, decided| Journal { settled, decided, ..Journal::default() };
+    check_group(&bounds(0, 2), "a1@990 A1@999", "a1@1 A1@2500", "7, repeats");
+    check_group(&bounds(1, 2), "a1@990 A1@999", "a1@1 A1@2500", "7, repeats");
+    check_group(&bounds(0, 2), "a1@990 A1@999 a1@1301 A1@1302", "a1@1 A1@1300", "7, repeats");
+    check_group(&bounds(0, 4), "a1@1 A1@2 b1@3 B2@4", "a1@1 A1@2500", "7, repeats");
+
+    let two = "a1@1 A1@999 a1@1 A1@1500";
+    check_group(&bounds(2, 2), two, two, "11");
+    check_group(&bounds(0, 3), two, two, "11");
+    check_group(&Journal { completed: [b'a'.into()].into(), ..bounds(0, 2) }, two, two, "11");
+    check_group(&Journal { completed: [b'a'.into()].into(), ..bounds(0, 1) }, two, two, "7, repeats");
 }
 
 #[test]
