@@ -16,7 +16,7 @@ use crate::progress::Cursor;
 use crate::recovery::hash;
 use crate::translation::Pages;
 
-/// The number of keys that are looked for at a time, in about 25 MiB. Further keys take another reading of the source.
+/// The number of keys that are looked for at a time, in about 36 MiB. Further keys take another reading of the source.
 const KEYS_MAX: usize = 1_000_000;
 
 /// The records of a target partition that the source has had too, and that its retention has not deleted.
@@ -31,9 +31,9 @@ pub struct Scope {
     returned: Range<Offset>,
 }
 
-/// Hashes of keys that have a value in the target and were not found in the source yet, with the offset of that value.
+/// Hashes of keys that have a value in the target and were not found in the source yet, with the value's writer and offset.
 #[derive(Debug, Default)]
-pub struct Suspects(BTreeMap<u64, Offset>);
+pub struct Suspects(BTreeMap<u64, (ProducerId, Offset)>);
 
 /// Returns whether some offsets of a fetch from `offset` have no record, not even an aborted one.
 pub fn has_holes<'a>(mut batches: impl Iterator<Item = BatchView<'a>>, mut offset: Offset) -> bool {
@@ -61,7 +61,10 @@ impl Scope {
         let start = retained.map(|run| Offset(run.target.0 + (expired.0 - run.source.0).max(0))).min();
         let start = if expired == Offset::ZERO { expired } else { start.unwrap_or(cursor.target_end) };
         let mut mixed = own.mixed(target, ids);
-        mixed.extend(own.extent(target, ids).is_none().then_some(Offset::ZERO..first));
+        // Inherited records count as copies only if the runs show no other writer.
+        if own.extent(target, ids).is_none() || !mixed.is_empty() {
+            mixed.push(Offset::ZERO..first);
+        }
         Scope {
             producer: cursor.producer,
             copied: start..last.target_end(),
@@ -91,7 +94,7 @@ impl Suspects {
             let record = record?;
             let key = hash(|hasher| record.key.hash(hasher));
             if record.key.and(record.value).is_some() && scope.contains(batch.header().producer_id, record.offset) {
-                self.0.insert(key, record.offset);
+                self.0.insert(key, (batch.header().producer_id, record.offset));
             } else {
                 self.0.remove(&key);
             }
@@ -111,9 +114,10 @@ impl Suspects {
         Ok(!self.0.is_empty())
     }
 
-    /// Returns the number of keys and the lowest offset, if any are left.
-    pub fn conclude(&self) -> Option<(usize, Offset)> {
-        self.0.values().min().map(|first| (self.0.len(), *first))
+    /// Returns the number of keys and the lowest offset, if any are left in a scope.
+    pub fn conclude(&self, scope: &Scope) -> Option<(usize, Offset)> {
+        let left = self.0.values().filter(|(producer, offset)| scope.contains(*producer, *offset));
+        Some((left.clone().count(), left.map(|(_, offset)| *offset).min()?))
     }
 }
 
@@ -152,5 +156,16 @@ mod tests {
         let after_kill =
             Scope::new(&cursor, (&name, &name), (&pages(&[[0, 0], [10, 4]]), &Pages::default()), Offset(9));
         assert!(!after_kill.contains(cursor.producer, Offset(3)), "no run covers this copy");
+        let suspects = Suspects([1, 5].map(|key| (key, (cursor.producer, Offset(key as i64)))).into());
+        assert_eq!(suspects.conclude(&after_kill), Some((1, Offset(5))), "one original has expired during the audit");
+        let mut shared = pages(&[[10, 4]]);
+        let is_audited = |own: &Pages| {
+            Scope::new(&cursor, (&name, &name), (own, &Pages::default()), Offset::ZERO)
+                .contains(ProducerId(2), Offset(1))
+        };
+        assert!(is_audited(&shared), "an inherited record counts as a copy");
+        let (key, value) = Foreign { topic: ids.target, offsets: Offset(6)..Offset(8) }.encode(&name);
+        shared.replay(&key, &value);
+        assert!(!is_audited(&shared), "the other writer may have written it");
     }
 }

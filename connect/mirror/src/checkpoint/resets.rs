@@ -13,16 +13,20 @@ use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::Checkpoint;
 use ottla_mirroring::policy::Policy;
 use ottla_mirroring::translation::Translation;
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, Timestamp};
 use tokio::time::Instant;
 
 use super::stored::Stored;
 use super::{Checkpoints, Observed, Retreat, Translator, group_offsets, identity, move_group_back, replay};
 use crate::internal::{Follower, RETRY_PAUSE};
+use crate::report::now;
 use crate::{Context, SettingError};
 
 /// How long the source may take to describe a group. The other groups wait meanwhile.
 const DESCRIBE_MAX: Duration = Duration::from_secs(2);
+/// How long after it was last seen a missing group counts as deleted. Its offsets may only have expired, so they then return.
+/// A group is seen every minute, which leaves the user five to delete it in the source too.
+const DELETION_MS_MAX: i64 = 6 * 60_000;
 
 /// Groups, each with a target partition in which it was reset on the source, and the offset of the record that shows it.
 pub(super) type Rewound = BTreeMap<(String, PartitionName), Offset>;
@@ -41,6 +45,8 @@ pub(super) struct Resets {
     followed: Rewound,
     /// After a reset on the target, the first source offset other than the checkpoint's. It may be older than the reset.
     held: Positions,
+    /// When each group was last seen with offsets on the target.
+    seen: BTreeMap<String, Timestamp>,
 }
 
 impl Receipts {
@@ -156,7 +162,9 @@ impl Translator<'_> {
     ) -> Result<(), ClientError> {
         let (started, mut ahead, mut lowered) = (Instant::now(), Vec::new(), Vec::new());
         let offsets = group_offsets(self.target.get().await?, group).await?;
-        if offsets.is_empty() && self.is_deleted(group, all).await {
+        if !offsets.is_empty() {
+            self.resets.seen.insert(group.to_owned(), now());
+        } else if self.is_deleted(group, all).await {
             return Ok(());
         }
         for &new in all {
@@ -181,7 +189,7 @@ impl Translator<'_> {
         Ok(())
     }
 
-    /// Returns whether a group without offsets on the target was deleted in its home cluster, and is not in use elsewhere.
+    /// Returns whether a group without offsets on the target was just deleted in its home cluster, and is not in use elsewhere.
     /// The other cluster always gets its offsets again, because they expire there while the group is idle.
     async fn is_deleted(&mut self, group: &str, all: &[&Checkpoint]) -> bool {
         let policy = &self.context.settings.policy;
@@ -192,14 +200,20 @@ impl Translator<'_> {
                     .stored(new)
                     .is_some_and(|old| old.checkpoint.source == new.source && Some(&old.receipt.topic) == topic)
         };
-        if policy.home.as_ref() != Some(&policy.target) || !all.iter().all(was_delivered) {
+        let delivered = all.iter().filter_map(|new| Some(self.stored(new)?.timestamp));
+        let mut times = delivered.chain(self.resets.seen.get(group).copied());
+        let is_recent = times.any(|time| now().0.saturating_sub(time.0) < DELETION_MS_MAX);
+        if policy.home.as_ref() != Some(&policy.target) || !is_recent || !all.iter().all(was_delivered) {
             return false;
         }
         let described = tokio::time::timeout(DESCRIBE_MAX, async { self.source.get().await?.group(group).await }).await;
         if matches!(described, Ok(Ok(Some(found))) if !found.members.is_empty()) {
             return false;
         }
-        tracing::warn!(group, "an idle group was deleted or has expired in the target; delete it in the source too");
+        tracing::warn!(
+            group,
+            "the target has lost an idle group; it returns in minutes unless you delete it in the source too"
+        );
         true
     }
 }

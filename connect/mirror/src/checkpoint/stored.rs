@@ -7,12 +7,12 @@ use ottla_client::{ClientError, Header, NewRecord, Record};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::failback::Receipt;
 use ottla_mirroring::formats::Checkpoint;
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, Timestamp};
 use tokio::time::Instant;
 
 use super::{Translator, identity};
 use crate::internal::new_record;
-use crate::report::{Failure, Unit};
+use crate::report::{Failure, Unit, now};
 
 /// The latest checkpoint of each group and target partition.
 pub(super) type Checkpoints = BTreeMap<(String, PartitionName), Stored>;
@@ -24,6 +24,7 @@ pub(super) struct Stored {
     pub(super) receipt: Receipt,
     /// The offset of the record; [`Offset::NONE`] until it has been read.
     pub(super) offset: Offset,
+    pub(super) timestamp: Timestamp,
 }
 
 pub(super) fn replay(all: &mut Checkpoints, record: &Record) {
@@ -31,7 +32,10 @@ pub(super) fn replay(all: &mut Checkpoints, record: &Record) {
     let Some(checkpoint) = Checkpoint::decode(key, value) else { return };
     let header = record.headers.iter().find(|header| header.name == Receipt::HEADER);
     let receipt = Receipt::decode(header.and_then(|header| header.value.as_deref()), &checkpoint);
-    all.insert(identity(&checkpoint), Stored { checkpoint, receipt, offset: record.offset });
+    all.insert(
+        identity(&checkpoint),
+        Stored { checkpoint, receipt, offset: record.offset, timestamp: record.timestamp },
+    );
 }
 
 impl Translator<'_> {
@@ -70,7 +74,7 @@ impl Translator<'_> {
     fn with_receipt(&self, new: &Checkpoint, reached: Offset) -> Stored {
         let topic = self.target_ids.get(&new.partition.0).copied().unwrap_or_default();
         let receipt = Receipt { reached, topic, followed: self.followed(new) };
-        Stored { checkpoint: new.clone(), receipt, offset: Offset::NONE }
+        Stored { checkpoint: new.clone(), receipt, offset: Offset::NONE, timestamp: now() }
     }
 
     async fn store(&mut self, all: Vec<Stored>, started: Instant) -> Result<(), ClientError> {

@@ -294,7 +294,8 @@ impl Clusters<'_> {
 
 fn deleted(context: &Context, topic: &Mirrored) -> Failure {
     Failure::lasting(format!(
-        "topic {} was deleted in {}; delete its copy {} in {} too, or create it with its configuration to have it copied back",
+        "topic {} was deleted in {}; create it with its configuration to have it copied back, or to give up its records, \
+         delete its copy {} in {} too",
         topic.target,
         context.target(),
         topic.source,

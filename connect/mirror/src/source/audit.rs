@@ -27,6 +27,9 @@ use crate::{Context, SettingError};
 /// The pause between two audits of a partition, in multiples of the first one's duration. Each reads both logs.
 const PAUSE_FACTOR: u32 = 20;
 const PAUSE_MIN: Duration = Duration::from_secs(5);
+/// The bounds of the wait after an error, which doubles with each. A denied read would otherwise keep both clusters busy.
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_secs(15);
 
 /// Decides when one partition is audited.
 #[derive(Clone, Copy, Default)]
@@ -57,6 +60,7 @@ pub(super) struct Auditor {
     admin: LazyAdmin,
     pages: Follower<Pages>,
     opposite: Option<Arc<Opposite>>,
+    backoff: Duration,
 }
 
 impl Schedule {
@@ -108,6 +112,7 @@ impl Auditor {
             admin: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
             pages: Follower::new(runs, context.endpoint(Role::TargetConsumer)?, Pages::replay),
             opposite,
+            backoff: Duration::ZERO,
         })
     }
 
@@ -115,12 +120,15 @@ impl Auditor {
     pub(super) async fn audit(&mut self, audit: &Audit) -> bool {
         let copy = format!("partition {} of topic {} in {}", audit.target.1, audit.target.0, self.context.target());
         let attempt = format!("check {copy} for keys whose deletion was not mirrored");
-        let result = match self.find_deleted(audit, &attempt).await {
+        let found = self.find_deleted(audit, &attempt).await;
+        self.backoff = if found.is_ok() { Duration::ZERO } else { (2 * self.backoff).clamp(BACKOFF_MIN, BACKOFF_MAX) };
+        tokio::time::sleep(self.backoff).await;
+        let result = match found {
             Ok(None) => Ok(()),
             Ok(Some((count, first))) => Err(Failure::lasting(format!(
                 "{copy} has keys that the source has deleted (at least {count}, the first at offset {first}), because \
-                 their tombstones expired before they were copied; delete those keys in the source again, or delete the \
-                 target topic to have it copied again"
+                 their tombstones expired before they were copied; delete those keys in the source again, or if the \
+                 target topic has no other writer, delete it to have it copied again"
             ))),
             // A user that was set up for MirrorMaker may not read the copy.
             Err(failure) => Err(failure.logged()),
@@ -129,7 +137,7 @@ impl Auditor {
     }
 
     async fn find_deleted(&mut self, audit: &Audit, attempt: &str) -> Result<Option<(usize, Offset)>, Failure> {
-        let Some(scope) = self.scope(audit, attempt).await? else { return Ok(None) };
+        let Some(mut scope) = self.scope(audit, attempt).await? else { return Ok(None) };
         let source = (&audit.source, isolation(&self.context));
         let target = (&audit.target, Isolation::ReadCommitted);
         let mut next = Offset::ZERO;
@@ -144,7 +152,12 @@ impl Auditor {
             for (relay, log, from) in [(&mut self.source, source, Offset::ZERO), (&mut self.target, target, next)] {
                 scan(relay, log, from, attempt, |batch, decompressor| suspects.remove(batch, decompressor)).await?;
             }
-            let found = suspects.conclude();
+            if suspects.conclude(&scope).is_some() {
+                // Retention may have deleted the originals while the target was read.
+                let Some(current) = self.scope(audit, attempt).await? else { return Ok(None) };
+                scope = current;
+            }
+            let found = suspects.conclude(&scope);
             if is_last || found.is_some() {
                 return Ok(found);
             }

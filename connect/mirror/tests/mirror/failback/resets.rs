@@ -2,6 +2,7 @@
 
 use ottla_client::{NewRecord, Offset, Producer};
 use ottla_mirroring::formats::Checkpoint;
+use ottla_vocabulary::Timestamp;
 
 use super::{Mirror, SETTINGS, holds, mirror, reach, translate, write};
 use crate::FOREVER;
@@ -133,7 +134,7 @@ async fn a_restart_does_not_repeat_a_replay() {
 }
 
 #[tokio::test]
-async fn a_group_that_is_deleted_at_home_returns_only_if_it_reads_on() {
+async fn a_group_that_was_just_deleted_at_home_returns_only_if_it_reads_on() {
     let (mut pair, _there) = mirrored().await;
     pair.turn();
     let back = mirror(&pair).await;
@@ -144,6 +145,24 @@ async fn a_group_that_is_deleted_at_home_returns_only_if_it_reads_on() {
     deliver(&mut pair, "witness", 1).await;
     assert_eq!(pair.target.admin.group_offsets("readers").await.unwrap_or_default(), [].into());
     deliver(&mut pair, "readers", 101).await;
+}
+
+#[tokio::test]
+async fn a_group_whose_offsets_have_expired_at_home_gets_them_again() {
+    const TOPIC: &str = "b.checkpoints.internal";
+    let (mut pair, _there) = mirrored().await;
+    pair.turn();
+    let back = mirror(&pair).await;
+    checkpoint(&pair, "readers", 100).await;
+    back.translating.stop().await;
+    let last = pair.target.read(TOPIC, 1).await.unwrap()[0].pop().unwrap();
+    let timestamp = Some(Timestamp(last.timestamp.0 - 8 * 86_400_000));
+    let aged = NewRecord { key: last.key, value: last.value, headers: last.headers, timestamp, partition: None };
+    let mut producer = Producer::connect(&pair.target.bootstrap, Default::default()).await.unwrap();
+    producer.send(TOPIC, &[aged]).await.unwrap();
+    pair.target.admin.delete_group("readers").await.unwrap();
+    let _translating = translate(&pair);
+    settles_at(&mut pair, 100).await;
 }
 
 #[tokio::test]
