@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use ottla_crds::raw::KafkaTopic;
-use ottla_model::condition::with_conditions;
+use ottla_crds::topic::KafkaTopicStatus;
+use ottla_crds::{Condition, Status};
+use ottla_model::condition::{self, with_conditions};
 use ottla_model::finding::Reason;
 use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_vocabulary::Timestamp;
@@ -57,9 +59,17 @@ pub fn plan_served_topic(
     let grant = controller.tenants.grant_of(&resource).filter(|grant| !grant.allows_topic_admin);
     let excess = grant.and_then(|grant| check_settings(&resource, grant));
     let granted = grant.map(|grant| alterable(grant, controller));
+    let own_keys = settings(&resource).into_keys().collect();
     keep_restored(&mut resource, observed, &controller.restored);
     let mut plan =
         plan_limited_topic(&resource, siblings, observed, granted.as_ref().or(controller.alterable.as_ref()), now);
+    if let Some(status) = plan.status.as_mut().filter(|_| plan.depends_on_topic)
+        && let Some(warning) = restored_warning(&resource, &own_keys)
+    {
+        KafkaTopicStatus::edit(status, |status| {
+            condition::append(status, [warning], resource.status.conditions(), now);
+        });
+    }
     plan.control = match plan.control {
         _ if foreign.is_some() => Control::Release,
         // This id comes from the status, where a tenant may have written that of another's topic.
@@ -84,6 +94,17 @@ pub(super) fn refuse(
     // A resource that fails to adopt a topic must not take it along when it is deleted.
     let control = if matches!(plan.control, Control::Take(_)) { Control::Keep } else { plan.control };
     TopicPlan { topic: plan.topic.clone(), control, status, ..TopicPlan::default() }
+}
+
+/// Warns of the settings that only [`keep_restored`] has added, because the brokers' defaults may delete the records.
+fn restored_warning(resource: &KafkaTopic, own_keys: &BTreeSet<String>) -> Option<Condition> {
+    let kept = settings(resource).into_iter().filter(|(key, _)| !own_keys.contains(key));
+    let kept = Vec::from_iter(kept.map(|(key, value)| format!("{key}={value}"))).join(", ");
+    let message = format!(
+        "spec.config omits {kept}, which the topic keeps only while the Kafka has the annotations of its restore; add that \
+         here, or the brokers' defaults will apply and may delete records"
+    );
+    (!kept.is_empty()).then(|| condition::warning("RestoredConfig", &message))
 }
 
 /// Returns the refusal of a resource whose topic does not belong to its namespace.

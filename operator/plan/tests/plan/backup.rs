@@ -1,9 +1,12 @@
 //! `ottla.io/backup-to` and `ottla.io/restore-from`: their Jobs, and the conditions that report on them.
 
 use ottla_crds::Status;
-use ottla_crds::raw::Kafka;
+use ottla_crds::raw::{Kafka, KafkaTopic};
 use ottla_model::time::text_of;
 use ottla_model::{Object, ObjectKind};
+use ottla_plan::topics::ObservedTopic;
+use ottla_plan::topics::tenant::plan_served_topic;
+use ottla_vocabulary::{Timestamp, Uuid};
 use serde_json::{Value, json};
 
 use crate::support::users::{Cluster, RANDOM, user};
@@ -125,8 +128,15 @@ fn a_restore_and_the_other_controllers_do_not_undo_each_other() {
     assert!(
         plan.status["listeners"].is_array() && messages(&plan.status).concat().contains("overrides the KafkaTopics")
     );
-    let restored = plan.topics.unwrap().restored;
-    assert_eq!([&restored["retention.ms"], &restored["cleanup.policy"]], ["-1", "*"]);
+    let controller = plan.topics.unwrap();
+    assert_eq!(controller.restored["retention.ms"], "-1");
+    let config = [("cleanup.policy".to_owned(), "compact".to_owned())].into();
+    let observed = ObservedTopic { id: Uuid::default(), partitions: 1, replication_factors: [1].into(), config };
+    for (spec, warns) in [(json!({}), true), (json!({"config": {"cleanup.policy": "compact"}}), false)] {
+        let topic = KafkaTopic::new(&controller.namespace, "t", spec);
+        let status = plan_served_topic(topic, &[], Some(&observed), &controller, Timestamp(0)).status.unwrap();
+        assert_eq!(status.to_string().contains("omits cleanup.policy=compact"), warns, "{status}");
+    }
 
     let (mut cluster, mut alice) =
         (Cluster::default(), user("alice", json!({"authentication": {"type": "scram-sha-512"}})));

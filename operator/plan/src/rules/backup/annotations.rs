@@ -59,7 +59,10 @@ pub(crate) fn inspect(pass: &Pass<'_>, findings: &mut Findings) {
     } else if let Some(key) = keys(kafka, RESTORE_PREFIX).next()
         && kafka.status.condition(RESTORED).is_none()
     {
-        warn(format!("annotation {key} has no effect on a cluster that has been ready; remove it"));
+        warn(format!(
+            "annotation {key} does not restore a cluster that has been ready; remove it once the KafkaTopics have the \
+             retention that you need"
+        ));
     }
 }
 
