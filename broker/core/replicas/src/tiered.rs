@@ -114,6 +114,10 @@ enum Failure {
         "a local batch at or after offset {0} is missing or corrupt; let another replica lead, or delete the records"
     )]
     DamagedLog(Offset),
+    #[error(
+        "the copy of offset {0} is lost, and was compacted further than this replica; restore it, or delete the records"
+    )]
+    Outranked(Offset),
     #[error("{0} cannot be used: {1}")]
     Unreadable(String, &'static str),
     #[error(

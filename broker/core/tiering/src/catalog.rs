@@ -134,6 +134,11 @@ impl Catalog {
             || self.ranked.get(&rank).into_iter().flatten().any(|one| one.run.base <= lineage.start())
     }
 
+    /// Returns the segments of each rank that applies, from the highest.
+    fn preferred<'a>(&'a self, lineage: &'a Lineage) -> impl Iterator<Item = &'a [Segment]> {
+        self.ranked.iter().rev().filter(|(rank, _)| self.applies(**rank, lineage)).map(|(_, all)| all.as_slice())
+    }
+
     /// Removes deleted segments.
     pub fn remove(&mut self, deletion: Deletion) {
         for segments in self.ranked.values_mut().chain([&mut self.segments]) {
@@ -145,14 +150,32 @@ impl Catalog {
     pub fn pieces<'a>(&'a self, lineage: &'a Lineage, mut from: Offset) -> impl Iterator<Item = Piece> + 'a {
         std::iter::from_fn(move || {
             let run = lineage.run_from(from)?;
-            let mut ranked = self.ranked.iter().rev().filter(|(rank, _)| self.applies(**rank, lineage));
-            let segment = ranked
-                .find_map(|(_, all)| find(all, run, |_| true))
+            let segment = self
+                .preferred(lineage)
+                .find_map(|all| find(all, run, |_| true))
                 .or_else(|| find(&self.segments, run, |one| self.ranks(one).is_empty()))
                 .or_else(|| find(&self.segments, run, |_| true))?;
             from = segment.run.end.min(run.end);
             Some(Piece { segment, offsets: run.base..from })
         })
+    }
+
+    /// Returns the piece from which a reader gets an offset.
+    ///
+    /// A log that has copied a gap counts all of it to the epoch before. Another log's records must not fill that gap,
+    /// because their tombstones may be gone. Those are stored nevertheless, for builds that know no ranks.
+    pub fn piece_to_read(&self, lineage: &Lineage, from: Offset) -> Option<Piece> {
+        let run = lineage.run_from(from)?;
+        let has_epoch = |epoch| lineage.epochs.entries().binary_search_by_key(&epoch, |entry| entry.epoch).is_ok();
+        let mut higher = self.preferred(lineage).take_while(|all| find(all, run, |_| true).is_none());
+        let gap = higher.find_map(|all| {
+            let (earlier, later) = all.split_at(all.partition_point(|one| one.run.epoch < run.epoch));
+            let segment = *earlier.iter().rfind(|one| (one.run.base..one.run.end).contains(&from))?;
+            // Logs that share an epoch share all before it, so no unclean election has lost this segment.
+            let is_shared = later.iter().any(|one| segment.run.end <= one.run.base && has_epoch(one.run.epoch));
+            is_shared.then(|| Piece { segment, offsets: from..segment.run.end.min(run.end) })
+        });
+        gap.or_else(|| self.pieces(lineage, from).next())
     }
 
     /// Returns the first offset from this one on that is not stored.
@@ -162,17 +185,30 @@ impl Catalog {
 
     /// Returns the first offset of a local log that is not stored, or only with a lower rank than the log's.
     pub fn copied_end(&self, log: &Log) -> Offset {
-        let rank = log.removals().end;
-        let lineage = Lineage::of(log, log.high_watermark());
-        // A log cannot make its rank apply once its first records have left the disk.
-        let ranked_end = if log.has_offloaded() && !self.applies(rank, &lineage) { Offset::ZERO } else { rank };
+        self.current_end(&Lineage::of(log, log.high_watermark()), log.log_start(), log.removals().end)
+    }
+
+    fn current_end(&self, lineage: &Lineage, local_start: Offset, rank: Offset) -> Offset {
+        let applies = self.applies(rank, lineage);
+        // A log makes its rank apply by copying its first records, unless they have left the disk.
+        let can_apply = applies || local_start <= lineage.start();
         let is_current = |piece: &Piece| {
             let ranks = self.ranks(&piece.segment);
-            let highest = ranks.iter().copied().rfind(|one| *one == rank || self.applies(*one, &lineage));
-            (ranks.is_empty() || highest.is_some()) && (ranked_end <= piece.offsets.start || Some(rank) <= highest)
+            let highest = ranks.iter().copied().rfind(|one| self.applies(*one, lineage));
+            match piece.offsets.start < rank {
+                true => Some(rank) <= highest || !can_apply,
+                false => highest.is_some() || ranks.is_empty(),
+            }
         };
-        let last = self.pieces(&lineage, log.log_start()).take_while(is_current).last();
-        last.map_or(log.log_start(), |piece| piece.offsets.end)
+        let end = self.pieces(lineage, local_start).take_while(is_current).last().map(|piece| piece.offsets.end);
+        end.filter(|end| rank <= *end || applies || !can_apply).unwrap_or(local_start)
+    }
+
+    /// Returns whether the copies of a rank above this one have lost the index with an offset.
+    pub fn has_hole_above(&self, rank: Offset, lineage: &Lineage, offset: Offset) -> bool {
+        let mut higher = self.ranked.iter().filter(|(other, _)| rank < **other && self.applies(**other, lineage));
+        higher
+            .any(|(_, all)| Some(offset) < all.iter().filter(|one| offset < one.run.end).map(|one| one.run.base).min())
     }
 
     /// Returns the first offset from this one on that is stored.
@@ -304,6 +340,23 @@ mod tests {
         assert_eq!(end(&lineage), 15);
         lineage.epochs.truncate_from_start(Offset(5));
         assert_eq!(end(&lineage), 10);
+    }
+
+    #[test]
+    fn no_copy_is_repeated_because_its_rank_does_not_apply() {
+        let end = |names: &str, local_start| catalog(names).current_end(&lineage(), Offset(local_start), Offset(8)).0;
+        let abandoned = "0_10_0_9_1_1 0_5_0_1_1_1 0_5_0_1_1_1.9 5_15_0_2_1_1 5_15_0_2_1_1.8";
+        assert_eq!(end(abandoned, 0), 0);
+        assert_eq!(end(&format!("{abandoned} 0_5_0_1_1_1.8"), 0), 15);
+        assert_eq!(end("0_5_0_1_1_1 5_15_0_1_1_1 5_15_0_1_1_1.8 5_10_0_1_1_1 5_10_0_1_1_1.9", 5), 10);
+    }
+
+    #[test]
+    fn a_ranked_segment_of_an_earlier_epoch_is_a_gap_only_if_a_shared_epoch_follows() {
+        for (next, read) in [(2, 0), (1, 2), (3, 2)] {
+            let names = format!("15_40_2_1_1_1 0_20_0_1_1_1 0_20_0_1_1_1.25 20_30_{next}_1_1_1 20_30_{next}_1_1_1.25");
+            assert_eq!(catalog(&names).piece_to_read(&lineage(), Offset(15)).unwrap().segment.run.epoch.0, read);
+        }
     }
 
     #[test]

@@ -2,8 +2,10 @@
 //!
 //! An interrupted copy needs no cleaning up. The next attempt writes the same objects again.
 //!
-//! Followers copy only what the leader has passed: a lost segment, a gap from compaction that has another epoch in their
-//! logs, or records that they have compacted further.
+//! Followers copy only what the leader has passed: a segment that is lost, or corrupt on the leader, a gap from compaction
+//! that has another epoch in their logs, or records that they have compacted further.
+//!
+//! No log replaces a lost copy of a higher rank: the copies after it may lack the tombstones of this log's values.
 
 use ottla_commit_log::offload::{LocalSegment, crc};
 use ottla_commit_log::{Log, ReadLimits};
@@ -23,16 +25,44 @@ impl Tiered {
     pub(super) async fn copy_next(&self, epoch: LeaderEpoch, leads: bool) -> Result<bool, Failure> {
         let next = self.on_disk(move |this| this.with_log(|log| this.decide_copy(log, leads))).await?;
         let Some((run, written, index)) = next else { return Ok(false) };
-        self.copy(run, written, index, epoch).await?;
+        let copied = self.copy(run, written, index, epoch).await;
+        if leads && matches!(copied, Err(Failure::DamagedLog(_) | Failure::Log(_))) {
+            self.pass_damage(run.end, epoch).await?;
+        }
+        copied?;
         self.on_copied(run);
         Ok(true)
+    }
+
+    /// Makes sure that a segment after an unreadable one is stored, so that followers see a hole and fill it.
+    async fn pass_damage(&self, mut end: Offset, epoch: LeaderEpoch) -> Result<(), Failure> {
+        loop {
+            let decide = move |this: &Tiered, log: &mut Log| {
+                // Copies with a rank must leave no hole.
+                let from = end.max(log.removals().end);
+                let is_passed = this.remote.catalog().next_stored(&committed(log), from).is_some();
+                if is_passed { Ok(None) } else { this.decide_copy_from(log, from) }
+            };
+            let next = self.on_disk(move |this| this.with_log(|log| decide(this, log))).await?;
+            let Some((run, written, index)) = next else { return Ok(()) };
+            match self.copy(run, written, index, epoch).await {
+                Err(Failure::DamagedLog(_) | Failure::Log(_)) => end = run.end,
+                copied => return copied.map(drop),
+            }
+        }
     }
 
     /// Copies the records of a damaged piece again.
     pub(super) async fn replace(&self, Piece { segment, offsets }: Piece) -> Result<(), Failure> {
         let epoch = self.partition.status().role.epoch;
         let run = Run { base: offsets.start, end: offsets.end, ..segment.run };
-        let index = self.on_disk(move |this| this.with_log(|log| begin_index(log, run))).await?;
+        let begin = move |this: &Tiered, log: &mut Log| {
+            if Some(log.removals().end.max(run.base)) < this.remote.catalog().ranks(&segment).first().copied() {
+                return Err(Failure::Outranked(run.base));
+            }
+            begin_index(log, run)
+        };
+        let index = self.on_disk(move |this| this.with_log(|log| begin(this, log))).await?;
         let copied = self.copy(run, segment.latest, index.ok_or(Failure::Outdated)?, epoch).await?;
         if run == segment.run && copied != segment {
             self.tier.store.delete(&self.remote.folder.index(&segment)).await?;
@@ -70,7 +100,7 @@ impl Tiered {
         copied
     }
 
-    /// Makes a segment count, with the rank of its log if it starts before that or another log has ranked it.
+    /// Makes a segment count, with the rank of its log if it starts before that.
     async fn put_index(&self, segment: Segment, index: &Index, rank: Offset) -> Result<(), Failure> {
         let folder = &self.remote.folder;
         // An immutable bucket refuses to replace an index, although only its log end may differ.
@@ -80,7 +110,9 @@ impl Tiered {
             return Err(error.into());
         }
         self.remote.change_catalog(|catalog| catalog.insert(segment));
-        if segment.run.base < rank || !self.remote.catalog().ranks(&segment).is_empty() {
+        // Rank 0 always applies. It says that a segment which another log has ranked lacks no tombstone.
+        let rank = if segment.run.base < rank { rank } else { Offset::ZERO };
+        if Offset::ZERO < rank || !self.remote.catalog().ranks(&segment).is_empty() {
             self.tier.store.put(&folder.rank(&segment, rank), Vec::new()).await?;
             self.remote.change_catalog(|catalog| catalog.rank(segment, rank));
         }
@@ -94,6 +126,13 @@ impl Tiered {
         if !leads && (is_half_copied || self.remote.catalog().next_stored(&committed(log), from).is_none()) {
             return Ok(None);
         }
+        if self.remote.catalog().has_hole_above(log.removals().end, &committed(log), from) {
+            return Err(Failure::Outranked(from));
+        }
+        self.decide_copy_from(log, from)
+    }
+
+    fn decide_copy_from(&self, log: &mut Log, from: Offset) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
         let Some(segment) = log.local_segment(from)? else { return Ok(None) };
         if segment.is_active || settled_end(log) < segment.offsets.end || !self.is_due(&segment) {
             return Ok(None);

@@ -105,7 +105,7 @@ impl Tiered {
 
     /// Returns the piece that starts at an offloaded offset. Lists the store if the catalog lacks it.
     pub(super) fn piece(&self, offloaded: &Arc<Lineage>, offset: Offset, notify: Notify<'_>) -> Result<Piece, Miss> {
-        let find = || self.remote.catalog().pieces(offloaded, offset).next();
+        let find = || self.remote.catalog().piece_to_read(offloaded, offset);
         if let Some(piece) = find() {
             return Ok(piece);
         }

@@ -1,5 +1,9 @@
 //! Copying, offloading, retention and reading do not get stuck.
 
+use std::io::IoSlice;
+
+use ottla_commit_log::Files;
+
 use super::*;
 
 fn restart(archive: &mut Archive) {
@@ -79,6 +83,94 @@ fn a_key_that_was_deleted_while_tiering_was_disabled_does_not_return_from_the_st
     }
     archive.configure(OF_TOPIC, TOPIC, "retention.ms=1");
     assert!(!archive.store.bucket().objects.keys().any(|key| key.contains("/segments/0")));
+}
+
+/// Deletes the key of the offsets 2 and 3, which begin an epoch. Only the second broker keeps them and their tombstones.
+fn compacted_unequally() -> Archive {
+    let configs =
+        "remote.storage.enable=false cleanup.policy=compact min.cleanable.dirty.ratio=0 delete.retention.ms=0";
+    let mut archive = Archive::start(1, configs, "log.cleaner.backoff.ms=500");
+    archive.key = Some(b"first");
+    archive.write(1);
+    archive.cluster.configure(2, "log.cleaner.enable=false");
+    leave_only(&mut archive, 3);
+    archive.settle();
+    archive.key = Some(b"deleted");
+    archive.write(1);
+    for key in b"abcdefghijklmnopqrstu".chunks(1) {
+        archive.key = Some(key);
+        archive.produce(BatchOptions::default()).unwrap();
+    }
+    archive.key = Some(b"deleted");
+    let value = archive.value.take();
+    archive.write(1);
+    archive.key = Some(b"kept");
+    archive.value = value;
+    archive.until(|archive| {
+        archive.write(10);
+        [1, 3].iter().all(|place| !archive.read(*place, 0).unwrap().contains_key(&47))
+    });
+    archive.configure(OF_TOPIC, TOPIC, "cleanup.policy=delete");
+    assert!(archive.read(2, 0).unwrap().contains_key(&3));
+    archive
+}
+
+#[test]
+fn a_deleted_key_does_not_return_from_a_gap_that_has_another_epoch_in_a_moved_replica() {
+    let mut archive = compacted_unequally();
+    replace_last_replica(&mut archive);
+    archive.settle();
+    leave_only(&mut archive, 3);
+    archive.cluster.start(2);
+    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true local.retention.ms=1");
+    archive.until(|archive| archive.local_bytes(2) == 0);
+    assert_eq!(archive.read(2, 0).unwrap(), archive.read(3, 0).unwrap());
+}
+
+#[test]
+fn a_replica_that_has_compacted_less_revives_no_key_when_an_object_is_lost() {
+    for folder in ["chunks", "segments"] {
+        let mut archive = compacted_unequally();
+        archive.store.bucket().cut_off.insert(3);
+        archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true local.retention.ms=1");
+        archive.until(|archive| archive.local_bytes(1) + archive.local_bytes(3) == 0);
+        lose(&archive, folder, 2);
+        archive.store.bucket().heal();
+        archive.pass(10_000);
+        let read = archive.read(2, 0).unwrap();
+        assert!(read.contains_key(&5) && read.contains_key(&3) == read.contains_key(&47), "{folder}: {read:?}");
+    }
+}
+
+#[test]
+fn followers_copy_the_segments_that_are_corrupt_on_the_leader() {
+    let mut archive = Archive::start(1, "remote.storage.enable=false", "");
+    archive.write(60);
+    // The first damage is in a record, and the second in the length of a batch.
+    for (base, position) in [(16, 70), (32, 8)] {
+        let path = |directory| format!("{directory}/{TOPIC}-0/{base:020}.log");
+        let files = DIRECTORIES.map(|directory| archive.cluster.disk(1).file(path(directory).as_ref()));
+        assert!(files.iter().any(|file| file.write_at(position, &[IoSlice::new(&[0xff])]).is_ok()));
+    }
+    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true");
+    assert_eq!(archive.leader(), Some(1));
+    check_offloaded(&archive);
+    archive.check_from(0);
+}
+
+#[test]
+fn brokers_validate_with_offloaded_schemas() {
+    let mut archive = Archive::start(1, "local.retention.ms=1", &format!("ottla.schema.topic={TOPIC}"));
+    archive.key = Some(br#"{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}"#);
+    archive.value = Some(br#"{"id":7,"schema":"\"null\""}"#);
+    archive.write(1);
+    assert_eq!(archive.local_bytes(1), 0);
+    archive.topic = "orders";
+    archive.create(archive.topic, "confluent.value.schema.validation=true");
+    for (value, offset) in [(&[0, 0, 0, 0, 7], Some(0)), (&[0, 0, 0, 0, 8], None)] {
+        archive.value = Some(value);
+        assert_eq!(archive.produce(BatchOptions::default()), offset);
+    }
 }
 
 #[test]
