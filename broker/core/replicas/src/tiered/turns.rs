@@ -52,7 +52,10 @@ impl Replicas {
             let workers_max = (tier.config(|config| config.copies_max) / by_disk.len().max(1)).max(1);
             for (disk, partitions) in by_disk {
                 let queue = queues.entry(disk).or_default();
-                let missing = queue.lock().refill(partitions, workers_max);
+                let waiting = std::mem::take(&mut queue.lock().others);
+                let new = partitions.into_iter().filter(|one| !one.remote.has_turn.swap(true, Ordering::AcqRel));
+                waiting.into_iter().chain(new).for_each(|one| one.enqueue(queue));
+                let missing = queue.lock().add_workers(workers_max);
                 for _ in 0..missing {
                     self.disks.runtime().spawn(Box::pin(Arc::clone(&self).take_turns(Arc::clone(queue))));
                 }
@@ -67,7 +70,7 @@ impl Replicas {
             let now = tiered.tier.now();
             let log_end = tiered.partition.status().log_end;
             if tiered.take_turn(self.wall_clock.is_trusted(now).then_some(now.wall)).await {
-                queue.lock().push(tiered);
+                tiered.enqueue(&queue);
             } else {
                 *tiered.remote.paced_end.lock() = Some(log_end);
                 tiered.remote.has_turn.store(false, Ordering::Release);
@@ -77,20 +80,12 @@ impl Replicas {
 }
 
 impl Queue {
-    /// Adds the partitions that have no turn yet, and returns how many workers the caller must start.
-    fn refill(&mut self, partitions: Vec<Tiered>, workers_max: usize) -> usize {
-        let new = partitions.into_iter().filter(|one| !one.remote.has_turn.swap(true, Ordering::AcqRel));
-        std::mem::take(&mut self.others).into_iter().chain(new).for_each(|one| self.push(one));
+    /// Returns how many workers the caller must start.
+    fn add_workers(&mut self, workers_max: usize) -> usize {
         let missing = workers_max.saturating_sub(self.workers).min(self.behind.len() + self.others.len());
         self.workers += missing;
         self.workers_max = workers_max;
         missing
-    }
-
-    fn push(&mut self, tiered: Tiered) {
-        let log_end = tiered.partition.status().log_end;
-        let is_behind = *tiered.remote.paced_end.lock().get_or_insert(log_end) < log_end;
-        if is_behind { self.behind.push_back(tiered) } else { self.others.push_back(tiered) }
     }
 
     /// Returns a worker's next partition, or `None` if the worker must end.
@@ -106,6 +101,13 @@ impl Queue {
 }
 
 impl Tiered {
+    /// Joins a queue. Its lock has no rank, so no other may be taken under it.
+    fn enqueue(self, queue: &Mutex<Queue>) {
+        let log_end = self.partition.status().log_end;
+        let is_behind = *self.remote.paced_end.lock().get_or_insert(log_end) < log_end;
+        if is_behind { queue.lock().behind.push_back(self) } else { queue.lock().others.push_back(self) }
+    }
+
     /// Sets a copy off against the records that were written since the partition last kept pace.
     pub(super) fn on_copied(&self, run: Run) {
         let log_end = self.partition.status().log_end;
