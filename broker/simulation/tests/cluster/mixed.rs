@@ -26,6 +26,7 @@ fn every_copy_agrees_and_every_pair_of_features_meets() {
 fn the_seeds_of_rare_cases_pass() {
     tally(132); // a follower crashes after DeleteRecords, and then leads
     tally(170); // a follower that starts later than its leader copies a compacted log to the store
+    tally(270); // a partition is locked while its turn to copy is queued
     tally(271); // the cleaner removes the only record of a batch that has not expired
     tally(318); // a compacted segment has a timestamp in the future, and must be offloaded
     tally(319); // a reopened log shows a transaction whose marker is not committed yet
