@@ -91,7 +91,8 @@ impl Translator<'_> {
     }
 
     fn on_written(&mut self, checkpoint: &Checkpoint, latency: Duration) {
-        let (report, policy) = (&self.context.report, &self.context.settings.policy);
+        let report = &self.context.report;
+        let policy = &self.context.settings.policy;
         let meter = self.latencies.entry(identity(checkpoint)).or_insert_with(|| {
             let labels = vec![
                 ("source", policy.source.clone()),

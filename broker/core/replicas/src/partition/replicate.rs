@@ -245,7 +245,8 @@ impl Partition {
         if !status.role.is_leader || status.role.replicas < 2 || status.phase != Phase::Open {
             return None;
         }
-        let (place, ends) = ((topic, self.index()), (status.joins_from(), status.log_end));
+        let place = (topic, self.index());
+        let ends = (status.joins_from(), status.log_end);
         let (proposed, is_at_rest, committed, start) = self.followers.with(|followers| {
             let proposed = followers.propose(place, ends, lag_max, now, is_eligible);
             (
