@@ -238,6 +238,7 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 /// Applies retention to a log. Without `expires`, only the size limit applies. Offloaded records need current metadata.
 fn retain(partition: &Partition, expires: bool, is_current: bool, now: Now) {
     let Some((retained, work)) = partition.trim(|log| {
+        partition.apply_settings(log);
         let dropped = if is_current && partition.remote.is_none() { partition.drop_false_offloaded(log) } else { Ok(()) };
         // The turns of tiered storage do this too, but a store that hangs holds them up.
         let expired = if is_current { partition.retain_offloaded(log, expires.then_some(now.wall), false) } else { Ok(()) };

@@ -426,9 +426,14 @@ impl Partition {
         self.replace_settings(settings);
         self.schedule_all();
         disks.queue(self.disk(), Work::Serve, move || {
-            // Read under the lock, because two changes may get here in either order.
-            this.with_log(|log| log.set_settings(Arc::clone(&this.settings.load().log)));
+            this.with_log(|log| this.apply_settings(log));
         });
+    }
+
+    /// Gives the locked log the latest settings. Retention and compaction do so first, because the threads that serve
+    /// requests may hang before a queued change.
+    pub(crate) fn apply_settings(&self, log: &mut Log) {
+        log.set_settings(Arc::clone(&self.settings.load().log));
     }
 
     /// Runs a function on the log, regardless of leadership.

@@ -31,6 +31,8 @@ fn the_seeds_of_rare_cases_pass() {
     tally(318); // a compacted segment has a timestamp in the future, and must be offloaded
     tally(319); // a reopened log shows a transaction whose marker is not committed yet
     tally(793); // a topic is tiered, compacted and tiered again
+    tally(1280); // retention is raised while a disk serves no requests
+    tally(1420); // the same, with a limit that is lifted
 }
 
 #[test]

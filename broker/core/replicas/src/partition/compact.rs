@@ -34,6 +34,7 @@ impl Partition {
         wall: Option<Timestamp>,
     ) -> Result<Option<Compaction>, FileError> {
         let begun = self.with_log(|log| {
+            self.apply_settings(log);
             let directory = self.directory();
             let Some(recovery_points) = &directory.recovery_points else { return Ok(None) };
             recovery_points.begin_compaction(&self.name, log, limits, wall)
@@ -56,6 +57,7 @@ impl Partition {
             }
             let has_more = self.log.with(|slot| {
                 let state = slot.as_mut().ok_or(CompactionError::Interrupted)?;
+                self.apply_settings(&mut state.log);
                 let reader = (1 < Arc::strong_count(&state.readers)).then_some(Offset::ZERO);
                 let retention_ms = state.log.settings().compaction.map_or(0, |settings| settings.delete_retention_ms);
                 let retention = Duration::from_millis(retention_ms.unsigned_abs());

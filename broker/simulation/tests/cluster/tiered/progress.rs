@@ -337,3 +337,16 @@ fn objects_of_the_plug_in_that_have_no_index_are_deleted() {
         assert!(!archive.store.bucket().objects.contains_key(&key), "{deletes_topic}");
     }
 }
+
+#[test]
+fn a_raised_retention_holds_although_the_disks_serve_no_requests() {
+    let mut archive =
+        Archive::start(1, "remote.storage.enable=false retention.ms=20000 message.timestamp.type=LogAppendTime", "");
+    archive.write(20);
+    let bytes = archive.local_bytes(3);
+    assert!(0 < bytes);
+    (0..2).for_each(|directory| archive.cluster.hang_directory(3, directory, true));
+    archive.configure(OF_TOPIC, TOPIC, "retention.ms=-1");
+    archive.pass(25_000);
+    assert_eq!(archive.local_bytes(3), bytes);
+}
