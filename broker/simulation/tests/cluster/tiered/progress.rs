@@ -350,3 +350,20 @@ fn a_raised_retention_holds_although_the_disks_serve_no_requests() {
     archive.pass(25_000);
     assert_eq!(archive.local_bytes(3), bytes);
 }
+
+#[test]
+fn a_broker_that_missed_a_raised_retention_deletes_nothing_when_it_starts() {
+    let configs = "remote.storage.enable=false retention.ms=30000 message.timestamp.type=LogAppendTime";
+    let mut archive = Archive::start(1, configs, "metadata.log.max.snapshot.interval.ms=1000");
+    archive.write(20);
+    archive.pass(10_000);
+    archive.cluster.end(3, Death::Kill);
+    archive.configure(OF_TOPIC, TOPIC, "retention.ms=-1");
+    archive.pass(20_000);
+    archive.cluster.cut(3, 0, true);
+    archive.cluster.start(3);
+    archive.pass(10_000);
+    archive.cluster.heal();
+    archive.settle();
+    assert_eq!(archive.read(3, 0).map(|records| records.len()), Ok(40));
+}
