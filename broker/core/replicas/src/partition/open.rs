@@ -50,7 +50,7 @@ impl Partition {
         let found_end = log.log_end();
         let mut is_due = self.log.with(|slot| {
             // The settings may have changed while the log was recovered.
-            log.set_settings(Arc::clone(&self.settings.load().log));
+            self.apply_settings(&mut log);
             let state = slot.insert(LogState {
                 log,
                 found_end: Offset::ZERO,
