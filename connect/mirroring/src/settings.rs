@@ -81,7 +81,7 @@ pub struct Settings {
     pub excluded_configs: Patterns,
     /// Whether the source's defaults are set on mirrored topics.
     pub uses_source_defaults: bool,
-    /// Whether the user has asked for the target's defaults, even if they keep less than the source.
+    /// `use.defaults.from` is explicitly `target`, so copies may have a shorter retention than their source.
     pub forces_target_defaults: bool,
     /// How often ACLs are mirrored.
     pub sync_acls: Option<Duration>,

@@ -51,7 +51,7 @@ pub(crate) struct Log {
     _reader: JoinSet<()>,
 }
 
-/// What the reader needs to replace a state that may have missed a tombstone.
+/// The topic and connection from which the reader reloads its state after it may have missed a tombstone.
 struct Source {
     endpoint: Endpoint,
     topic: String,

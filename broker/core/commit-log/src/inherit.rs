@@ -28,7 +28,7 @@ pub struct Inheritance {
     pub partitions: Vec<Inherited>,
     /// True after a clean stop. After a power failure, outdated files can make any partition look tiered.
     pub is_clean: bool,
-    /// Whether a replica of Kafka's list of remote segments is here.
+    /// The directory has a replica of `__remote_log_metadata`.
     pub has_remote_metadata: bool,
     /// Kafka's cache of remote indexes, if it is here.
     pub index_cache: Option<PathBuf>,

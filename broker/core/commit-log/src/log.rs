@@ -83,9 +83,9 @@ pub struct Log {
     pub(crate) failure: Arc<Failure>,
     /// The offset up to which the log is compacted.
     pub(crate) cleaned: Offset,
-    /// What compaction has removed, here or on a leader.
+    /// The record of removals by this log's cleaner, or by that of a leader which it copied.
     pub(crate) compacted: Compacted,
-    /// Whether a follower has not reached its leader's high watermark since its log was empty.
+    /// The follower began with an empty log, and has not reached its leader's high watermark yet.
     pub(crate) is_first_copy: bool,
     /// Replaced on every truncation and interruption. A compaction pass continues only while it shares this with the
     /// log.

@@ -97,7 +97,7 @@ pub struct Limits {
     pub reports_committed: bool,
     /// Whether a follower downloads the records of diskless topics from the store.
     pub accepts_pointers: bool,
-    /// Whether the reader is told of removed tombstones and markers. Otherwise the leader tracks them for a follower.
+    /// The request has `IncludeRemovals`. For a follower without it, the leader checks for missed tombstones itself.
     pub reports_removals: bool,
 }
 

@@ -88,7 +88,7 @@ pub(crate) struct Remote {
     deleted_end: Mutex<Offset>,
     /// The log end with which copying has kept pace, whatever backlog there was before.
     paced_end: Mutex<Option<Offset>>,
-    /// Whether it waits for a turn, or takes one.
+    /// The partition is queued for a turn, or is taking one.
     has_turn: AtomicBool,
     is_skipping: AtomicBool,
 }

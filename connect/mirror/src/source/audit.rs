@@ -36,7 +36,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(15);
 pub(super) struct Schedule {
     /// The start of the last fetch with holes.
     holes: Option<Offset>,
-    /// Whether the last fetch had none.
+    /// The latest fetch had no holes.
     is_past_holes: bool,
     /// When the target was empty, if the mirror has not caught up since.
     empty_at: Option<Instant>,

@@ -1,4 +1,4 @@
-//! Whether a follower may continue its log with batches that its leader has compacted.
+//! Decides whether a follower may continue its log with batches that its leader has compacted.
 //!
 //! It may not if it holds a record whose tombstone or marker the leader has removed. It then starts afresh. An empty log
 //! takes over the leader's [`Removals`], and continues below their end for as long as they stay the same.

@@ -1,4 +1,4 @@
-//! What a log remembers about compaction, so that its copies can tell whether they have missed a tombstone or a marker.
+//! Records how far compaction has removed tombstones and markers, so that a follower can tell if it has missed one.
 //!
 //! The file is durable before the change that it describes, so it may claim too much but never too little.
 //! [`super::copying`] draws the conclusions on a follower.

@@ -60,7 +60,7 @@ struct Progress {
     epoch: Option<BrokerEpoch>,
     /// The log start offset of the replica.
     start: Offset,
-    /// Whether it still had records that the leader had deleted, at its last fetch.
+    /// At its last fetch, the follower still had records that the leader had deleted.
     has_deleted_records: bool,
     /// The log end offset of the replica.
     end: Offset,

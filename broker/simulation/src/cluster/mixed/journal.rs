@@ -43,7 +43,7 @@ struct Sent {
     commit: Option<Commit>,
     /// Where the log has it.
     offsets: Vec<Offset>,
-    /// Whether the marker after it commits.
+    /// The result of the transaction once its marker is known: true for a commit.
     outcome: Option<bool>,
 }
 

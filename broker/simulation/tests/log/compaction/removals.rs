@@ -13,7 +13,7 @@ use super::Writer::{Anonymous, Transactional};
 use super::{RETENTION_MS, Table, settings};
 use crate::script::{now, partition};
 
-/// What a leader reports of its removals.
+/// Turns a leader's removals into those in its fetch response, if it sends any.
 type Report = fn(Removals) -> Option<Removals>;
 
 impl Table {
