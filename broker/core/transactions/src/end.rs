@@ -12,8 +12,8 @@ use ottla_wire::ErrorCode;
 use crate::request::{Decision, Inputs};
 use crate::transaction::{Outcome, Producer, State, Transaction, TransactionVersion};
 
-/// Decides an EndTxn of the original protocol. `has_begun_next` says that the producer has asked in vain to add partitions
-/// since its last transaction ended.
+/// Decides an EndTxn of the original protocol. `has_begun_next` says that an abort cannot be meant for the producer's
+/// last committed transaction.
 pub(crate) fn decide_end(
     current: &Transaction,
     producer: Producer,

@@ -30,6 +30,8 @@ pub enum Request {
         producer: Producer,
         /// How the transaction ends.
         outcome: Outcome,
+        /// The client is known to retry a commit until it has the result, and never to abort instead.
+        finishes_commits: bool,
         /// The producer's protocol version.
         version: TransactionVersion,
     },

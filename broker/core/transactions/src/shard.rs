@@ -233,11 +233,11 @@ impl<To> Shard<To> {
             Request::Add { producer, ref partitions, version } => {
                 decide_add(known?, producer, partitions, version, now)
             }
-            Request::End { producer, outcome, version } if version.bumps_epoch() => {
+            Request::End { producer, outcome, version, .. } if version.bumps_epoch() => {
                 decide_end_with_bump(known?, producer, outcome, inputs)
             }
-            Request::End { producer, outcome, .. } => {
-                decide_end(known?, producer, outcome, self.begun.contains(id), now)
+            Request::End { producer, outcome, finishes_commits, .. } => {
+                decide_end(known?, producer, outcome, finishes_commits || self.begun.contains(id), now)
             }
         }
     }

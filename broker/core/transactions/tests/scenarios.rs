@@ -68,7 +68,8 @@ fn obey(shard: &mut Shard<String>, node: &mut Node, command: &str) {
         "init" => Request::Init { timeout_ms: 60_000, resumes: value("resumes").map(producer) },
         "add" => Request::Add { producer: producer(words[1]), partitions: partitions().collect(), version },
         "commit" | "abort" => {
-            Request::End { producer: producer(words[1]), outcome: Outcome::of(words[0] == "commit"), version }
+            let outcome = Outcome::of(words[0] == "commit");
+            Request::End { producer: producer(words[1]), outcome, finishes_commits: false, version }
         }
         "verify" => {
             let transaction = shard.table().get(&id).unwrap();

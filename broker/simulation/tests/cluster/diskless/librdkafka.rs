@@ -7,13 +7,14 @@ use ottla_records::BatchOptions;
 use ottla_simulation::cluster::Client;
 use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use ottla_wire::{
-    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, EndTxnRequest, EndTxnResponse, ErrorCode,
-    FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, ProduceRequest,
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, ApiVersionsRequest, EndTxnRequest, EndTxnResponse,
+    ErrorCode, FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, ProduceRequest,
 };
 
 use super::calls::{LEADER, OK, STAND_IN, batch, batch_with, from, idempotent, near, offsets, produce};
 use super::zones::{ANY_PARCEL, BROKERS, Flow, Zones};
 use super::{APART, LIGHT};
+use crate::configs::{BROKER, set};
 
 const PARTITIONS: i32 = 30;
 /// The defaults of the brokers.
@@ -129,6 +130,21 @@ fn large_batches_keep_to_the_store_with_at_most_one_upload_in_a_window() {
 }
 
 #[test]
+fn large_batches_for_many_partitions_are_bound_by_the_requests_in_flight() {
+    let mut zones = Zones::start(APART, 120, "");
+    zones.produce(&[LIGHT], 1); // the first batch of a leader epoch does not wait
+    zones.outcome("diskless");
+    let large = Backlog { batch_bytes: PARCEL_BYTES_MIN as usize, ..ROUTED };
+    let unlimited = send(&mut zones, Backlog { in_flight_max: 120, ..large }, &[]);
+    assert!(unlimited.puts == 2 && unlimited.millis < 5 * WINDOW_MS, "{unlimited:?}");
+    let blocked = send(&mut zones, large, &[]);
+    assert_eq!(set(&mut zones.cluster, 1, &[(BROKER, "", "ottla.diskless.window.ms", "5")]), [OK]);
+    zones.cluster.pass(1000).unwrap();
+    let without_window = send(&mut zones, large, &[]);
+    assert!(blocked.millis < without_window.millis * 3 / 2, "{blocked:?} and {without_window:?}");
+}
+
+#[test]
 fn a_small_batch_between_two_parcels_takes_neither_across_zones() {
     let mut zones = Zones::start(APART, 1, "");
     zones.relay(&batch("-")); // the first batch of a leader epoch travels as bytes
@@ -149,50 +165,123 @@ fn the_bytes_that_skip_their_window_are_bounded() {
     assert!(120 * (20 << 10) <= (2 * cost.millis.div_ceil(WINDOW_MS) + 5) * PARCEL_BYTES_MIN);
 }
 
-#[test]
-fn a_transaction_can_be_aborted_while_the_markers_of_the_last_one_wait_for_a_parcel() {
-    for (client, place) in [(near(), STAND_IN), (Client::named("far"), LEADER)] {
+/// A producer of the original transaction protocol, which writes to partition 0 at `place`.
+struct Transactional {
+    zones: Zones,
+    client: Client,
+    place: usize,
+    producer_id: i64,
+}
+
+/// The name and version of a client's software.
+type Software = (&'static str, &'static str);
+const UNKNOWN: Software = ("other", "2.0.0");
+
+impl Transactional {
+    fn start(client: Client, place: usize) -> Transactional {
         let mut zones = Zones::start(APART, 1, ANY_PARCEL);
         let find = FindCoordinatorRequest { key: "id".into(), key_type: 1, ..Default::default() };
         zones.cluster.ask(1, &find, 3, 5000).unwrap();
         zones.produce(&[LIGHT], 2000);
         slow_down(&zones);
-        let id = || Some("id".into());
-        let init =
-            InitProducerIdRequest { transactional_id: id(), transaction_timeout_ms: 60_000, ..Default::default() };
+        let transactional_id = Some("id".into());
+        let init = InitProducerIdRequest { transactional_id, transaction_timeout_ms: 60_000, ..Default::default() };
         let found = BROKERS.repeat(10).into_iter().find_map(|asked| {
             let answer: InitProducerIdResponse = zones.call(&client, asked, &init, 4);
-            (answer.error_code == 0).then_some((asked, answer.producer_id))
+            (answer.error_code == 0).then_some(answer.producer_id)
         });
-        let (coordinator, producer_id) = found.unwrap();
-        let add = |zones: &mut Zones| {
-            let topic = AddPartitionsToTxnTopic { name: "diskless".into(), partitions: vec![0].into() };
-            let request = AddPartitionsToTxnRequest {
-                v3_and_below_transactional_id: "id".into(),
-                v3_and_below_producer_id: producer_id,
-                v3_and_below_topics: vec![topic].into(),
-                ..Default::default()
-            };
-            let answer: AddPartitionsToTxnResponse<'_> = zones.call(&client, coordinator, &request, 0);
-            let topic = answer.results_by_topic_v3_and_below.iter().next().unwrap();
-            ErrorCode::from_code(topic.results_by_partition.iter().next().unwrap().partition_error_code)
+        Transactional { zones, client, place, producer_id: found.unwrap() }
+    }
+
+    fn coordinator(&self) -> usize {
+        self.zones.leader("__transaction_state", 0).unwrap()
+    }
+
+    fn add(&mut self, coordinator: usize) -> ErrorCode {
+        let topic = AddPartitionsToTxnTopic { name: "diskless".into(), partitions: vec![0].into() };
+        let request = AddPartitionsToTxnRequest {
+            v3_and_below_transactional_id: "id".into(),
+            v3_and_below_producer_id: self.producer_id,
+            v3_and_below_topics: vec![topic].into(),
+            ..Default::default()
         };
-        let end = |zones: &mut Zones, committed| {
-            let request = EndTxnRequest { transactional_id: "id".into(), producer_id, producer_epoch: 0, committed };
-            let answers = (0..100).map(|_| zones.call::<EndTxnResponse>(&client, coordinator, &request, 1).error_code);
-            answers.map(ErrorCode::from_code).find(|code| *code != ErrorCode::ConcurrentTransactions)
+        let answer: AddPartitionsToTxnResponse<'_> = self.zones.call(&self.client, coordinator, &request, 0);
+        let topic = answer.results_by_topic_v3_and_below.iter().next().unwrap();
+        ErrorCode::from_code(topic.results_by_partition.iter().next().unwrap().partition_error_code)
+    }
+
+    /// Commits a record, with a marker that waits for the parcel of another producer.
+    fn commit(&mut self, sequence: i32) {
+        assert_eq!(self.add(self.coordinator()), OK);
+        let batch = batch_with(BatchOptions { is_transactional: true, ..idempotent(self.producer_id, sequence) }, "x");
+        let request = ProduceRequest { transactional_id: Some("id".into()), ..produce(-1, &[("diskless", 0, &batch)]) };
+        assert_eq!(offsets(&self.zones.call(&self.client, self.place, &request, 10))[0].0, OK);
+        self.zones.produce(&[LIGHT], 10);
+        assert_eq!(self.end(UNKNOWN, true), OK);
+    }
+
+    fn end(&mut self, (name, version): Software, committed: bool) -> ErrorCode {
+        let mut connection = self.zones.cluster.connect(&self.client, self.coordinator());
+        let cluster = &mut self.zones.cluster;
+        let versions = ApiVersionsRequest {
+            client_software_name: name.into(),
+            client_software_version: version.into(),
+            ..Default::default()
         };
-        for sequence in 0..2 {
-            assert_eq!(add(&mut zones), OK);
-            let batch = batch_with(BatchOptions { is_transactional: true, ..idempotent(producer_id, sequence) }, "x");
-            let request = ProduceRequest { transactional_id: id(), ..produce(-1, &[("diskless", 0, &batch)]) };
-            assert_eq!(offsets(&zones.call(&client, place, &request, 10))[0].0, OK);
-            zones.produce(&[LIGHT], 10);
-            assert_eq!(end(&mut zones, true), Some(OK));
-            assert_eq!(add(&mut zones), ErrorCode::ConcurrentTransactions);
-            assert_eq!(end(&mut zones, false), Some(OK));
+        let end = EndTxnRequest {
+            transactional_id: "id".into(),
+            producer_id: self.producer_id,
+            producer_epoch: 0,
+            committed,
+        };
+        connection.send(cluster, "versions", &versions, 3);
+        connection.send(cluster, "end", &end, 1);
+        for _ in 0..10_000 {
+            cluster.pass(1).unwrap();
+            let Some(("end", response)) = connection.receive(cluster).unwrap() else { continue };
+            match ErrorCode::from_code(cluster.read::<EndTxnResponse>(&response.unwrap(), 1).unwrap().error_code) {
+                ErrorCode::ConcurrentTransactions => connection.send(cluster, "end", &end, 1),
+                code => return code,
+            }
         }
-        let read = zones.fetch(&client, place, from(0), 12);
+        panic!("the transaction does not end");
+    }
+
+    fn check_commits_stand(&mut self) {
+        let read = self.zones.fetch(&self.client, self.place, from(0), 12);
         assert!(read.last_stable_offset == read.high_watermark && read.aborted_transactions.unwrap().is_empty());
     }
+}
+
+#[test]
+fn a_transaction_can_be_aborted_while_the_markers_of_the_last_one_wait_for_a_parcel() {
+    for (client, place) in [(near(), STAND_IN), (Client::named("far"), LEADER)] {
+        let mut producer = Transactional::start(client, place);
+        for sequence in 0..2 {
+            producer.commit(sequence);
+            assert_eq!(producer.add(producer.coordinator()), ErrorCode::ConcurrentTransactions);
+            assert_eq!(producer.end(UNKNOWN, false), OK);
+        }
+        producer.check_commits_stand();
+    }
+}
+
+#[test]
+fn a_new_coordinator_accepts_the_abort_unless_it_may_be_meant_for_the_commit() {
+    let mut producer = Transactional::start(near(), STAND_IN);
+    let current = [("librdkafka", "2.0.2"), ("confluent-kafka-go", "2.3.0"), ("binding", "1.2.0-librdkafka-v2.8.0")];
+    for (sequence, software) in (0..).zip(current) {
+        producer.commit(sequence);
+        let old = producer.coordinator();
+        assert_eq!(producer.add(old), ErrorCode::ConcurrentTransactions);
+        producer.zones.cluster.stop(old);
+        producer.zones.cluster.pass(10_000).unwrap();
+        producer.zones.settle();
+        assert_eq!(producer.add(old), ErrorCode::NotCoordinator);
+        for other in [UNKNOWN, ("librdkafka", "1.9.2"), ("confluent-kafka-python", "2.0.0-rdkafka-1.9.2")] {
+            assert_eq!(producer.end(other, false), ErrorCode::InvalidTxnState, "{other:?}");
+        }
+        assert_eq!(producer.end(software, false), OK, "{software:?}");
+    }
+    producer.check_commits_stand();
 }

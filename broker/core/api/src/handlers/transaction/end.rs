@@ -19,9 +19,22 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &EndTxnRe
     let end = may(context, Operation::Write, &request.transactional_id).map(|()| Request::End {
         producer: Producer::new(request.producer_id, request.producer_epoch),
         outcome: Outcome::of(request.committed),
+        finishes_commits: finishes_commits(context.peer.software()),
         version: TransactionVersion::of_request(context.version(), EPOCH_BUMP),
     });
     apis.call_transaction(context, &request.transactional_id, end, answer)
+}
+
+/// Recognizes librdkafka 2 and later. Version 1 aborts a commit that has timed out. Bindings report their own name, with
+/// librdkafka's version alone or after their own.
+fn finishes_commits((name, version): (&str, &str)) -> bool {
+    let version = match version.rsplit_once("rdkafka-") {
+        Some((_, version)) => version,
+        None if name == "librdkafka" || name.starts_with("confluent-kafka-") => version,
+        None => return false,
+    };
+    let major = version.trim_start_matches('v').split('.').next().and_then(|major| major.parse::<u32>().ok());
+    major.is_some_and(|major| 2 <= major)
 }
 
 fn answer(context: &Context<'_>, reply: Reply) -> Result<Encoded, Failure> {
