@@ -1,7 +1,8 @@
 //! The three connectors. Each creates the topics that its tasks need, and divides the work among them.
 //!
-//! The source connector also keeps the target's topics in line with the source, in `topics`, and runs the `cut_over`.
+//! The source connector also keeps the target's topics in line with the source, in `topics` and `acls`, and runs the `cut_over`.
 
+mod acls;
 pub(crate) mod cut_over;
 mod topics;
 

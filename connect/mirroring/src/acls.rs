@@ -2,12 +2,15 @@
 //!
 //! A prefix or a wildcard would also match the target's own topics, so such a rule becomes one literal rule for each copy.
 
+mod ledger;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::rule::ALL_NAMES;
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 
 use crate::settings::Settings;
+pub use ledger::{Ledger, plan_placeholders};
 
 /// The operations whose denial keeps a topic secret. Any other denial could lock out the mirror itself, so it is copied from
 /// a prefix or a wildcard only if it limits a copied permission.

@@ -19,7 +19,7 @@ use crate::kind::PartitionName;
 use crate::offsets::Stored;
 use crate::progress::{Cursor, Progress};
 use crate::recovery::{Logs, begin_run};
-use crate::runs::is_same_topic;
+use crate::runs::{TopicIds, is_same_topic};
 use crate::settings::{COPY_LATE, FAILBACK};
 use crate::translation::Pages;
 pub use arrival::Arrival;
@@ -113,4 +113,25 @@ pub fn identical_before_turn(stored: Stored, logs: Logs, copies: &Copies) -> Opt
         Stored::Cursor(_) | Stored::Nothing => Offset::ZERO,
     };
     (own < copies.last.source_end()).then(|| copies.identical_end().unwrap_or(own))
+}
+
+/// Returns whether a target partition may have records from `log_start` on in another order than its source. That is so if a
+/// copy follows one of the target's originals, but precedes it in the source.
+pub fn is_reordered(
+    (source, target): (&PartitionName, &PartitionName),
+    ids: TopicIds,
+    (own, opposite): (&Pages, &Pages),
+    log_start: Offset,
+) -> bool {
+    let returned = || opposite.runs(source, ids.reversed()).filter(|run| 0 < run.count);
+    let returned_end = returned().map(|run| run.source_end()).max().unwrap_or(Offset::ZERO);
+    if log_start < returned_end && (own.is_thinned(target, ids) || opposite.is_thinned(source, ids.reversed())) {
+        return true;
+    }
+    let is_overtaken = |original: Offset, copy| own.has_copy_from_before(target, ids, original.max(log_start), copy);
+    // An original that was not returned yet will follow all records of the source.
+    returned().any(|run| is_overtaken(run.source, run.target))
+        || own
+            .foreign(target, ids)
+            .any(|range| returned_end <= range.start && is_overtaken(range.start, Offset(i64::MAX)))
 }

@@ -84,7 +84,7 @@ pub(crate) fn partition((topic, number): &PartitionName) -> Vec<u8> {
 }
 
 /// Encodes a string. Kafka's protocol limits names and metadata to the same length.
-fn string(text: &str) -> Vec<u8> {
+pub(crate) fn string(text: &str) -> Vec<u8> {
     let text = &text[..text.floor_char_boundary(i16::MAX as usize)];
     [&(text.len() as i16).to_be_bytes(), text.as_bytes()].concat()
 }
@@ -107,7 +107,7 @@ impl Fields<'_> {
         Some(Offset(i64::from_be_bytes(self.array()?)))
     }
 
-    fn string(&mut self) -> Option<String> {
+    pub(crate) fn string(&mut self) -> Option<String> {
         let length = usize::try_from(i16::from_be_bytes(self.array()?)).ok()?;
         let (text, rest) = self.0.split_at_checked(length)?;
         self.0 = rest;

@@ -14,7 +14,7 @@ use crate::kind::PartitionName;
 /// about a kilobyte.
 pub const PAGE_RUNS_MAX: usize = 256;
 /// The number of consecutive pages that are kept. Changing it changes the meaning of stored keys.
-const RECENT_PAGES: i64 = 64;
+pub(crate) const RECENT_PAGES: i64 = 64;
 /// The first byte of a page.
 const VERSION: u8 = 0;
 

@@ -36,28 +36,46 @@ pub enum Origin {
 }
 
 /// Returns what to do with one key of a source topic on the target: `Some(Some(value))` sets it, `Some(None)` deletes
-/// it, and `None` leaves it alone. The target has its `own` value or an `inherited` one, unless it is new.
+/// it, and `None` leaves it alone. The copy may have its `own` value, and the target's default for it may be unknown.
 fn decide_key<'a>(
     settings: &Settings,
     (key, value, origin): (&str, &'a str, Origin),
     own: Option<&String>,
-    inherited: Option<&String>,
+    default: Option<&'a String>,
 ) -> Option<Option<&'a str>> {
     let is_guarded =
         !settings.forces_target_defaults && (RETENTION_KEYS.contains(&key) || COMPACTION_KEYS.contains(&key));
-    // A new topic's defaults are unknown, and a compacting one would make the target refuse a tiered topic.
-    let loses_records = own.or(inherited).map_or(key == "cleanup.policy", |current| keeps_less(current, value));
     match origin {
         _ if key == IMPORT || key == DISKLESS || settings.excluded_configs.matches(key) => None,
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
-        _ if is_guarded && loses_records => Some(Some(value)),
-        // The override hides a default that may keep less.
-        Origin::Default if is_guarded && own.is_some() => Some(Some(value)),
+        Origin::Dynamic => Some(Some(value)),
+        Origin::Default if settings.uses_source_defaults => Some(Some(value)),
+        // No default keeps less than zero.
+        _ if is_guarded && (value != "0" || own.is_some()) => {
+            decide_retention((key, value, origin), own, default).map(Some)
+        }
         Origin::Static => None,
-        Origin::Default if !settings.uses_source_defaults => Some(None),
-        Origin::Default | Origin::Dynamic => Some(Some(value)),
+        Origin::Default => Some(None),
     }
+}
+
+/// Returns the override for a key that the source topic inherits: its value or the target's default, whichever keeps more.
+/// Without an override, a lowered default would delete records before the next sync.
+fn decide_retention<'a>(
+    (key, value, origin): (&str, &'a str, Origin),
+    own: Option<&String>,
+    default: Option<&'a String>,
+) -> Option<&'a str> {
+    let is_enough = |limit: &&String| !keeps_less(limit, value);
+    if own.filter(is_enough).is_some() && (origin == Origin::Static || default.is_none()) {
+        return None;
+    }
+    // A new topic waits until its defaults are known, but a compacting one would make the target refuse a tiered topic.
+    if own.is_none() && default.is_none() && key != "cleanup.policy" {
+        return None;
+    }
+    Some(default.filter(is_enough).map_or(value, String::as_str))
 }
 
 /// Returns whether a limit is lower than another, or a cleanup policy removes records that another keeps.
@@ -70,18 +88,27 @@ fn keeps_less(one: &str, other: &str) -> bool {
 }
 
 /// Returns the changes that bring a target topic's overrides in line with its source. `None` deletes a key. For a new
-/// topic, `target` and its `inherited` values are empty.
+/// topic, `target` and the target's `defaults` are empty.
 pub fn plan_config(
     settings: &Settings,
     source: &BTreeMap<String, (String, Origin)>,
     target: &BTreeMap<String, String>,
-    inherited: &BTreeMap<String, String>,
+    defaults: &BTreeMap<String, String>,
 ) -> BTreeMap<String, Option<String>> {
     let changes = source.iter().filter_map(|(key, (value, origin))| {
-        let wanted = decide_key(settings, (key, value, *origin), target.get(key), inherited.get(key))?;
+        let wanted = decide_key(settings, (key, value, *origin), target.get(key), defaults.get(key))?;
         (wanted != target.get(key).map(String::as_str)).then(|| (key.clone(), wanted.map(str::to_owned)))
     });
     changes.collect()
+}
+
+/// Changes the configuration of a compacted source into one that keeps the same records without compaction.
+pub fn withhold_compaction(source: &mut BTreeMap<String, (String, Origin)>) {
+    if source.remove("cleanup.policy").is_some_and(|(policy, _)| !policy.contains("delete")) {
+        source.extend(
+            ["retention.bytes", "retention.ms"].map(|key| (key.to_owned(), ("-1".to_owned(), Origin::Dynamic))),
+        );
+    }
 }
 
 /// Returns whether the records that a source topic no longer has are deleted from its copy. They are not if the user has

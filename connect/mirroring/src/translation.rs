@@ -13,7 +13,7 @@ use ottla_vocabulary::{Offset, ProducerId, TopicId};
 use crate::failback::Claim;
 use crate::formats::{Checkpoint, Fields, OffsetSync};
 use crate::kind::PartitionName;
-use crate::runs::{Page, Run, TopicIds, is_same_topic};
+use crate::runs::{Page, RECENT_PAGES, Run, TopicIds, is_same_topic};
 use crate::sharing::Foreign;
 
 /// The number of offset syncs at which a partition's older ones are thinned out. Java keeps half as many.
@@ -134,6 +134,11 @@ impl Pages {
     pub(crate) fn runs(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Run> {
         let pages = self.of_target(partition, ids).filter(move |page| page.ids.agree(ids));
         pages.filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs)
+    }
+
+    /// Returns whether newer pages of a target partition may have replaced older ones.
+    pub(crate) fn is_thinned(&self, partition: &PartitionName, ids: TopicIds) -> bool {
+        RECENT_PAGES as usize <= self.of_target(partition, ids).count()
     }
 
     /// Returns whether a source topic was ever mirrored into a partition of this name.

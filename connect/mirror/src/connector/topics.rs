@@ -4,19 +4,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_authorization::{Filter, Permission, ResourceType, Rule};
-use ottla_client::admin::{acls, configs};
-use ottla_client::{Admin, ClientError, ConfigChange, ConfigSource, ErrorCode, NewTopic};
+use ottla_client::admin::configs;
+use ottla_client::{
+    Admin, ClientError, ConfigChange, ConfigEntry, ConfigSource, Edge, ErrorCode, NewTopic, OffsetQuery,
+};
 use ottla_mirroring::IDENTICAL_OFFSETS;
-use ottla_mirroring::acls::plan_rules;
 use ottla_mirroring::client::Role;
+use ottla_mirroring::failback::is_reordered;
 use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::kind::source_tasks;
-use ottla_mirroring::topics::{Origin, plan_config};
+use ottla_mirroring::runs::TopicIds;
+use ottla_mirroring::topics::{Origin, plan_config, withhold_compaction};
 use ottla_mirroring::translation::Pages;
 use ottla_vocabulary::TopicId;
 use tokio::sync::watch;
 
+use super::acls::AclSync;
 use super::cut_over::imports;
 use super::{Tasks, impatient, publish, within_timeout};
 use crate::endpoint::LazyAdmin;
@@ -26,8 +29,6 @@ use crate::{Context, SettingError};
 
 /// The number of topics in one round of requests. A round that times out loses no more work than this.
 const ROUND_TOPICS_MAX: usize = 50;
-/// The number of ACLs in one request, well below a controller's limit of 10,000 records.
-const ROUND_RULES_MAX: usize = 1000;
 
 /// A source topic that is mirrored.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,8 +44,12 @@ struct Clusters<'a> {
     context: &'a Context,
     source: LazyAdmin,
     target: LazyAdmin,
-    /// Only read if the original of a source topic is missing.
+    /// Only read if the original of a source topic is missing, or compaction is turned on.
     pages: &'a Follower<Pages>,
+    /// The same for the opposite mirror.
+    opposite: &'a Follower<Pages>,
+    /// The copies from which the current sync withholds compaction.
+    reordered: Vec<String>,
     /// The source topics that are known to have had an original in the target.
     returned: BTreeSet<TopicId>,
 }
@@ -54,18 +59,26 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
     let (source, target) = (context.endpoint(Role::SourceAdmin)?, context.endpoint(Role::TargetAdmin)?);
     let pages =
         &Follower::new(context.settings.policy.runs_topic(), context.endpoint(Role::TargetConsumer)?, Pages::replay);
+    let opposite = &Follower::new(
+        context.settings.policy.opposite_runs_topic(),
+        context.endpoint(Role::SourceConsumer)?,
+        Pages::replay,
+    );
+    let acls = AclSync::new(context)?;
     let clusters = || Clusters {
         context,
         source: LazyAdmin::new(source.clone()),
         target: LazyAdmin::new(target.clone()),
         pages,
+        opposite,
+        reordered: Vec::new(),
         returned: BTreeSet::new(),
     };
     let (known, topics) = watch::channel(Vec::new());
     tokio::join!(
         clusters().refresh(tasks, &known),
         clusters().sync_configs(topics.clone()),
-        clusters().sync_acls(topics)
+        Box::pin(sync_acls(context, acls, topics))
     );
     Ok(())
 }
@@ -182,7 +195,7 @@ impl Clusters<'_> {
         Ok(())
     }
 
-    /// Overrides the defaults that keep less than the source, before tasks fill these topics.
+    /// Overrides the target's default retention, before tasks fill these topics.
     async fn configure_new(&mut self, created: &[Mirrored]) {
         if created.is_empty() {
             return;
@@ -214,82 +227,115 @@ impl Clusters<'_> {
                 let synced = within_timeout(context, async { self.sync_configs_of(chunk).await.map_err(failure) });
                 result = result.and(synced.await);
             }
+            match std::mem::take(&mut self.reordered).first() {
+                Some(topic) => context.report.fail("compaction", reordered(context, topic)),
+                None => context.report.resolve("compaction"),
+            }
             context.report.outcome("configurations", result.map_err(Failure::logged));
             tokio::time::sleep(interval).await;
         }
     }
 
     async fn sync_configs_of(&mut self, topics: &[Mirrored]) -> Result<(), ClientError> {
-        let (source, target) = (self.source.get().await?, self.target.get().await?);
-        let names: Vec<&str> = topics.iter().map(|topic| topic.target.as_str()).collect();
-        let mut current = target.topic_configs(&names).await?;
+        let settings = &self.context.settings;
+        // A copy's overrides hide the target's defaults. The mirror's own topics show them, without a right on the cluster.
+        let runs = settings.policy.runs_topic();
+        let internal = Vec::from_iter(settings.storage_topics.iter().chain([&runs]).map(String::as_str));
+        let names = Vec::from_iter(topics.iter().map(|topic| topic.target.as_str()).chain(internal.iter().copied()));
+        let mut configs = self.target.get().await?.topic_configs(&names).await?;
+        let readable = internal.iter().filter_map(|name| configs.remove(*name)?.ok());
+        let defaults = readable.flat_map(|config| values(&config, ConfigSource::Inherited)).collect();
         let mut result = Ok(());
         for topic in topics {
-            let synced = async {
-                let Some(current) = current.remove(&topic.target).transpose()? else { return Ok(()) };
-                if self.context.settings.keeps_offsets && !imports(&current) {
-                    return Ok(()); // the topic was cut over, and has records that the source lacks
-                }
-                let [overrides, inherited] = [ConfigSource::Topic, ConfigSource::Inherited].map(|source| {
-                    let entries = current.iter().filter(|(_, entry)| entry.source == source);
-                    entries.filter_map(|(key, entry)| Some((key.clone(), entry.value.clone()?))).collect()
-                });
-                let changes =
-                    plan_config(&self.context.settings, &source_config(source, topic).await?, &overrides, &inherited);
-                if changes.is_empty() {
-                    return Ok(());
-                }
-                tracing::info!(topic = topic.target, ?changes, "changing the configuration of a mirrored topic");
-                let change = |(key, value): (String, Option<String>)| {
-                    (key, value.map_or(ConfigChange::Delete, ConfigChange::Set))
-                };
-                target.alter_topic_config(&topic.target, &changes.into_iter().map(change).collect()).await
-            };
-            result = result.and(synced.await);
+            result = result.and(match configs.remove(&topic.target) {
+                Some(Ok(current)) => self.sync_config(topic, &current, &defaults).await,
+                Some(Err(error)) => Err(error),
+                None => Ok(()),
+            });
         }
         result
     }
 
-    async fn sync_acls(mut self, mut known: watch::Receiver<Vec<Mirrored>>) {
-        let context = self.context;
-        let Some(interval) = context.settings.sync_acls else { return };
-        let mut copied = BTreeSet::new();
-        loop {
-            let topics = Vec::from_iter(known.borrow_and_update().iter().map(|topic| topic.source.clone()));
-            let synced = async {
-                match self.sync_acls_once(&topics, &mut copied).await {
-                    Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(()),
-                    synced => synced.map_err(|error| Failure::of("sync ACLs (sync.topic.acls.enabled)", &error)),
-                }
-            };
-            let result = within_timeout(context, synced).await;
-            context.report.outcome("ACLs", result.map_err(Failure::logged));
-            // A new topic does not wait for its rules. The sender outlives this activity.
-            let _ = tokio::time::timeout(interval, known.changed()).await;
+    async fn sync_config(
+        &mut self,
+        topic: &Mirrored,
+        current: &BTreeMap<String, ConfigEntry>,
+        defaults: &BTreeMap<String, String>,
+    ) -> Result<(), ClientError> {
+        let settings = &self.context.settings;
+        if settings.keeps_offsets && !imports(current) {
+            return Ok(()); // the topic was cut over, and has records that the source lacks
         }
+        let overrides = values(current, ConfigSource::Topic);
+        let mut defaults = defaults.clone();
+        defaults.extend(values(current, ConfigSource::Inherited));
+        let mut source = source_config(self.source.get().await?, topic).await?;
+        let mut changes = plan_config(settings, &source, &overrides, &defaults);
+        let compacts = |policy: &Option<String>| policy.as_ref().is_some_and(|policy| policy.contains("compact"));
+        let starts_compaction = changes.get("cleanup.policy").is_some_and(compacts)
+            && !current.get("cleanup.policy").is_some_and(|entry| compacts(&entry.value));
+        if starts_compaction && Box::pin(self.is_reordered(topic)).await? {
+            self.reordered.push(topic.target.clone());
+            withhold_compaction(&mut source);
+            changes = plan_config(settings, &source, &overrides, &defaults);
+        }
+        if changes.is_empty() {
+            return Ok(());
+        }
+        tracing::info!(topic = topic.target, ?changes, "changing the configuration of a mirrored topic");
+        let change =
+            |(key, value): (String, Option<String>)| (key, value.map_or(ConfigChange::Delete, ConfigChange::Set));
+        let changes = changes.into_iter().map(change).collect();
+        self.target.get().await?.alter_topic_config(&topic.target, &changes).await
     }
 
-    /// Creates the ACLs of mirrored topics. As in Java, none is ever deleted: applications may have moved to the target.
-    async fn sync_acls_once(&mut self, topics: &[String], copied: &mut BTreeSet<Rule>) -> Result<(), ClientError> {
-        let rules = self.source.get().await?.acls(&Filter { resource_type: ResourceType::Topic, ..acls::ALL }).await?;
-        let rules = plan_rules(&self.context.settings, &rules, topics);
-        for permission in [Permission::Deny, Permission::Allow] {
-            let rules = Vec::from_iter(rules.iter().filter(|rule| rule.permission == permission).cloned());
-            for chunk in rules.chunks(ROUND_RULES_MAX) {
-                self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
-            }
+    /// Returns whether a failback may have left the records of a copy in another order than those of its source.
+    async fn is_reordered(&mut self, topic: &Mirrored) -> Result<bool, ClientError> {
+        if !self.context.settings.policy.fails_back() || self.context.settings.keeps_offsets {
+            return Ok(false);
         }
-        for rule in copied.difference(&rules).filter(|rule| rule.permission == Permission::Allow) {
-            tracing::warn!(
-                topic = rule.pattern.name,
-                principal = rule.principal,
-                "the source no longer grants a mirrored permission ({:?}); delete it in the target too",
-                rule.operation
-            );
-        }
-        *copied = rules;
-        Ok(())
+        let target = self.target.get().await?;
+        let Some(copy) = target.topic(&topic.target).await? else { return Ok(false) };
+        let ids = TopicIds { source: topic.source_id, target: copy.id };
+        let partitions = Vec::from_iter((0..copy.partitions.len() as i32).map(|number| (topic.target.clone(), number)));
+        let starts = target.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;
+        let own = self.pages.read_once().await?;
+        let opposite = self.opposite.read_once().await?;
+        Ok(starts
+            .iter()
+            .any(|(name, start)| is_reordered((&(topic.source.clone(), name.1), name), ids, (&own, &opposite), *start)))
     }
+}
+
+async fn sync_acls(context: &Context, mut acls: AclSync<'_>, mut known: watch::Receiver<Vec<Mirrored>>) {
+    let Some(interval) = context.settings.sync_acls else { return };
+    loop {
+        let synced = async {
+            match acls.sync().await {
+                Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(()),
+                synced => synced.map_err(|error| Failure::of("sync ACLs (sync.topic.acls.enabled)", &error)),
+            }
+        };
+        let result = within_timeout(context, synced).await;
+        let saved = acls.save().await;
+        context.report.outcome("ACLs", result.and(saved).map_err(Failure::logged));
+        // A new topic does not wait for its rules. The sender outlives this activity.
+        let _ = tokio::time::timeout(interval, known.changed()).await;
+    }
+}
+
+fn values(config: &BTreeMap<String, ConfigEntry>, source: ConfigSource) -> BTreeMap<String, String> {
+    let entries = config.iter().filter(|(_, entry)| entry.source == source);
+    entries.filter_map(|(key, entry)| Some((key.clone(), entry.value.clone()?))).collect()
+}
+
+fn reordered(context: &Context, topic: &str) -> Failure {
+    Failure::lasting(format!(
+        "cleanup.policy: topic {topic} in {} is not compacted like its source, because a failback may have left its records \
+         in another order, with an older value of a key last; once applications have left it and the opposite mirror has \
+         caught up, delete it to have it copied again, or if the order does not matter, set its cleanup.policy yourself",
+        context.target()
+    ))
 }
 
 fn deleted(context: &Context, topic: &Mirrored) -> Failure {

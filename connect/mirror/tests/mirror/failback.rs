@@ -324,6 +324,41 @@ async fn a_compacted_copy_that_is_deleted_gets_the_order_of_the_old_cluster() {
 }
 
 #[tokio::test]
+async fn a_copy_with_another_order_is_not_compacted_until_it_is_copied_again() {
+    let mut pair = unprepared(&format!("{IDENTITY}\nsync.topic.configs.interval.seconds=1"), "orders").await;
+    write(&pair.source, "orders", 10..13).await;
+    write(&pair.target, "orders", 13..18).await;
+    for order in [(0..18).chain(0..0).chain(0..0), (0..10).chain(13..18).chain(10..13)] {
+        pair.turn();
+        let mirror = mirror(&pair).await;
+        holds(&pair.target, "orders", order).await;
+        mirror.copying.stop().await;
+    }
+    let changes = [("cleanup.policy", "compact"), ("retention.ms", "999999999999")];
+    let changes = changes.map(|(key, value)| (key.to_owned(), ConfigChange::Set(value.to_owned())));
+    pair.source.admin.alter_topic_config("orders", &changes.into()).await.unwrap();
+    let mut connector = pair.connector(Kind::Source);
+    let _task = pair.task(Kind::Source, connector.first_task().await);
+    let problem = connector.running.report.problem();
+    until("the refusal", async || {
+        let refusal = problem.borrow().clone().filter(|text| text.contains("in another order"));
+        let config = pair.target.admin.topic_config("orders").await.unwrap();
+        assert_eq!(
+            ["cleanup.policy", "retention.ms"].map(|key| config[key].value.as_deref().unwrap()),
+            ["delete", "-1"]
+        );
+        refusal
+    })
+    .await;
+
+    pair.target.admin.delete_topic("orders").await.unwrap();
+    let mut policy = async || pair.target.admin.topic_config("orders").await.ok()?.remove("cleanup.policy")?.value;
+    until("compaction", async || policy().await.filter(|policy| policy == "compact")).await;
+    holds(&pair.target, "orders", 0..18).await;
+    until("the end of the problem", async || problem.borrow().is_none().then_some(())).await;
+}
+
+#[tokio::test]
 async fn a_group_whose_records_the_old_cluster_has_deleted_is_named() {
     let mut pair = unprepared(IDENTITY, "orders").await;
     pair.turn();

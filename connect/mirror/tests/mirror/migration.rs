@@ -1,24 +1,66 @@
 //! A copy takes the place of its source: it keeps as much, is open to no one else, and has the offsets of sink connectors.
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-use ottla_client::admin::acls;
+use ottla_client::admin::{acls, configs};
+use ottla_client::{ConfigChange, Effect};
 use ottla_mirror::Kind;
 
 use crate::pair::{Cluster, Pair, until};
 use crate::sharing::at;
 
-#[tokio::test]
-async fn a_permission_never_arrives_without_the_denials_that_limit_it() {
+async fn secured() -> Pair {
     const SECURED: &str =
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS";
-    let mut pair = Pair::of(Cluster::with_property(SECURED).await, Cluster::with_property(SECURED).await, "");
-    let rule = |pattern_type, name: &str, principal: &str, permission| Rule {
+    let settings = "sync.topic.acls.interval.seconds=1";
+    Pair::of(Cluster::with_property(SECURED).await, Cluster::with_property(SECURED).await, settings)
+}
+
+fn rule(pattern_type: PatternType, name: &str, principal: &str, permission: Permission) -> Rule {
+    Rule {
         pattern: Pattern { resource_type: ResourceType::Topic, pattern_type, name: name.into() },
         principal: principal.into(),
         host: "*".into(),
         operation: Operation::Read,
         permission,
-    };
+    }
+}
+
+/// Waits until exactly these users have rules.
+async fn has_users(cluster: &mut Cluster, users: &[&str]) {
+    until(&format!("rules for {users:?}"), async || {
+        let rules = cluster.admin.acls(&acls::ALL).await.ok()?;
+        let mut found = Vec::from_iter(rules.iter().map(|rule| rule.principal.trim_start_matches("User:")));
+        found.sort_unstable();
+        (found == users).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_revoked_permission_leaves_the_target_if_the_mirror_has_created_it() {
+    let mut pair = secured().await;
+    let reader = |topic, user| rule(PatternType::Literal, topic, &format!("User:{user}"), Permission::Allow);
+    pair.source.create("pay", 1, &[]).await;
+    pair.source.admin.create_acls(&["ann", "bob", "eve"].map(|user| reader("pay", user))).await.unwrap();
+    pair.target.admin.create_acls(&["ann", "joe"].map(|user| reader("a.pay", user))).await.unwrap();
+    has_users(&mut pair.target, &["ann", "joe"]).await;
+    let connector = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["ann", "bob", "eve", "joe"]).await;
+    pair.source.admin.delete_acls(&[acls::exactly(&reader("pay", "eve"))]).await.unwrap();
+    has_users(&mut pair.target, &["ann", "bob", "joe"]).await;
+    let ledger = async || pair.target.read("mm2-offset-runs.a.internal", 1).await.filter(|all| 3 <= all[0].len());
+    until("two creations and a deletion", ledger).await;
+
+    drop(connector);
+    pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
+    pair.target.admin.create_acls(&[reader("a.pay", "eve")]).await.unwrap();
+    let _connector = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["ann", "eve", "joe"]).await;
+}
+
+#[tokio::test]
+async fn a_permission_never_arrives_without_the_denials_that_limit_it() {
+    let mut pair = secured().await;
     let rules = [
         rule(PatternType::Literal, "hr.pay", "User:*", Permission::Allow),
         rule(PatternType::Prefixed, "hr.", "User:intern", Permission::Deny),
@@ -46,6 +88,24 @@ async fn a_default_of_the_target_applies_only_if_it_keeps_as_much_as_the_source(
         (keys.map(|key| config[key].value.as_deref().unwrap()) == ["compact", "-1", "-1", "999999999"]).then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn a_lowered_default_of_the_target_never_takes_a_copy_below_its_source() {
+    let source = Cluster::with_property("log.retention.ms=5000").await;
+    let mut pair = Pair::of(source, Cluster::with_property("log.retention.ms=9000").await, "");
+    pair.source.create("orders", 1, &[]).await;
+    pair.target.create("witness", 1, &[]).await;
+    pair.connector(Kind::Source).first_task().await;
+    let lowered =
+        ["log.retention.ms", "log.retention.bytes"].map(|key| (key.to_owned(), ConfigChange::Set("1".into())));
+    pair.target.admin.alter_config((configs::ResourceType::Broker, ""), &lowered.into(), Effect::Apply).await.unwrap();
+    let mut limits = async |topic| {
+        let config = pair.target.admin.topic_config(topic).await.unwrap();
+        ["retention.ms", "retention.bytes"].map(|key| config[key].value.clone().unwrap())
+    };
+    until("the new defaults", async || (limits("witness").await == ["1", "1"]).then_some(())).await;
+    assert_eq!(limits("a.orders").await, ["9000", "-1"]);
 }
 
 #[tokio::test]

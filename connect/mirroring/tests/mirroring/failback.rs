@@ -2,6 +2,7 @@
 //! the histories include planned switches, disasters, and any number of each.
 
 mod clusters;
+mod order;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,15 +1,15 @@
 //! Settings: which need Java, which are invalid, and what they mean for topics, ACLs and stored offsets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-use ottla_mirroring::acls::plan_rules;
+use ottla_mirroring::acls::{Ledger, plan_placeholders, plan_rules};
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::recovery::{Logs, Recovery, decide_recovery};
 use ottla_mirroring::topics::{Origin, follows_log_start, plan_config};
 use ottla_mirroring::{Kind, Settings, unsupported, validate};
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId, TopicId, Uuid};
 use serde_json::json;
 
 use crate::config;
@@ -143,8 +143,12 @@ fn a_default_never_makes_a_copy_keep_less_unless_the_user_asks_for_it() {
     for (line, origin, own, inherited, expected) in [
         ("", Origin::Static, "", "retention.ms=4", Some(Some("5"))),
         ("", Origin::Default, "", "retention.ms=4", Some(Some("5"))),
-        ("", Origin::Default, "", "retention.ms=-1", None),
-        ("", Origin::Default, "retention.ms=6", "", Some(Some("5"))),
+        ("", Origin::Default, "", "retention.ms=-1", Some(Some("-1"))),
+        ("", Origin::Static, "", "retention.ms=5", Some(Some("5"))),
+        ("", Origin::Default, "retention.ms=6", "retention.ms=4", Some(Some("5"))),
+        ("", Origin::Default, "retention.ms=6", "retention.ms=6", None),
+        ("", Origin::Default, "retention.ms=6", "retention.ms=7", Some(Some("7"))),
+        ("", Origin::Default, "retention.ms=6", "", None),
         ("", Origin::Static, "retention.ms=4", "", Some(Some("5"))),
         ("", Origin::Static, "retention.ms=6", "", None),
         ("use.defaults.from=target", Origin::Default, "retention.ms=5", "", Some(None)),
@@ -187,6 +191,30 @@ fn a_copy_allows_no_writes_and_nothing_that_the_source_denies() {
     ] {
         let planned = plan_rules(&Settings::parse(&config(line)).unwrap(), &rules(source), &["orders".to_owned()]);
         assert_eq!(planned, rules(target).into_iter().collect(), "{source}");
+    }
+}
+
+#[test]
+fn a_revocation_opens_nothing_and_needs_the_same_source_topic() {
+    let set = |text| BTreeSet::from_iter(rules(text));
+    let id = |byte| TopicId(Uuid([byte; 16]));
+    let sources = BTreeMap::from([("pay".to_owned(), id(1)), ("recreated".to_owned(), id(2))]);
+    for (created, others, planned, deleted, placeholders) in [
+        ("+Read pay", "+Write pay", "", "+Read pay", 0),
+        ("+Read pay", "+Write p...", "", "+Read pay", 0),
+        ("+Read pay", "+Write other", "", "+Read pay", 1),
+        ("+Read recreated, +Read missing", "", "", "", 0),
+        ("+Read pay, -Read pay", "", "+Read pay", "-Read pay", 0),
+        ("+Read pay, -Read pay", "", "", "+Read pay", 0),
+        ("-Read pay", "+Read *", "", "", 0),
+    ] {
+        let mut ledger = Ledger::default();
+        for (key, value) in set(created).iter().map(|rule| Ledger::encode(rule, Some(id(1)))) {
+            ledger.replay(&key, &value);
+        }
+        let present = &set(created) | &set(others);
+        assert_eq!(ledger.plan_deletions(&set(planned), &present, &sources), set(deleted), "{created}; {others}");
+        assert_eq!(plan_placeholders(&present, &set(deleted)).len(), placeholders, "{created}; {others}");
     }
 }
 
