@@ -4,6 +4,9 @@
 
 use crate::client;
 
+/// The file beside a worker's properties that names the connectors which may run when it starts, as a JSON array.
+pub const START_LIST_FILE: &str = "start-list.json";
+
 /// The reason for a key that is in none of the lists. Apache's worker may not know it either.
 pub const UNKNOWN: &str = client::UNKNOWN;
 

@@ -71,9 +71,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Infallible> {
     let file = arguments.file.clone().unwrap_or_else(|| home.join("custom-config/kafka-connect.properties"));
     let file = std::path::absolute(file)?;
     let scratch = create_scratch(arguments.scratch.as_deref(), &file)?;
-    let mut java = Launch { arguments, environment: Environment::current(), home, file, scratch }.command()?;
+    let mut java =
+        Launch { arguments, environment: Environment::current(), home, file: file.clone(), scratch }.command()?;
     if arguments.stop_with_stdin {
         stdin::stop_at_end()?;
+    }
+    if let Err(error) = ottla_worker::apply_start_list(&file) {
+        eprintln!("warning: connectors that were deleted or stopped while no worker ran may run briefly: {error:#}");
     }
     Err(java.exec()).context(NO_JAVA)
 }

@@ -6,8 +6,8 @@
 //! Everything in this crate runs on one thread, so code between two `await`s sees one state. Connectors and tasks run on
 //! other threads, where a busy task cannot delay a heartbeat.
 //!
-//! Reading order: `properties`, `startup`, `internal_topic`, `worker`, `membership`, `supervisor`, `job`, `status`; then
-//! `rest`, `logging` and `metrics`.
+//! Reading order: `properties`, `startup`, `start_list`, `internal_topic`, `worker`, `membership`, `supervisor`, `job`,
+//! `status`; then `rest`, `logging` and `metrics`.
 
 mod internal_topic;
 mod job;
@@ -16,6 +16,7 @@ mod membership;
 mod metrics;
 mod properties;
 mod rest;
+mod start_list;
 mod startup;
 mod status;
 mod supervisor;
@@ -34,6 +35,7 @@ use crate::logging::Levels;
 use crate::membership::Membership;
 use crate::properties::WorkerProperties;
 use crate::rest::Api;
+pub use crate::start_list::apply_start_list;
 use crate::worker::Worker;
 
 /// The version that the worker reports for itself and its connectors.

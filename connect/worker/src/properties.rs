@@ -74,6 +74,6 @@ impl WorkerProperties {
     }
 }
 
-fn to_config(file: &Properties) -> Config {
+pub(crate) fn to_config(file: &Properties) -> Config {
     file.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
 }

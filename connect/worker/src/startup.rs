@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use crate::internal_topic::Log;
 use crate::properties::WorkerProperties;
 use crate::rest::Api;
+use crate::start_list::pause_unlisted;
 
 /// How often the same cause of waiting is logged.
 const REMINDER: Duration = Duration::from_secs(10);
@@ -85,6 +86,7 @@ async fn try_open(properties: &WorkerProperties) -> Result<Topics, Failure> {
             Box::pin(Log::open(endpoint, &settings.offset_topic.name)),
         )?;
         tokio::try_join!(configs.read_to_end(), statuses.read_to_end())?;
+        pause_unlisted(&properties.path, &configs).await?;
         anyhow::Ok(Topics { cluster_id, configs, statuses, offsets })
     };
     reading.await.map_err(|why| Failure::Retry(format!("{why:#}")))

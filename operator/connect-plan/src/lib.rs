@@ -8,7 +8,8 @@
 //! - [`client`] turns a connection into the settings of Kafka's clients.
 //! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials` and `configuration` find what
 //!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
-//!   `interim` decides what changes during a build. `trouble`, `status` and `applied` report.
+//!   `interim` decides what changes during a build, and `start_list` which connectors may run when workers return.
+//!   `trouble`, `status` and `applied` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
 //! - [`adoption`] takes workers and bridges over from Strimzi, and gives them back.
 //!
@@ -34,6 +35,7 @@ pub mod references;
 mod render;
 mod revisions;
 pub mod roll;
+mod start_list;
 pub mod status;
 pub mod trouble;
 

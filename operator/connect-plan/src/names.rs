@@ -4,6 +4,7 @@
 //! Names that brokers use too are in [`ottla_model::names`].
 
 use ottla_crds::Kind;
+pub use ottla_mirroring::worker::START_LIST_FILE;
 use ottla_model::names::{self as shared, Keys};
 use ottla_model::view::Meta;
 

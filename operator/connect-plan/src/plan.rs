@@ -3,7 +3,7 @@
 //!
 //! The plan never calls the REST API, so a worker that hangs cannot delay the changes that would repair it.
 
-use ottla_crds::raw::WorkerResource;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_crds::{CommonStatus, Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
@@ -25,7 +25,7 @@ use crate::references::{self, Entries, References};
 use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
 use crate::trouble;
-use crate::{adoption, applied, configuration, image, inspect, interim, revisions, roll, validate};
+use crate::{adoption, applied, configuration, image, inspect, interim, revisions, roll, start_list, validate};
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
 /// end of another resource's workers.
@@ -38,6 +38,8 @@ pub struct Inputs<'a> {
     pub resource: &'a WorkerResource,
     /// The resources of all namespaces that run workers, to find conflicts. They may include `resource`.
     pub others: &'a [&'a WorkerResource],
+    /// The KafkaConnectors of the resource's namespace, if they are known.
+    pub connectors: Option<&'a [KafkaConnector]>,
     /// The observed objects of the resource's namespace, and the answers to questions.
     pub world: &'a World,
     /// The operator's settings.
@@ -184,8 +186,10 @@ fn decide(
         inquiry.need_ports(render::missing_ports(workers, machine));
     }
     let mut references = References::new(inquiry);
-    let configuration =
+    let mut configuration =
         configuration::build(workers, &Sources::of(resource), &world.platform, &mut references, findings);
+    let start_list = start_list::render(workers, inputs.connectors, world);
+    configuration.files.extend(start_list.map(|list| (names::START_LIST_FILE.to_owned(), list)));
     let build = image::decide(resource, workers, settings, inquiry, &mut references);
     let downloads = workers.build.as_ref().is_some_and(|build| build.output.is_none());
     let pull_secrets = workers.templates.pod_spec.spec.image_pull_secrets.as_deref().filter(|_| downloads);

@@ -120,7 +120,16 @@ impl Checker<'_> {
     fn workers(&mut self, resource: &WorkerResource) -> Result<(), CryptoError> {
         let (others, settings) = (&Vec::from_iter(&self.manifests.workers), self.settings);
         let make = |world: &World| {
-            plan_workers(&Inputs { resource, others, world, settings, now: now(), password: random_password }).plan
+            plan_workers(&Inputs {
+                resource,
+                others,
+                connectors: None,
+                world,
+                settings,
+                now: now(),
+                password: random_password,
+            })
+            .plan
         };
         let mut planned =
             plan((resource.kind, resource.namespace(), resource.name()), self.world(resource.namespace()), &make)?;

@@ -105,6 +105,12 @@ impl<'a> Connect<'a> {
             for version in versions {
                 self.wake(&connectors::cluster_of(version), Part::Connector(id.name.clone()));
             }
+            // Workers that are down learn of the change from their start list.
+            for (host, cluster) in &*self.clusters.borrow() {
+                if host.namespace == id.namespace && cluster.link.as_ref().is_some_and(|link| link.ready == 0) {
+                    self.wake(host, Part::Workers);
+                }
+            }
             // Without a label, only a survey finds the cluster that still runs the connector.
             if versions.first().is_some_and(|old| connectors::cluster_of(old).name.is_empty()) {
                 let clusters = self.clusters.borrow();

@@ -103,3 +103,36 @@ fn no_error_quotes_the_value_of_a_placeholder() {
     let log = rig.folder.path().join(format!("{}.log", refused.address.rsplit(':').next().unwrap()));
     assert_concealed(&eventually(|| std::fs::read_to_string(&log).unwrap(), |log| log.contains("(got ")));
 }
+
+#[test]
+fn a_connector_that_the_start_list_omits_is_paused_before_it_runs() {
+    let mut rig = Rig::start();
+    let list = rig.folder.path().join("start-list.json");
+    std::fs::write(&list, r#"["a->b"]"#).unwrap();
+    let worker = rig.worker("");
+    worker.expect(201, "PUT", "/config", &rig.config(1));
+    worker.stop();
+    let worker = rig.worker("");
+    rig.check_mirroring();
+    worker.stop();
+
+    let copied = rig.values("a.flights").len();
+    let pauses = |rig: &Rig| rig.values("mirror-config").iter().filter(|value| value.contains("PAUSED")).count();
+    rig.produce();
+    std::fs::write(&list, "[]").unwrap();
+    let worker = rig.worker("");
+    assert_eq!(pauses(&rig), 1);
+    worker.await_states(&["PAUSED", "PAUSED"]);
+    assert_eq!(rig.values("a.flights").len(), copied);
+    worker.expect(202, "PUT", "/resume", &serde_json::Value::Null);
+    rig.check_mirroring();
+    worker.stop();
+
+    // The launcher of Apache's worker does the same, despite settings that need Java.
+    let file = list.with_file_name("java.properties");
+    let java = "config.providers=vault\nconfig.providers.vault.class=example.Vault\nproducer.client.id=${vault:id}";
+    let text = format!("bootstrap.servers={}\nconfig.storage.topic=mirror-config\n{java}", rig.broker.bootstrap);
+    std::fs::write(&file, text).unwrap();
+    ottla_worker::apply_start_list(&file).unwrap();
+    assert_eq!(pauses(&rig), 2);
+}

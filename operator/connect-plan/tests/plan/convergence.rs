@@ -151,3 +151,28 @@ fn a_pause_does_not_erase_a_lost_conflict() {
     assert_state(&connect, "ReconciliationPaused", "");
     assert_eq!(connect.status["conditions"][1]["reason"], "ResourceConflict");
 }
+
+#[test]
+fn workers_that_return_are_told_which_connectors_may_run() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    let list = |namespace: &Namespace| {
+        namespace.world.named(ObjectKind::ConfigMap, "my-connect-config").unwrap()["data"]["start-list.json"].clone()
+    };
+    for (name, cluster, state) in [
+        ("kept", "my", "running"),
+        ("stopped", "my", "stopped"),
+        ("moved", "other", "running"),
+        ("unlabeled", "", "stopped"),
+    ] {
+        let metadata = json!({"name": name, "labels": {"strimzi.io/cluster": cluster}});
+        let connector = json!({"metadata": metadata, "spec": {"class": "File", "state": state}});
+        namespace.connectors.push(serde_json::from_value(connector).unwrap());
+    }
+    assert!(list(&namespace).is_null());
+    change(&mut connect, &json!({"replicas": 0}));
+    namespace.converge(&mut connect);
+    assert_eq!(list(&namespace), r#"["kept","unlabeled"]"#);
+    annotate(&mut connect, "strimzi.io/use-connector-resources", "false");
+    namespace.converge(&mut connect);
+    assert!(list(&namespace).is_null());
+}

@@ -152,8 +152,10 @@ impl Namespace {
         }
         let (settings, now, password) = (&self.settings, self.now, ottla_pki::random_password);
         let others: Vec<&WorkerResource> = self.others.iter().collect();
+        let connectors = Some(&self.connectors[..]);
         for _ in 0..ROUNDS_MAX {
-            let planned = plan_workers(&Inputs { resource, others: &others, world: &world, settings, now, password });
+            let planned =
+                plan_workers(&Inputs { resource, others: &others, connectors, world: &world, settings, now, password });
             if planned.plan.questions.is_empty() {
                 return planned;
             }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::model::Runtime;
+use ottla_connect_plan::names::START_LIST_FILE;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
@@ -134,7 +135,9 @@ pub(super) fn write_files(folder: &Path, worker: &WantedWorker, previous: Option
         files::create_folder(path.parent().unwrap_or(folder))?;
         files::write(&path, &content.0)?;
     }
-    for name in previous.iter().flat_map(|previous| previous.files.keys()) {
+    // An earlier run may have left a start list.
+    for name in previous.iter().flat_map(|previous| previous.files.keys()).map(String::as_str).chain([START_LIST_FILE])
+    {
         if !worker.files.contains_key(name) && folder.join(name).exists() {
             std::fs::remove_file(folder.join(name))?;
         }

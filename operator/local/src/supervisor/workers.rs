@@ -80,9 +80,13 @@ impl Supervisor {
     ) -> Result<WorkersPlan, LocalError> {
         let home = resource.namespace();
         let mut world = self.world(home);
+        let connectors =
+            Vec::from_iter(self.manifests.connectors.iter().filter(|one| one.namespace() == home).cloned());
+        let connectors = Some(&connectors[..]);
         for _ in 0..ROUNDS_MAX {
             let (settings, password) = (&self.settings, ottla_pki::random_password);
-            let plan = plan_workers(&Inputs { resource, others, world: &world, settings, now: now(), password });
+            let plan =
+                plan_workers(&Inputs { resource, others, connectors, world: &world, settings, now: now(), password });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_connect_plan::{Inputs, WorkersPlan, adoption, plan_workers};
-use ottla_crds::raw::WorkerResource;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_crds::shared::{ConnectorPlugin, WorkerStatus};
 use ottla_crds::{Kind, Status};
 use ottla_plan::World;
@@ -21,7 +21,7 @@ use crate::apply::apply;
 use crate::compact::CompactAny;
 use crate::context::now;
 use crate::error::Error;
-use crate::owner::{Owner, Reference};
+use crate::owner::{Owner, Reference, reference};
 use crate::queue::Part;
 use crate::watched::{self, Watched};
 use crate::{kafka, observe, report};
@@ -109,15 +109,27 @@ impl Connect<'_> {
         let others = self.all_workers();
         let others: Vec<&WorkerResource> = others.iter().collect();
         let (context, password) = (self.context, ottla_pki::random_password);
+        let connectors = self.connectors_in(resource.namespace());
+        let connectors = connectors.as_deref();
         for _ in 0..ROUNDS_MAX {
             let settings = &context.settings.plan;
-            let plan = plan_workers(&Inputs { resource, others: &others, world, settings, now: now(), password });
+            let plan =
+                plan_workers(&Inputs { resource, others: &others, connectors, world, settings, now: now(), password });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }
             observe::answer(&context.client, &context.keys, resource.into(), plan.plan.questions, world).await?;
         }
         Err(Error::Questions(ROUNDS_MAX))
+    }
+
+    /// Returns the KafkaConnectors of a namespace, unless they could not be listed.
+    fn connectors_in(&self, namespace: &str) -> Option<Vec<KafkaConnector>> {
+        let resources = self.resources();
+        // No resource has an empty name.
+        let is_listed = resources.lacks(&reference(Kind::KafkaConnector, namespace, ""));
+        let found = resources.of_kind(Kind::KafkaConnector).filter(|(id, _)| id.namespace == namespace);
+        is_listed.then(|| found.map(|(_, connector)| connector.0.resource()).collect())
     }
 
     fn all_workers(&self) -> Vec<WorkerResource> {
