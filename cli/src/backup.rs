@@ -127,6 +127,7 @@ pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<(
         time: to.map(|time| time.0),
         topic_config: values::settings(&topic_config)?,
         own_keys: Vec::new(),
+        is_annotated: false,
     };
     let cluster = cluster(state, &target)?;
     let outcome = options

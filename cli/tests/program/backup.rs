@@ -3,6 +3,7 @@
 mod complete;
 mod mixed;
 mod original;
+mod pins;
 
 use std::time::Duration;
 

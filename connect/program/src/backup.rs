@@ -78,7 +78,7 @@ pub(crate) fn run(Arguments { store, bootstrap, certificates, task }: Arguments)
         }
         Task::Restore { to_ms, source, topic_config, own_keys } => {
             let topic_config = topic_config.as_chunks().0.iter().cloned().map(|[key, value]| (key, value)).collect();
-            let options = restore::Options { source, time: to_ms, topic_config, own_keys };
+            let options = restore::Options { source, time: to_ms, topic_config, own_keys, is_annotated: true };
             runtime.block_on(restore::restore(&cluster, &store, &options, &progress))?
         }
     };

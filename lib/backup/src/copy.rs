@@ -89,7 +89,13 @@ impl<'a> Copier<'a> {
     }
 
     pub(crate) fn source<'s>(&self, relay: &'s mut Relay, name: &'s PartitionName, topic: &'s Topic) -> Source<'s> {
-        Source { relay, name, topic_id: &topic.id, fetch_bytes_max: self.chunk_bytes() }
+        Source {
+            relay,
+            name,
+            topic_id: &topic.id,
+            fetch_bytes_max: self.chunk_bytes(),
+            isolation: Isolation::ReadCommitted,
+        }
     }
 
     /// Extends the copy of a partition, or replaces it if compaction requires that. Returns whether the partition exists.
@@ -211,23 +217,27 @@ impl<'a> Copier<'a> {
 
     /// Uploads the batches up to the log's end, and records the log in the lease.
     async fn upload(&self, name: &PartitionName, log: &mut Log, mut bytes: Vec<u8>) -> Result<()> {
-        let archive = self.lease.archive;
         if !bytes.is_empty() {
             // Otherwise a quiet partition would gain a tiny chunk with every backup.
             if let Some(last) = log.chunks.pop_if(|last| last.bytes < self.chunk_bytes() as u64 / 16) {
                 bytes = [self.stored(&last).await?, bytes].concat();
             }
-            let chunk = Chunk::describe(&self.lease.run, self.chunks.replace(self.chunks.get() + 1), &bytes);
-            let turn = self.turn.get().max(Instant::now());
-            self.turn
-                .set(turn + Duration::from_secs_f64(chunk.bytes as f64 / archive.store.config.upload_rate_max as f64));
-            sleep_until(turn).await;
-            archive.put_chunk(&chunk, bytes).await?;
-            self.bytes.set(self.bytes.get() + chunk.bytes);
-            log.chunks.push(chunk);
+            log.chunks.push(self.put(bytes).await?);
         }
         self.record(name, log);
         Ok(())
+    }
+
+    /// Uploads batches as a new chunk.
+    pub(crate) async fn put(&self, bytes: Vec<u8>) -> Result<Chunk> {
+        let archive = self.lease.archive;
+        let chunk = Chunk::describe(&self.lease.run, self.chunks.replace(self.chunks.get() + 1), &bytes);
+        let turn = self.turn.get().max(Instant::now());
+        self.turn.set(turn + Duration::from_secs_f64(chunk.bytes as f64 / archive.store.config.upload_rate_max as f64));
+        sleep_until(turn).await;
+        archive.put_chunk(&chunk, bytes).await?;
+        self.bytes.set(self.bytes.get() + chunk.bytes);
+        Ok(chunk)
     }
 
     async fn stored(&self, chunk: &Chunk) -> Result<Vec<u8>> {
@@ -256,7 +266,7 @@ impl<'a> Copier<'a> {
         self.lease.warnings.borrow_mut().insert(message);
     }
 
-    fn chunk_bytes(&self) -> usize {
+    pub(crate) fn chunk_bytes(&self) -> usize {
         self.lease.archive.store.config.chunk_bytes as usize
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use ottla_archive::cut::WINDOW_MS;
 use ottla_archive::journal::Journal;
-use ottla_archive::manifest::{Manifest, Topics};
+use ottla_archive::manifest::{Log, Manifest, Topics};
 use ottla_client::admin::members::PartitionName;
 use ottla_client::relay::Relay;
 use ottla_client::{Admin, Edge, Isolation, Offset, Offsets};
@@ -19,7 +19,9 @@ use crate::cluster::{edges, logs, retry};
 use crate::copy::{Copier, Round};
 use crate::lease::Lease;
 use crate::store::{Archive, Store};
-use crate::{Cluster, Outcome, PARALLEL, Progress, contents, journal, marker, metadata, now, shown, some_of};
+use crate::{
+    Cluster, Outcome, PARALLEL, Progress, contents, journal, marker, metadata, now, parallelism, shown, some_of, tail,
+};
 
 /// Twice the default timeout of a transaction.
 pub const TRANSACTION_WAIT: Duration = Duration::from_secs(120);
@@ -54,6 +56,8 @@ struct Draft {
     may_lack_records: bool,
     settled: Offsets,
     decided: Offsets,
+    /// The high watermarks of the partitions in which a transaction has stayed open.
+    tail_ends: Offsets,
     round: Round,
 }
 
@@ -137,7 +141,7 @@ async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options
 /// Runs the last round. Returns the partitions that may no longer have had the state of the backup's time.
 async fn complete(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
     let mut overtaken = read_journals(draft, copier).await?;
-    let Draft { manifest, settled, decided, round, .. } = draft;
+    let Draft { manifest, settled, decided, tail_ends, round, .. } = draft;
     let altered = copier.copy(std::mem::take(&mut manifest.topics), round).await?;
     manifest.topics = lease.topics.borrow().clone();
     for (name, topic) in &mut manifest.topics {
@@ -148,6 +152,7 @@ async fn complete(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> 
             overtaken.extend((log.may_lack_tombstones || log.truncated_at == Some(round.time)).then_some(name));
         }
     }
+    tail_ends.retain(|name, _| !altered.contains(name));
     manifest.rewind(|commit| altered.contains(&(commit.topic.clone(), commit.partition)));
     manifest.warnings.extend(lease.warnings.borrow().iter().cloned());
     if draft.offsets_topic.is_empty() && !manifest.groups.is_empty() {
@@ -156,7 +161,32 @@ async fn complete(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> 
             journal::TOPIC
         ));
     }
+    overtaken.extend(Box::pin(copy_tails(draft, lease, copier)).await?);
     Ok(overtaken)
+}
+
+/// Replaces the tails that the manifest has inherited. Returns the partitions whose tail is incomplete.
+async fn copy_tails(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
+    let topics = draft.manifest.topics.clone();
+    let incomplete = RefCell::new(Vec::new());
+    let work = async |relay: &mut Relay, (name, log): (PartitionName, &mut Log)| {
+        if !lease.full_runs.borrow().is_empty() {
+            log.tail.clear();
+        }
+        let end = draft.tail_ends.get(&name).map_or(log.end, |end| end.0);
+        let is_whole = tail::copy(copier, copier.source(relay, &name, &topics[&name.0]), log, end).await;
+        if !is_whole.with_context(|| format!("cannot back up {}-{}", name.0, name.1))? {
+            incomplete.borrow_mut().push(name);
+        }
+        Ok(())
+    };
+    let logs = draft
+        .manifest
+        .topics
+        .iter_mut()
+        .flat_map(|(name, topic)| (0..).zip(&mut topic.logs).map(|(number, log)| ((name.clone(), number), log)));
+    copier.cluster.for_each(parallelism(copier.chunk_bytes() as u64), logs, work).await?;
+    Ok(incomplete.take())
 }
 
 /// Adds the journals to the manifest. Returns the partitions whose journal may be incomplete.
@@ -215,6 +245,9 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
     topics.extend(offsets_topic.clone());
     // Every transaction with a settled record ends before the backup's time.
     let mut open = await_transactions(admin, &topics, wait).await?;
+    for (name, stable) in &open {
+        settled.entry(name.clone()).and_modify(|end| *end = Offset::min(*end, *stable));
+    }
     let journal_decided = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
     let completed = Box::pin(journal::completed_producers(admin)).await;
     let mut decided = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
@@ -226,19 +259,35 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
     let has_new_partitions = Box::pin(metadata::has_new_partitions(admin, &topics)).await?;
     open.extend(await_transactions(admin, &topics, wait).await?);
     let may_lack_records = has_new_partitions || !open.is_empty();
-    warnings.extend(open.keys().map(|(topic, number)| {
-        format!(
-            "{topic}-{number} has a transaction that stayed open for over {wait:?}, so later records may be missing and \
-             transactions incomplete; see `ottla transactions`"
-        )
-    }));
+    let mut tail_ends = Offsets::new();
+    if !open.is_empty() {
+        tail_ends = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
+        tail_ends.retain(|name, _| open.contains_key(name));
+        let names = Vec::from_iter(open.keys().map(|(topic, number)| format!("{topic}-{number}")));
+        warnings.push(format!(
+            "a transaction stayed open for over {wait:?} in {}, so it is left out, and exactly-once applications may repeat \
+             records after a restore; see `ottla transactions`",
+            some_of(&names)
+        ));
+    }
     let mut round = Round { starts, is_last: true, ..Round::observe(admin, &topics).await? };
     for (name, end) in journal_ends {
         round.ends.entry(name).and_modify(|stable| *stable = end.min(*stable));
     }
     topics.remove(journal::TOPIC);
     let manifest = Manifest { time, topics, groups, journals: Vec::new(), metadata, warnings };
-    Ok(Draft { manifest, hidden, offsets_topic, journal_starts, completed, may_lack_records, settled, decided, round })
+    Ok(Draft {
+        manifest,
+        hidden,
+        offsets_topic,
+        journal_starts,
+        completed,
+        may_lack_records,
+        settled,
+        decided,
+        tail_ends,
+        round,
+    })
 }
 
 /// Adds the partitions that were created while the groups were read, because they may hold the output for those offsets. A
@@ -255,14 +304,14 @@ async fn add_new_partitions(admin: &mut Admin, topics: &mut Topics, starts: &mut
     Ok(())
 }
 
-/// Waits for the transactions that are open now. Returns the partitions in which one has not ended.
+/// Waits for the transactions that are open now. Returns the last stable offsets of the partitions in which one has not ended.
 async fn await_transactions(admin: &mut Admin, topics: &Topics, wait: Duration) -> Result<Offsets> {
     let (mut open, began) = (edges(admin, topics, Edge::End, Isolation::ReadUncommitted).await?, Instant::now());
     loop {
         let stable = edges(admin, topics, Edge::End, Isolation::ReadCommitted).await?;
         open.retain(|name, end| stable[name] < *end);
         if open.is_empty() || wait <= began.elapsed() {
-            return Ok(open);
+            return Ok(stable.into_iter().filter(|(name, _)| open.contains_key(name)).collect());
         }
         sleep(Duration::from_millis(250)).await;
     }

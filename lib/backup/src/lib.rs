@@ -1,9 +1,10 @@
 //! Backs up a cluster to an object store, and restores it to a point in time. It is an ordinary client of the cluster.
 //!
 //! [`store`] names and checks the objects. [`create`] takes a backup: `copy` uploads the partitions that `source` reads,
-//! `journal` reads the offsets of transactions, and `lease` lets runs overlap and resume. [`restore`] fills a new cluster:
-//! `import` writes the records, `defaults` compares the retention, and `marker` holds the state. `metadata` reads and
-//! writes everything but records. The format and the rules are in `ottla-archive`.
+//! `tail` adds the records behind open transactions, `journal` reads the offsets of transactions, and `lease` lets runs
+//! overlap and resume. [`restore`] fills a new cluster: `import` writes the records, `defaults` compares the retention,
+//! `pins` protects it from KafkaTopics, and `marker` holds the state.
+//! `metadata` reads and writes everything but records. The format and the rules are in `ottla-archive`.
 
 mod cluster;
 mod copy;
@@ -14,9 +15,11 @@ mod journal;
 mod lease;
 mod marker;
 mod metadata;
+mod pins;
 pub mod restore;
 mod source;
 pub mod store;
+mod tail;
 
 pub use cluster::Cluster;
 

@@ -8,6 +8,7 @@
 //! key, so a topic without one counts if the other topics bear it out.
 
 use anyhow::{Result, bail, ensure};
+use ottla_archive::manifest::Topics;
 use ottla_client::admin::check;
 use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ConfigChange, ConfigSource, Edge, Effect, ErrorCode, Isolation};
@@ -64,6 +65,20 @@ impl Marker {
         Ok(unless(ErrorCode::ClusterAuthorizationFailed, altered)?)
     }
 
+    /// Removes an unfinished restore whose topics have been deleted, so that another can begin. Returns whether it did.
+    pub(crate) async fn remove_if_abandoned(&self, admin: &mut Admin) -> Result<bool> {
+        if !self.is_vouched {
+            return Ok(false);
+        }
+        // KafkaTopics and clients may have recreated the topics.
+        let topics = metadata::topics(admin).await?;
+        if topics.values().any(metadata::is_imported) || has_records(admin, &topics).await? {
+            return Ok(false);
+        }
+        unless(ErrorCode::UnknownTopicOrPartition, admin.delete_topic(&self.topic()).await)?;
+        self.set_vouched(admin, false).await.map(|()| true)
+    }
+
     /// Fails with a retriable error until all brokers know that the restore has finished, and so accept producers.
     pub(crate) async fn await_finished(&self, admin: &mut Admin) -> Result<()> {
         for broker in admin.cluster().await?.brokers {
@@ -108,8 +123,12 @@ pub(crate) async fn check_finished(admin: &mut Admin) -> Result<Option<String>> 
     // A restore begins without records, and writes only to closed topics.
     let mut open = metadata::topics(admin).await?;
     open.retain(|_, topic| !metadata::is_imported(topic));
-    let is_in_use = edges(admin, &open, Edge::End, Isolation::ReadUncommitted).await?.values().any(|end| 0 < end.0);
+    let is_in_use = has_records(admin, &open).await?;
     let message = format!("{claim}; finish `ottla restore`, or delete that topic if no restore was started");
     ensure!(is_in_use, message);
     Ok(Some(message))
+}
+
+async fn has_records(admin: &mut Admin, topics: &Topics) -> Result<bool> {
+    Ok(edges(admin, topics, Edge::End, Isolation::ReadUncommitted).await?.values().any(|end| 0 < end.0))
 }

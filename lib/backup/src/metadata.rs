@@ -15,7 +15,7 @@ use ottla_client::{
 use ottla_config::catalogue::IMPORT_KEY;
 
 use crate::marker::Marker;
-use crate::{defaults, journal};
+use crate::{defaults, journal, pins};
 
 /// The resources other than topics whose settings are saved. Of brokers only the default is, because node ids change.
 const CONFIGURED: [ResourceType; 3] = [ResourceType::Broker, ResourceType::Group, ResourceType::ClientMetrics];
@@ -214,6 +214,7 @@ async fn read_configs(admin: &mut Admin, warnings: &mut Vec<String>) -> Result<V
                     // It names the brokers of this cluster, and would keep those of a new one empty.
                     Some(_) if key == ottla_config::emptied::KEY => {}
                     Some(value) => drop(config.insert(key, value)),
+                    None if key.starts_with(pins::PREFIX) => drop(config.insert(key, pins::VALUE.to_owned())),
                     None => warnings.push(format!("the backup lacks the setting {key}, which brokers keep secret")),
                 }
             }

@@ -6,7 +6,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use ottla_archive::defaults::KEYS;
 use ottla_archive::manifest::{Config, Manifest, Topic};
 use ottla_archive::point;
@@ -19,7 +19,7 @@ use crate::lease::Lease;
 use crate::marker::{Marker, SIZE_KEY};
 use crate::metadata::{self, imports, unless};
 use crate::store::{Archive, Store};
-use crate::{Cluster, Outcome, Progress, contents, defaults, import, now, shown, some_of};
+use crate::{Cluster, Outcome, Progress, contents, defaults, import, now, pins, shown, some_of};
 
 /// The settings of a topic during the restore. Its limit for batches may have been higher when they were written.
 const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), (SIZE_KEY, "104857600")];
@@ -35,6 +35,8 @@ pub struct Options {
     pub topic_config: Config,
     /// The cluster-wide settings that are not restored, because the new cluster has its own.
     pub own_keys: Vec<String>,
+    /// Whether the annotations of a Kafka protect the restored retention, so that it needs no pins.
+    pub is_annotated: bool,
 }
 
 /// One run of a restore.
@@ -50,7 +52,12 @@ struct Run<'a> {
 /// Starts or continues a restore.
 pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progress: Progress<'_>) -> Result<Outcome> {
     let admin = &mut cluster.admin().await?;
-    let marker = retry(async || Marker::observe(admin).await).await?;
+    let mut marker = retry(async || Marker::observe(admin).await).await?;
+    if let Some(found) = &marker
+        && retry(async || found.remove_if_abandoned(admin).await).await?
+    {
+        marker = None;
+    }
     let source = options.source.as_deref().or(marker.as_ref().map(|marker| marker.source.as_str()));
     let archive = &match store.select(source).await {
         Ok(archive) => archive,
@@ -58,13 +65,34 @@ pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progre
     };
     let run = Run { cluster, archive, options, progress, needs_backup: Cell::new(false) };
     // The lease comes before the manifests are read. Credentials that can only read are enough for a restore, though.
-    let Ok(lease) = Lease::take(archive).await else { return Box::pin(run.restore(admin, marker)).await };
-    let outcome = lease.hold_during(Box::pin(run.restore(admin, marker))).await;
-    if !run.needs_backup.get() {
+    let lease = Lease::take(archive).await.ok();
+    let work = Box::pin(run.restore(admin, marker));
+    let outcome = match &lease {
+        Some(lease) => lease.hold_during(work).await,
+        None => work.await,
+    };
+    if let Some(lease) = lease.filter(|_| !run.needs_backup.get()) {
         // A lease that stays only postpones deletions.
         lease.release().await.ok();
     }
-    outcome
+    match outcome {
+        Err(error) => Err(Box::pin(expiry(admin, archive)).await.unwrap_or(error)),
+        outcome => outcome,
+    }
+}
+
+/// Returns the error for an unfinished restore whose backup has expired, if the cluster has one.
+async fn expiry(admin: &mut Admin, archive: &Archive<'_>) -> Option<anyhow::Error> {
+    let marker = Marker::observe(admin).await.ok()??;
+    let oldest = *archive.times().await.ok()?.first()?;
+    (!marker.is_finished && marker.source == archive.cluster && marker.time < oldest).then(|| {
+        anyhow!(
+            "the restore as of {} is incomplete, and its backup has expired; delete its topics or use a new cluster, and \
+             restore to {} or later. If the restore may not write to the store, first let the original keep its backups longer",
+            shown(marker.time),
+            shown(oldest)
+        )
+    })
 }
 
 impl Run<'_> {
@@ -95,7 +123,7 @@ impl Run<'_> {
                 }
             }
             Some(_) => check_closed(admin, &plan).await?,
-            None => warnings.extend(retry(async || begin(admin, &plan).await).await?),
+            None => warnings.extend(retry(async || begin(admin, &plan, options).await).await?),
         }
         let mut bytes = 0;
         if found.is_none_or(|found| !found.is_written) {
@@ -108,7 +136,7 @@ impl Run<'_> {
             retry(async || Ok(admin.alter_topic_config(&marker.topic(), &written).await?)).await?;
         }
         // These warnings need action, and a Job's message is cut off at its end.
-        let warnings = [Box::pin(finish(admin, &plan, &marker)).await?, warnings].concat();
+        let warnings = [Box::pin(finish(admin, &plan, &marker, options)).await?, warnings].concat();
         self.needs_backup.set(false);
         let summary = format!("restored cluster {} as of {} ({})", marker.source, shown(plan.time), contents(&plan));
         Ok(Outcome { time: plan.time, bytes, summary, warnings })
@@ -204,11 +232,16 @@ async fn plan(archive: &Archive<'_>, wanted: Option<i64>) -> Result<Manifest> {
 }
 
 /// Creates the topics in a cluster without records. Returns warnings.
-async fn begin(admin: &mut Admin, plan: &Manifest) -> Result<Vec<String>> {
+async fn begin(admin: &mut Admin, plan: &Manifest, options: &Options) -> Result<Vec<String>> {
     let existing = check_empty(admin, plan).await?;
     let brokers = admin.cluster().await?.brokers.len();
     // Topics inherit the brokers' defaults, such as their retention.
     let mut warnings = Box::pin(metadata::write_configs(admin, &plan.metadata)).await?;
+    if !options.is_annotated {
+        let mut wanted = pins::wanted(plan, &options.topic_config, &Config::new(), now());
+        wanted.extend(IMPORTING.map(|(key, value)| pins::of_value(key, value)));
+        Box::pin(pins::set(admin, &wanted)).await?;
+    }
     for (name, topic) in &plan.topics {
         // No default may delete a record meanwhile. The overrides that prove needless are removed at the end.
         let mut topic = topic.clone();
@@ -233,11 +266,15 @@ async fn mark(admin: &mut Admin, marker: &Marker) -> Result<()> {
 }
 
 /// Gives the topics their final settings, and ends the restore. Returns warnings.
-async fn finish(admin: &mut Admin, plan: &Manifest, marker: &Marker) -> Result<Vec<String>> {
+async fn finish(admin: &mut Admin, plan: &Manifest, marker: &Marker, options: &Options) -> Result<Vec<String>> {
     let inherited = retry(async || defaults::inherited(admin, &marker.topic()).await).await?;
     let fixed = retry(async || defaults::fixed(admin).await).await?;
     let now = now();
     let mut warnings = defaults::differences(plan, &inherited, &fixed, now);
+    if !options.is_annotated {
+        let wanted = pins::wanted(plan, &options.topic_config, &inherited, now);
+        warnings.extend(retry(async || pins::set(admin, &wanted).await).await?);
+    }
     for (name, topic) in &plan.topics {
         let config = topic.config.clone().into_iter().chain(topic.overrides(&inherited, now)).collect();
         retry(async || open(admin, name, &config).await).await.with_context(|| format!("cannot open topic {name}"))?;

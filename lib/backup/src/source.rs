@@ -1,4 +1,4 @@
-//! Fetches the committed batches of one partition from its leader, across changes of leaders.
+//! Fetches the batches of one partition from its leader, across changes of leaders.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -22,6 +22,7 @@ pub(crate) struct Source<'a> {
     pub(crate) name: &'a PartitionName,
     pub(crate) topic_id: &'a str,
     pub(crate) fetch_bytes_max: usize,
+    pub(crate) isolation: Isolation,
 }
 
 /// The outcome of a fetch.
@@ -84,7 +85,7 @@ impl Source<'_> {
         let position =
             Position { offset: Offset(log.end), last_epoch: log.epoch.map_or(LeaderEpoch::NONE, LeaderEpoch) };
         let limits = FetchLimits {
-            isolation: Isolation::ReadCommitted,
+            isolation: self.isolation,
             wait: Duration::ZERO,
             bytes_max: self.fetch_bytes_max,
             partition_bytes_max: self.fetch_bytes_max,

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_balancing::Cluster;
+use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ClientError};
 use ottla_crds::raw::KafkaTopic;
 use ottla_model::tenancy::tenant_of;
@@ -200,10 +201,17 @@ async fn plan_round<R: TopicResource>(
     let names: BTreeSet<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
     let mut topics = brokers::observe(admin, &Vec::from_iter(names)).await?;
     let mut plans = Vec::new();
+    // A restore pins a setting before it sets it, so the pins are read after the topics. Most rounds need none.
+    let mut pinned = None;
     for task in open {
         plans.push(match topics.remove(task.resource.topic_name()).transpose() {
             Ok(observed) => {
-                let mut plan = task.plan(observed.as_ref(), controller, now);
+                let mut plan = task.plan(observed.as_ref(), pinned.as_ref().unwrap_or(controller), now);
+                if pinned.is_none() && plan.commands.iter().any(|one| matches!(one, TopicCommand::Configure { .. })) {
+                    let default_keys = admin.config(ResourceType::Broker, "").await?.into_keys().collect();
+                    let pinned = pinned.insert(TopicController { default_keys, ..controller.clone() });
+                    plan = task.plan(observed.as_ref(), pinned, now);
+                }
                 if plan.has_changes() {
                     let resource = task.resource.to_kafka_topic();
                     plan = caps.reserve(admin, &resource, observed.as_ref(), &plan, now).await?.unwrap_or(plan);

@@ -359,6 +359,8 @@ pub struct TopicController {
     pub interval_ms: i64,
     /// The settings that a restore gave all topics, and that KafkaTopics must not undo.
     pub restored: Keys,
+    /// The keys of the brokers' dynamic defaults, once they have been read. `ottla restore` pins settings there.
+    pub default_keys: Vec<String>,
     /// The settings of existing topics that KafkaTopics may change, or `None` for all.
     pub alterable: Option<BTreeSet<String>>,
     /// The other namespaces that it serves.

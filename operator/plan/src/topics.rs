@@ -15,6 +15,7 @@
 
 mod alterable;
 mod owner;
+mod pins;
 pub mod replicas;
 pub mod tenant;
 pub mod usage;

@@ -378,7 +378,7 @@ pub(crate) fn topics(
     let alterable = variables.alterable_settings(findings);
     variables.warn_of_rest(findings);
     let tenants = Tenants::of(kafka).unwrap_or_default();
-    Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Keys::new(), alterable, tenants })
+    Some(TopicController { namespace, interval_ms: interval_ms(&section), alterable, tenants, ..Default::default() })
 }
 
 /// Returns the namespace whose topics or users a controller serves, or `None` if the spec asks for no controller.

@@ -18,7 +18,7 @@ pub(super) fn start(store: &TempDir, properties: &[&str]) -> (Shell, OttlaBroker
     (shell, broker)
 }
 
-fn connect(shell: &Shell) -> (ottla_backup::Cluster, Store) {
+pub(super) fn connect(shell: &Shell) -> (ottla_backup::Cluster, Store) {
     let cluster = ottla_backup::Cluster { bootstrap: vec![shell.bootstrap.clone()], settings: Settings::default() };
     (cluster, Store::open(&shell.folder.path().join("store.properties")).unwrap())
 }
@@ -209,6 +209,65 @@ async fn an_application_that_writes_to_new_topics_skips_nothing() {
     let (repeats, warnings) =
         restore_copier(TransactionProtocol::V2, |offset| format!("output{}", offset.min(15))).await;
     assert!(repeats == 0 || 0 < repeats && warnings.contains("may repeat"), "{repeats} {warnings}");
+}
+
+#[tokio::test]
+async fn a_backup_has_the_output_behind_an_open_transaction() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start(&store, &[]);
+    old.run("seq 3 | ottla produce input && ottla topics create ledger --partitions 2");
+    let mut copier = open_transaction(&old, "copier").await;
+    let mut open = open_transaction(&old, "open").await;
+    copier.send_offsets(&Membership::outside("copier"), &[(("input".to_owned(), 0), Offset(1))].into()).await.unwrap();
+    copier.commit().await.unwrap();
+    open_transaction(&old, "output").await.abort().await.unwrap();
+    open_transaction(&old, "output").await.commit().await.unwrap();
+    // The same id continues only once its markers are written.
+    let mut undecided = open_transaction(&old, "output").await;
+    old.run("seq 500 | ottla produce ledger --partition 0 --timestamp $(date -ud +30min +%FT%TZ)");
+    let impatient = format!("{BACKUP} --transaction-wait 0s --keep 0s");
+    old.run(&impatient);
+    let second = outcome(&old, &impatient);
+    let between = old.run("date -u +%FT%T.%3NZ && sleep 0.01");
+    undecided.abort().await.unwrap();
+    open.commit().await.unwrap();
+    old.run(&format!("{BACKUP} && {VERIFY}"));
+
+    let all = records(&old, "ledger");
+    let earlier = String::from_iter(all.split_inclusive('\n').filter(|record| !record.contains("open")));
+    assert_eq!([all.lines().count(), earlier.lines().count()], [506, 504]);
+    for (time, expected) in [(second["time"].as_str().unwrap(), &earlier), (&between, &earlier), ("2100-01-01", &all)] {
+        let (new, _new) = start(&store, &[]);
+        new.run(&format!("{RESTORE} --to {time}"));
+        assert_eq!(new.run("ottla consume input --group copier -n 1"), "2\n");
+        let restored = records(&new, "ledger");
+        assert!(restored == *expected, "{} records at {time}", restored.lines().count());
+    }
+    assert_eq!(second["bytes"], 0);
+}
+
+#[test]
+fn a_restore_whose_backup_expires_says_so_and_can_start_over() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start(&store, &[]);
+    old.run(&format!("seq 500 | ottla produce orders && seq 500 | ottla produce orders && {BACKUP}"));
+    let (new, _new) = start(&store, &[]);
+    // The restore cannot write its lease.
+    old.run("cd store/backups/* && rm -rf leases && ln -s nowhere leases");
+    let expire = |_, _| drop(old.run(&format!("rm store/backups/*/leases && {BACKUP} --full --keep 0s")));
+    let (cluster, opened) = connect(&new);
+    let failed = Runtime::new().unwrap().block_on(restore::restore(&cluster, &opened, &Default::default(), &expire));
+    let message = format!("{:#}", failed.unwrap_err());
+    assert!(message.contains("its backup has expired"), "{message}");
+    new.fails(RESTORE, "its backup has expired");
+    new.fails(&format!("{RESTORE} --to 2100-01-01"), "its backup has expired");
+    new.fails(BACKUP, "partly restored");
+
+    new.run("ottla topics delete orders");
+    until("the topic is gone", || Ok((!new.run("ottla topics list").contains("orders")).then_some(()))).unwrap();
+    new.run(RESTORE);
+    assert_eq!(records(&new, "orders"), records(&old, "orders"));
+    assert_eq!(outcome(&new, BACKUP)["warnings"].to_string(), "[]");
 }
 
 #[test]

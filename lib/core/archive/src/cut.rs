@@ -53,6 +53,7 @@ pub struct Cut<'a> {
     index: usize,
     start: Offset,
     settled: Offset,
+    decided: Offset,
     /// The offset after the last batch that was seen.
     read: Offset,
     /// The offset after the last import.
@@ -118,7 +119,8 @@ impl Transactions {
     pub fn cut(&self, index: usize, log: &Log) -> Cut<'_> {
         let settled = Offset(log.settled.max(log.start));
         let start = Offset(log.start);
-        Cut { transactions: self, index, start, settled, read: start, written: Offset::ZERO, is_past: false }
+        let decided = Offset(log.decided);
+        Cut { transactions: self, index, start, settled, decided, read: start, written: Offset::ZERO, is_past: false }
     }
 
     /// Returns whether the batches of this batch's producer epoch are restored in all logs, wherever their markers are.
@@ -157,6 +159,8 @@ impl Cut<'_> {
             true
         } else if header.attributes.is_transactional() {
             self.transactions.include(self.index, header)
+        } else if header.base_offset < self.decided {
+            true
         } else if !self.is_past && time < header.max_timestamp.0 {
             self.is_past = true;
             let mut is_in_time = true;

@@ -56,7 +56,7 @@ pub struct Log {
     pub start: i64,
     /// All records below this offset were committed before the backup's time, whatever their timestamps say.
     pub settled: i64,
-    /// All markers below this offset were written before the backup's time, whatever the brokers' clocks say.
+    /// All batches below this offset were written before the backup's time, whatever their timestamps say.
     #[serde(default)]
     pub decided: i64,
     /// The offset at which the next backup continues.
@@ -79,6 +79,9 @@ pub struct Log {
     pub full_bytes: u64,
     /// The chunks, in the order of their offsets.
     pub chunks: Vec<Chunk>,
+    /// The chunks beyond `end`, if a transaction was open there. They lack the open transactions, so no backup continues them.
+    #[serde(default)]
+    pub tail: Vec<Chunk>,
 }
 
 /// An object with whole batches of one partition, in Kafka's format.
@@ -178,7 +181,7 @@ pub struct User {
 impl Manifest {
     /// Returns the chunks of all partitions.
     pub fn chunks(&self) -> impl Iterator<Item = &Chunk> {
-        self.topics.values().flat_map(|topic| &topic.logs).flat_map(|log| &log.chunks)
+        self.topics.values().flat_map(|topic| &topic.logs).flat_map(|log| log.chunks.iter().chain(&log.tail))
     }
 
     /// Returns the size of all chunks.

@@ -25,6 +25,7 @@ pub fn plan(earlier: Manifest, later: Option<Manifest>, time: i64) -> Manifest {
     for (name, topic) in later.topics {
         add_topic(&mut plan, &name, topic);
     }
+    plan.topics.values_mut().for_each(append_tails);
     // A group that was first seen later would otherwise follow `auto.offset.reset`, which by default skips everything.
     for (id, Group { is_share, commits }) in later.groups {
         let group = plan.groups.entry(id).or_insert(Group { is_share, commits: Vec::new() });
@@ -42,7 +43,12 @@ pub fn plan(earlier: Manifest, later: Option<Manifest>, time: i64) -> Manifest {
     plan
 }
 
+fn append_tails(topic: &mut Topic) {
+    topic.logs.iter_mut().for_each(|log| log.chunks.append(&mut log.tail));
+}
+
 fn add_topic(plan: &mut Manifest, name: &str, mut later: Topic) {
+    append_tails(&mut later);
     later.logs.iter_mut().for_each(|log| (log.settled, log.decided) = (log.start, 0));
     // Kafka does not record when a topic or a partition was created, so its first record decides.
     let existed =
@@ -88,6 +94,8 @@ fn add_topic(plan: &mut Manifest, name: &str, mut later: Topic) {
         if log.end < next.start {
             plan.warnings.push(format!("{name}-{number}: offsets {} to {} are in no backup", log.end, next.start - 1));
         }
+        // The later copy replaces the tail, because it also has the transactions that were open.
+        log.chunks.extend(log.tail.drain(..).filter(|chunk| chunk.end <= next.start));
         log.chunks.extend(next.chunks.into_iter().filter(|chunk| log.end < chunk.end));
     }
     if added.iter().any(existed) {

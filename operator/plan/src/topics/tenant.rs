@@ -13,8 +13,8 @@ use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_vocabulary::Timestamp;
 
 use super::{
-    Control, ObservedTopic, TopicPlan, keep_restored, name_field, not_ready, path_of, plan_limited_topic, settings,
-    topic_name,
+    Control, ObservedTopic, TopicPlan, keep_restored, name_field, not_ready, path_of, pins, plan_limited_topic,
+    settings, topic_name,
 };
 use crate::model::TopicController;
 use crate::tenancy::{Grant, Tenants, why_ungranted};
@@ -61,13 +61,13 @@ pub fn plan_served_topic(
     let granted = grant.map(|grant| alterable(grant, controller));
     let own_keys = settings(&resource).into_keys().collect();
     keep_restored(&mut resource, observed, &controller.restored);
+    let mut warnings = Vec::from_iter(restored_warning(&resource, &own_keys));
+    warnings.extend(pins::keep(&mut resource, observed, &controller.default_keys));
     let mut plan =
         plan_limited_topic(&resource, siblings, observed, granted.as_ref().or(controller.alterable.as_ref()), now);
-    if let Some(status) = plan.status.as_mut().filter(|_| plan.depends_on_topic)
-        && let Some(warning) = restored_warning(&resource, &own_keys)
-    {
+    if let Some(status) = plan.status.as_mut().filter(|_| plan.depends_on_topic && !warnings.is_empty()) {
         KafkaTopicStatus::edit(status, |status| {
-            condition::append(status, [warning], resource.status.conditions(), now);
+            condition::append(status, warnings, resource.status.conditions(), now);
         });
     }
     plan.control = match plan.control {

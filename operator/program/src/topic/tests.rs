@@ -88,7 +88,7 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
         let asked = broker.state().requests.clone();
         let rounds = [ApiKey::Metadata, ApiKey::DescribeConfigs, ApiKey::IncrementalAlterConfigs];
         let others = asked.iter().filter(|api| !rounds.contains(api)).count();
-        assert!(others == 0 && asked.len() <= 5 + 2 * TOPICS / 200, "{asked:?} for one changed topic");
+        assert!(others == 0 && asked.len() <= 6 + 2 * TOPICS / 200, "{asked:?} for one changed topic");
     })
     .await;
     let requests = &server.state().requests;

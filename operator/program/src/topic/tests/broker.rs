@@ -166,6 +166,10 @@ impl State {
     }
 
     fn configuration(&self, name: String) -> DescribeConfigsResult<'static> {
+        // The brokers' defaults have no name.
+        if name.is_empty() {
+            return DescribeConfigsResult::default();
+        }
         let config = self.topics[&name].config.iter().map(|(key, value)| DescribeConfigsResourceResult {
             name: key.clone().into(),
             value: Some(value.clone().into()),
