@@ -96,7 +96,7 @@ impl Log {
         now: Now,
     ) -> Result<Appended, AppendError> {
         self.check_writable()?;
-        self.abandon_copy()?;
+        self.abandon_copy(epoch, matches!(origin, Origin::Import { .. }))?;
         let mut header = batch.header;
         header.base_offset = self.log_end;
         header.partition_leader_epoch = epoch;

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use ottla_vocabulary::{Offset, Timestamp, TopicPartition};
 
 pub use self::backlog::CompactionBacklog;
-pub use self::copying::Replication;
+pub use self::copying::{CopyDecision, Replication};
 use self::filter::{Filter, LastBatches};
 use self::group::Group;
 use self::offset_map::OffsetMap;
@@ -110,6 +110,8 @@ pub struct Compaction {
     is_mapping: bool,
     /// Where the next segment or group begins.
     next: Offset,
+    /// The high watermark when the pass began.
+    committed: Offset,
     /// See [`Compaction::keep_from`].
     kept_from: Option<Offset>,
     source: Option<Source>,
@@ -154,6 +156,7 @@ impl RecoveryPoints {
             filter: Filter::new(map, unpacker, backlog.first_dirty..backlog.end, wall, settings.delete_retention_ms),
             is_mapping: true,
             next: backlog.first_dirty,
+            committed: log.high_watermark,
             kept_from: None,
             source: None,
             group: None,
@@ -222,6 +225,11 @@ impl Compaction {
             _ => Ok(()),
         }
     }
+
+    /// Returns the end of the records and markers on which the result depends.
+    fn applied_end(&self) -> Offset {
+        if self.filter.unended.is_empty() { self.filter.mapped_end() } else { self.committed }
+    }
 }
 
 impl Log {
@@ -247,7 +255,7 @@ impl Log {
             if removed.is_some_and(|removed| pass.filter.removable_end < removed.end) {
                 return Err(CompactionError::Interrupted);
             }
-            self.record_pass(pass.filter.mapped_end(), removed)?;
+            self.record_pass(pass.applied_end(), removed)?;
             let obsolete = self.swap_in(output, offsets.clone())?;
             self.check();
             (pass.group, pass.swapped) = (None, Some(Swapped { flush: self.begin_flush_of_rolled(), obsolete }));
@@ -257,7 +265,7 @@ impl Log {
             pass.group = self.next_group(pass.next, pass.filter.mapped_end());
         }
         let Some(group) = &mut pass.group else {
-            self.record_pass(pass.filter.mapped_end(), None)?;
+            self.record_pass(pass.applied_end(), None)?;
             self.cleaned = self.cleaned.max(pass.filter.mapped_end());
             self.check();
             return Ok(false);

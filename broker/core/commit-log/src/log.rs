@@ -85,8 +85,8 @@ pub struct Log {
     pub(crate) cleaned: Offset,
     /// The record of removals by this log's cleaner, or by that of a leader which it copied.
     pub(crate) compacted: Compacted,
-    /// The follower began with an empty log, and has not reached its leader's high watermark yet.
-    pub(crate) is_first_copy: bool,
+    /// Until when a copy that was repeated for being late may be late again.
+    pub(crate) copy_grace_end: Option<Timestamp>,
     /// Replaced on every truncation and interruption. A compaction pass continues only while it shares this with the
     /// log.
     pub(crate) lineage: Arc<()>,

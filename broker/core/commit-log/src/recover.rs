@@ -103,7 +103,7 @@ impl Log {
             failure: Arc::default(),
             cleaned: Offset::ZERO,
             compacted: Compacted::default(),
-            is_first_copy: false,
+            copy_grace_end: None,
             lineage: Arc::default(),
             unfinished_output: None,
             unreadable: None,

@@ -233,6 +233,9 @@ impl Controller {
             Some(own) if follows => self.on_compared(config, compare(&own, &partition_data), epoch_state, now),
             None if follows => {
                 (self.followed_at, self.outdated_leader) = (Some(fetch.began), None);
+                if 0 <= partition_data.high_watermark {
+                    self.view.on_committed(Offset(partition_data.high_watermark), Some(fetch.began), now.instant);
+                }
                 self.on_records(config, &partition_data, epoch_state, now)
             }
             _ => {

@@ -226,6 +226,11 @@ impl ControllerThread {
         let (done, wants_flush, outbox, woken) = self.controller.with(|controller| {
             let controller = controller.as_mut()?;
             let done = act(controller, &config, now);
+            if let Some(end) = controller.quorum().reported_high_watermark().filter(|_| controller.is_active()) {
+                // A leader whose timers are overdue may have a successor.
+                let led_at = controller.quorum().next_timeout().map(|due| due.min(now.instant));
+                self.view.on_committed(end, led_at, now.instant);
+            }
             Some((done, controller.wants_flush(), controller.take_outbox(), self.show(controller)))
         })?;
         drop(woken);

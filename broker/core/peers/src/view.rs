@@ -5,8 +5,8 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
-use ottla_vocabulary::{BrokerEpoch, NodeId, Offset, Uuid};
-use ottla_waiting::{Watched, ranks};
+use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, Uuid};
+use ottla_waiting::{Lock, Watched, ranks};
 
 use crate::network::Address;
 
@@ -30,6 +30,15 @@ pub struct ClusterView {
     image: ArcSwap<Image>,
     /// Set while the broker is registered. Its mark is the end offset of the image.
     epoch: Watched<Option<BrokerEpoch>>,
+    /// The latest lease whose end the image had reached when the next one came, and the latest of all.
+    leases: Lock<[Option<Lease>; 2]>,
+}
+
+/// An image that reaches `end` counts as current before `expiry`.
+#[derive(Clone, Copy, Debug)]
+struct Lease {
+    end: Offset,
+    expiry: Instant,
 }
 
 /// Reading.
@@ -69,6 +78,12 @@ impl ClusterView {
         image.cluster.broker(self.identity.node_id).is_some_and(|own| own.incarnation == self.incarnation)
     }
 
+    /// Returns whether the image has all metadata that was committed a session timeout ago.
+    pub fn is_current(&self, now: Instant) -> bool {
+        let end = self.image.load().end;
+        self.leases.with(|leases| leases.iter().flatten().any(|lease| lease.end <= end && now < lease.expiry))
+    }
+
     /// Returns the address of another broker's inter-broker listener.
     pub fn address_of(&self, broker: NodeId) -> Option<Address> {
         let (image, config) = (self.image.load(), self.config.load());
@@ -84,7 +99,15 @@ impl ClusterView {
     /// Creates the view of a node that has no metadata yet.
     pub fn new(identity: Identity, incarnation: Uuid, config: BrokerConfig) -> ClusterView {
         let epoch = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
-        ClusterView { identity, incarnation, config: ArcSwap::from_pointee(config), image: ArcSwap::default(), epoch }
+        let leases = Lock::new(ranks::PUBLISHED_STATE, [None; 2]);
+        ClusterView {
+            identity,
+            incarnation,
+            config: ArcSwap::from_pointee(config),
+            image: ArcSwap::default(),
+            epoch,
+            leases,
+        }
     }
 
     /// Replaces the configuration.
@@ -97,6 +120,21 @@ impl ClusterView {
         let end = image.end;
         self.image.store(image);
         drop(self.epoch.advance(end, |_| ()));
+    }
+
+    /// Records the high watermark that the quorum's leader had at some time. A sole voter gives no time, because it
+    /// cannot miss a change.
+    pub fn on_committed(&self, end: Offset, at: Option<Instant>, now: Instant) {
+        let config = self.config.load();
+        // Idle fetches renew the lease, and may take longer than a very short session.
+        let duration = config.session.session_timeout.max(config.quorum.fetch_timeout);
+        let expiry = at.map_or(Instant { nanos: u64::MAX }, |at| at + duration);
+        let published = self.image.load().end;
+        self.leases.with(|[reached, latest]| {
+            if let Some(lease) = latest.replace(Lease { end, expiry }).filter(|lease| lease.end <= published) {
+                *reached = Some(Lease { expiry: lease.expiry.min(now + duration), ..lease });
+            }
+        });
     }
 
     /// Records that the broker has registered, or has lost its registration.

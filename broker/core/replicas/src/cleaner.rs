@@ -134,6 +134,9 @@ impl Replicas {
         if self.relocations.copying().iter().any(is_it) {
             return Err(CompactionError::Interrupted);
         }
+        if !partition.may_remove(&self.view, self.disks.runtime().now().instant) {
+            return Err(CompactionError::Interrupted);
+        }
         let (directory, wall) = (partition.directory(), self.trusted_wall(self.disks.runtime().now()));
         let end = partition.with_log(|log| log.compaction_backlog(wall)).ok_or(CompactionError::Interrupted)??.end;
         if directory.checkpointed(&partition.name).recovery_point < end {

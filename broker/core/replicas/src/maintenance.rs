@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Checkpoint, FileOperation, FolderRemoval, Log, SegmentRemoval};
+use ottla_commit_log::{Checkpoint, FileOperation, FolderRemoval, Log, LogSettings, SegmentRemoval};
 use ottla_config::BrokerConfig;
+use ottla_peers::ClusterView;
 use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::{Team, Work, before};
 
@@ -32,6 +33,9 @@ const PRODUCERS_MAX: usize = 1_000_000;
 /// duplicates result.
 const EARLY_EXPIRATIONS: [Duration; 3] =
     [Duration::from_secs(4 * 3600), Duration::from_secs(3600), Duration::from_secs(900)];
+
+/// From this use of a volume on, outdated settings apply too. A full volume may be why the metadata log cannot grow.
+const NEARLY_FULL_PERCENT: u8 = 95;
 
 /// When each kind of work is next due.
 #[derive(Debug)]
@@ -178,8 +182,13 @@ impl Replicas {
             expire_producers(|early| partitions.iter().map(|partition| expire(partition, early)).sum());
         }
         if tasks.retention {
-            let is_current = self.view.is_registered(&self.view.image());
-            self.writable(place).iter().for_each(|partition| retain(partition, expires, is_current, now));
+            let partitions = self.writable(place);
+            if !partitions.is_empty() && !self.view.is_current(now.instant) {
+                tracing::warn!(
+                    "the metadata may be outdated, so retention and compaction pause on volumes that are less than {NEARLY_FULL_PERCENT}% full; check the controllers"
+                );
+            }
+            partitions.iter().for_each(|partition| retain(self, partition, expires, now));
         }
         for which in tasks.checkpoints {
             self.checkpoint(place, which);
@@ -223,6 +232,14 @@ impl Replicas {
     }
 }
 
+impl Partition {
+    /// Returns whether retention and compaction may remove records. A user may have changed settings that are outdated,
+    /// so read the settings only after this.
+    pub(crate) fn may_remove(&self, view: &ClusterView, now: Instant) -> bool {
+        view.is_current(now) || Some(NEARLY_FULL_PERCENT) <= self.directory().used_percent()
+    }
+}
+
 /// Expires producers, with ever shorter idle times while too many remain. `expire` returns the number that remain.
 fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
     let mut left = expire(None);
@@ -236,9 +253,16 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 }
 
 /// Applies retention to a log. Without `expires`, only the size limit applies. Offloaded records need current metadata.
-fn retain(partition: &Partition, expires: bool, is_current: bool, now: Now) {
+fn retain(replicas: &Replicas, partition: &Partition, expires: bool, now: Now) {
+    let view = &replicas.view;
     let Some((retained, work)) = partition.trim(|log| {
+        let may_remove = partition.may_remove(view, replicas.disks.runtime().now().instant);
+        let is_current = may_remove && view.is_registered(&view.image());
         partition.apply_settings(log);
+        if !may_remove {
+            // Segments before the log start still go.
+            log.set_settings(Arc::new(LogSettings { cleanup_deletes: false, ..log.settings().clone() }));
+        }
         let dropped = if is_current && partition.remote.is_none() { partition.drop_false_offloaded(log) } else { Ok(()) };
         // The turns of tiered storage do this too, but a store that hangs holds them up.
         let expired = if is_current { partition.retain_offloaded(log, expires.then_some(now.wall), false) } else { Ok(()) };
@@ -246,6 +270,7 @@ fn retain(partition: &Partition, expires: bool, is_current: bool, now: Now) {
             tracing::error!(partition = %partition.name, "remote.log.storage.system.enable: must be true while a topic uses tiered storage (got false)");
         }
         let retained = dropped.and(expired).and(log.retain(expires, now));
+        partition.apply_settings(log);
         log.rest();
         (retained, log.begin_removal(now))
     }) else {

@@ -6,6 +6,7 @@
 //! held during I/O, and requests wait on it. Work that needs no log, such as validating and decompressing a batch, is
 //! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
 
+mod abandon;
 mod compact;
 mod discard;
 mod diskless;
@@ -95,6 +96,8 @@ pub struct Partition {
     is_taking: AtomicBool,
     /// A refresh is queued on a disk thread, and has not started.
     is_refresh_queued: AtomicBool,
+    /// An unfinished copy is being given up on a disk thread.
+    is_abandoning: AtomicBool,
     /// The log start that a follower may report, because it survives a crash.
     pub(crate) durable_start: AtomicI64,
     /// A checkpoint of the log start is running or queued on a disk thread.
@@ -142,6 +145,8 @@ pub(crate) struct PartitionStatus {
     pub(crate) accepted: Offset,
     pub(crate) bytes: u64,
     removals: Removals,
+    /// See [`Log::unfinished_copy`].
+    unfinished_copy: Option<LeaderEpoch>,
     /// The number of producers whose state is kept.
     pub(crate) producers: usize,
     /// When the producer of the oldest open transaction last wrote.
@@ -184,8 +189,6 @@ pub(crate) struct Role {
     pub(crate) elected_at: Instant,
     /// The local replica is in the ISR.
     pub(crate) is_in_sync: bool,
-    /// The local replica is outside the ISR, but may be elected (KIP-966).
-    is_eligible: bool,
 }
 
 impl Role {
@@ -215,7 +218,7 @@ impl PartitionStatus {
 
     /// Returns the offset that a follower must reach to join the ISR. Below it, the follower may have to start afresh.
     fn joins_from(&self) -> Option<Offset> {
-        Some(self.led_from()?.max(self.removals.end))
+        self.unfinished_copy.is_none().then_some(self.led_from()?.max(self.removals.end))
     }
 
     /// Returns the error code for a partition without an open log.
@@ -316,6 +319,7 @@ impl Partition {
             accepted: Offset::ZERO,
             bytes: 0,
             removals: Removals::default(),
+            unfinished_copy: None,
             producers: 0,
             oldest_transaction: None,
             must_sync: false,
@@ -342,6 +346,7 @@ impl Partition {
             is_syncing: AtomicBool::new(false),
             is_taking: AtomicBool::new(false),
             is_refresh_queued: AtomicBool::new(false),
+            is_abandoning: AtomicBool::new(false),
             durable_start: AtomicI64::new(i64::MAX),
             is_storing_start: AtomicBool::new(false),
         }

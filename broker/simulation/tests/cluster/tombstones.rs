@@ -1,6 +1,9 @@
 //! A tombstone expires on every replica of a compacted topic, and deletes its key on a replica that was down when it
 //! was written, however long that replica was down.
 
+mod outdated;
+mod unclean;
+
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::{Files, Log};
@@ -21,8 +24,8 @@ const TOPIC: &str = "table";
 const CONFIGS: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "500"), ("delete.retention.ms", "2000")];
 /// Each fetch copies one batch.
-const PROPERTIES: &str =
-    "log.cleaner.backoff.ms=1000\nreplica.lag.time.max.ms=3000\nreplica.fetch.max.bytes=1\nottla.schema.topic=table\n";
+const PROPERTIES: &str = "log.cleaner.backoff.ms=1000\nreplica.lag.time.max.ms=3000\nreplica.fetch.max.bytes=1\n\
+    ottla.schema.topic=table\ntransaction.partition.verification.enable=false\n";
 /// How long a leader keeps tombstones for a replica that makes no progress.
 const GRACE_MS: u64 = 30_000;
 /// The places of the first leader, of a follower, and of the replica that is down for a while.
@@ -36,16 +39,24 @@ fn write(cluster: &mut Cluster, record: &str) {
 }
 
 fn produce(cluster: &mut Cluster, name: &str, record: &str, acks: i16) -> ErrorCode {
+    produce_with(cluster, name, record, acks, BatchOptions::default())
+}
+
+fn leader(cluster: &Cluster, name: &str) -> usize {
+    let image = cluster.newest_image().unwrap();
+    image.topics.by_text(name).unwrap().partition(PartitionIndex(0)).unwrap().leader.unwrap().0 as usize - 1
+}
+
+fn produce_with(cluster: &mut Cluster, name: &str, record: &str, acks: i16, options: BatchOptions) -> ErrorCode {
     let (key, value) = record.split_once('=').map_or((record, None), |(key, value)| (key, Some(value.as_bytes())));
-    let mut builder = BatchBuilder::new(BatchOptions::default());
+    let mut builder = BatchBuilder::new(options);
     builder.push(cluster.now().wall, Some(key.as_bytes()), value, &[]);
     let batch = builder.finish().unwrap();
     let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) };
     let topic = TopicProduceData { name: name.into(), partition_data: vec![data].into(), ..Default::default() };
-    let request = ProduceRequest { acks, timeout_ms: 30_000, topic_data: vec![topic].into(), ..Default::default() };
-    let image = cluster.newest_image().unwrap();
-    let leader = image.topics.by_text(name).unwrap().partition(PartitionIndex(0)).unwrap().leader.unwrap();
-    let bytes = cluster.ask(leader.0 as usize - 1, &request, 11, 31_000).unwrap().unwrap();
+    let transactional_id = options.is_transactional.then(|| TOPIC.into());
+    let request = ProduceRequest { transactional_id, acks, timeout_ms: 30_000, topic_data: vec![topic].into() };
+    let bytes = cluster.ask(leader(cluster, name), &request, 11, 31_000).unwrap().unwrap();
     let response: ProduceResponse<'_> = cluster.read(&bytes, 11).unwrap();
     ErrorCode::from_code(
         response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap().error_code,
@@ -196,7 +207,8 @@ fn a_copy_starts_afresh_if_the_winner_of_an_unclean_election_has_reused_its_offs
 fn an_eligible_replica_never_starts_afresh() {
     let cluster = &mut lose_during_a_copy(Offset(5));
     start(cluster, OTHER);
-    cluster.pass(3000).unwrap();
+    wait_for(cluster, OTHER, "a=1 b=1 c=1 d=1 e=1");
+    cluster.pass(10_000).unwrap();
     assert_eq!(
         configs::set(cluster, ABSENT, &[(configs::TOPIC, TOPIC, "min.insync.replicas", "2")]),
         [ErrorCode::None]

@@ -58,6 +58,8 @@ struct Table {
     log: Log,
     history: History,
     millis: u64,
+    /// The leader epoch in which other logs copy this one.
+    epoch: LeaderEpoch,
     limits: CompactionLimits,
     compression: Compression,
 }
@@ -75,7 +77,7 @@ impl Table {
             _ => directory.open_log(&partition(), Arc::new(settings), now(millis)).ok()?.0,
         };
         let (disk, compression) = (disk.clone(), Compression::default());
-        Some(Table { disk, directory, log, history, millis, limits: LIMITS, compression })
+        Some(Table { disk, directory, log, history, millis, epoch: LeaderEpoch(0), limits: LIMITS, compression })
     }
 
     /// Opens the same log on the disk as a crash left it.

@@ -1,7 +1,8 @@
 //! Decides whether a follower may continue its log with batches that its leader has compacted.
 //!
 //! It may not if it holds a record whose tombstone or marker the leader has removed. It then starts afresh. An empty log
-//! takes over the leader's [`Removals`], and continues below their end for as long as they stay the same.
+//! takes over the leader's [`Removals`], and continues below their end for as long as they stay the same. If the leader
+//! reports none, it continues for as long as no tombstone can have expired.
 
 use ottla_records::stored_batches;
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
@@ -9,6 +10,9 @@ use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use super::removals::{Compacted, Removals};
 use crate::files::FileError;
 use crate::log::Log;
+
+/// How long a repeated copy may take in any case. With a `delete.retention.ms` of seconds, none would end otherwise.
+const GRACE_MS: i64 = 60 * 60 * 1000;
 
 /// The circumstances of a fetch response with records.
 #[derive(Clone, Copy, Debug)]
@@ -19,8 +23,17 @@ pub struct Replication {
     pub high_watermark: Offset,
     /// The leader's epoch.
     pub epoch: LeaderEpoch,
-    /// Whether the follower is in sync or eligible, as far as it knows.
-    pub is_electable: bool,
+    /// Whether the topic imports its records, which leaves gaps too.
+    pub is_import: bool,
+}
+
+/// The decision about a fetch response.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CopyDecision {
+    /// The log must be emptied and fetched again.
+    pub starts_afresh: bool,
+    /// The copy has just become so old that the leader may have removed a tombstone without reporting it.
+    pub is_late: bool,
 }
 
 /// The missing offsets among the committed batches of a response.
@@ -32,72 +45,103 @@ struct Gaps {
     epoch_end: Offset,
     /// The end of all those batches, with or without gaps.
     batches_end: Offset,
-    /// The lowest offset at which an epoch after [`Compacted::epoch`] may have begun, if a batch has one.
-    later_epoch_start: Option<Offset>,
-}
-
-impl Replication {
-    /// Returns whether the controller may elect a follower that ends at `next`, which then must keep its log. One that has
-    /// reached the leader's epoch may have joined the ISR with this very fetch.
-    fn may_be_elected(self, next: Offset, batches: &[u8]) -> bool {
-        let first = stored_batches(batches).next().and_then(Result::ok);
-        let has_reached_epoch = first.is_some_and(|batch| batch.header().partition_leader_epoch == self.epoch);
-        self.high_watermark <= next && (self.is_electable || has_reached_epoch)
-    }
 }
 
 impl Log {
-    /// Prepares [`Log::append_replicated`], and may sync. Returns false if the log must be emptied and fetched again.
+    /// Lets an [unfinished copy](Log::unfinished_copy) continue in a new leader epoch, given the end of the copy's epoch in
+    /// the leader's log. Returns false if an unclean election may have lost records that caused its gaps.
     ///
     /// # Errors
     /// On an I/O error.
-    pub fn prepare_copy(&mut self, batches: &[u8], from: Replication, wall: Timestamp) -> Result<bool, FileError> {
+    pub fn resume_copy(&mut self, (ended, end): (LeaderEpoch, Offset), epoch: LeaderEpoch) -> Result<bool, FileError> {
+        if ended != self.compacted.epoch || end < self.compacted_end() {
+            return Ok(false);
+        }
+        self.copy_grace_end = None;
+        self.store_compacted(Compacted { epoch, deadline: None, ..self.compacted }).map(|()| true)
+    }
+
+    /// Prepares [`Log::append_replicated`], and may sync. An unfinished copy must have been [resumed](Log::resume_copy).
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn prepare_copy(
+        &mut self,
+        batches: &[u8],
+        from: Replication,
+        wall: Timestamp,
+    ) -> Result<CopyDecision, FileError> {
         let next = self.log_end;
         let committed = from.high_watermark;
         let gaps = self.find_gaps(batches, committed);
+        let has_gaps = next < gaps.end;
+        let compacts = self.settings.compaction.is_some();
         // Starting afresh would restore the same producers from tiered storage.
         let is_empty = self.log_start == next && (self.has_offloaded() || self.producers.oldest_open().is_none());
-        self.is_first_copy |= is_empty;
-        let Compacted { mut removals, mut end, mut epoch } = self.compacted;
-        let mut is_stale = false;
-        let is_overwritten = epoch != from.epoch && gaps.later_epoch_start.is_some_and(|start| start < end);
-        if next < end && (is_empty || committed < end || is_overwritten) {
-            // An unclean election may have lost the records that replaced those in the gaps.
-            is_stale = !from.may_be_elected(next, batches);
-            end = next;
-        }
+        let known = self.compacted;
+        let Compacted { mut removals, mut end, mut epoch, .. } = known;
+        let mut deadline = self.copy_deadline(from, is_empty, wall);
+        let mut decision = CopyDecision::default();
+        self.copy_grace_end.take_if(|end| *end <= wall || epoch != from.epoch);
         match from.removals {
             Some(reported) if reported == removals => {}
             Some(reported) if reported.are_missed(next, removals) => {
-                is_stale = true;
+                decision.starts_afresh = !is_empty;
                 removals = reported;
             }
-            None if removals.stamp == 0 && (gaps.end..=committed).contains(&removals.end) => {}
-            None if next < gaps.end && self.settings.compaction.is_some() => {
-                is_stale |= !self.is_first_copy && self.has_outlived_tombstones(wall)?;
-                removals = Removals { end: committed, stamp: 0 };
+            None if has_gaps && compacts => {
+                if !is_empty
+                    && deadline.map_or_else(|| self.has_outlived_tombstones(wall), |deadline| Ok(deadline <= wall))?
+                {
+                    decision.is_late = deadline.take().is_some();
+                    decision.starts_afresh = self.copy_grace_end.is_none();
+                }
+                if removals.stamp != 0 || !(gaps.end..=committed).contains(&removals.end) {
+                    removals = Removals { end: committed, stamp: 0 };
+                }
             }
+            None if removals.stamp == 0 && removals.end <= committed => {}
             // This leader still has what the previous one had removed.
             _ if next < removals.end => removals = removals.changed(next, wall.0),
             _ => {}
         }
-        if is_stale && !is_empty {
-            return Ok(false);
+        if decision.starts_afresh {
+            self.copy_grace_end = decision.is_late.then_some(Timestamp(wall.0.saturating_add(GRACE_MS)));
+            return Ok(decision);
         }
         if removals.end < gaps.epoch_end {
             // The epoch began somewhere in the gap, so this log could not tell a follower where it diverges.
             removals = removals.changed(gaps.epoch_end, wall.0);
         }
-        if removals != self.compacted.removals {
-            self.flush()?; // a power failure must not bring truncated records back under the new stamp
+        if self.log_start == next {
+            end = end.min(next);
         }
-        if end < gaps.end {
-            end = committed;
+        // Any committed record may have caused a gap. Imports have gaps up to their end, and cannot sync for each.
+        if has_gaps && (compacts || !from.is_import || end < gaps.end) {
+            end = end.max(committed);
+        }
+        if committed <= gaps.batches_end {
+            deadline = None;
+            self.copy_grace_end = None;
+        }
+        if next < end.max(removals.end) || deadline.is_some() {
             epoch = from.epoch;
         }
-        self.store_compacted(Compacted { removals, end, epoch })?;
-        self.is_first_copy &= gaps.batches_end < committed;
-        Ok(true)
+        let compacted = Compacted { removals, end, epoch, deadline };
+        if compacted != known && (is_empty || removals != known.removals || epoch != known.epoch) {
+            self.flush()?; // a power failure must not bring truncated records back under the new file
+        }
+        self.store_compacted(compacted).map(|()| decision)
+    }
+
+    /// Returns [`Compacted::deadline`]. A tombstone begins to expire with the pass that removes the older values, so after
+    /// this log has copied them. Half of the retention is left for the duration of that pass.
+    fn copy_deadline(&self, from: Replication, is_empty: bool, wall: Timestamp) -> Option<Timestamp> {
+        let settings = self.settings.compaction.filter(|_| from.removals.is_none())?;
+        let latest = Some(Timestamp(wall.0.saturating_add(settings.delete_retention_ms / 2)));
+        // Another leader may have run that pass earlier.
+        let known = self.compacted.deadline.filter(|_| self.compacted.epoch == from.epoch);
+        if is_empty { latest } else { known.min(latest) }
     }
 
     fn find_gaps(&self, batches: &[u8], committed: Offset) -> Gaps {
@@ -105,9 +149,6 @@ impl Log {
         let mut epoch = self.last_epoch();
         let headers = stored_batches(batches).map_while(Result::ok).map(|batch| *batch.header());
         for header in headers.take_while(|header| header.next_offset() <= committed) {
-            if self.compacted.epoch < header.partition_leader_epoch {
-                gaps.later_epoch_start.get_or_insert(gaps.batches_end);
-            }
             let follows_gap = gaps.batches_end < header.base_offset;
             gaps.batches_end = header.next_offset();
             if follows_gap || header.records_count <= header.last_offset_delta {

@@ -69,6 +69,8 @@ pub(super) struct Filter {
     pub(super) removable_end: Offset,
     /// The tombstones and markers that the current group loses.
     pub(super) removed: Option<Removals>,
+    /// Producers with a mapped batch whose marker is beyond the map.
+    pub(super) unended: BTreeSet<ProducerId>,
     /// Producers with a batch since their last marker.
     in_transaction: BTreeSet<ProducerId>,
     last_batches: LastBatches,
@@ -123,6 +125,7 @@ impl Filter {
             delete_retention_ms,
             removable_end: Offset::ZERO,
             removed: None,
+            unended: BTreeSet::new(),
             in_transaction: BTreeSet::new(),
             last_batches: LastBatches::default(),
             keys: Vec::new(),
@@ -160,6 +163,11 @@ impl Filter {
             let header = batch.header();
             if !header.attributes.is_control() && source.aborted(header).is_none() {
                 self.map_batch(&batch)?;
+            }
+            if header.attributes.is_control() {
+                self.unended.remove(&header.producer_id);
+            } else if header.attributes.is_transactional() {
+                self.unended.insert(header.producer_id);
             }
             self.mapped.end = header.next_offset();
         }

@@ -16,7 +16,7 @@ const BYTES_MAX: u64 = 4 << 10;
 /// The tombstones and markers that were removed from a log, or from the log that it copied.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Removals {
-    /// The offset from which none is missing. All records before it were committed.
+    /// The offset from which none is missing. Every replica that may be elected cleanly has reached it.
     pub end: Offset,
     /// Changes with every removal. `end` may not, because markers expire out of order. 0 if no removal was observed.
     pub stamp: i64,
@@ -26,10 +26,12 @@ pub struct Removals {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Compacted {
     pub(super) removals: Removals,
-    /// See [`Log::compacted_end`].
+    /// The end of the committed records and markers that may have caused gaps.
     pub(super) end: Offset,
-    /// The leader epoch in which a copy learned that all records before `end` were committed.
+    /// The epoch of the leader that has the rest of an unfinished copy.
     pub(super) epoch: LeaderEpoch,
+    /// Until when a copy from that leader can miss nothing, if the leader reports no removals.
+    pub(super) deadline: Option<Timestamp>,
 }
 
 impl Removals {
@@ -53,7 +55,8 @@ impl Removals {
 
 impl Compacted {
     fn render(self) -> String {
-        let line = format!("{} {} {} {}", self.removals.end, self.removals.stamp, self.end, self.epoch);
+        let deadline = self.deadline.unwrap_or(Timestamp::NONE).0;
+        let line = format!("{} {} {} {} {deadline}", self.removals.end, self.removals.stamp, self.end, self.epoch);
         format!("{line} {}\n", crc(line.as_bytes()))
     }
 
@@ -61,7 +64,9 @@ impl Compacted {
         let mut numbers = str::from_utf8(bytes).ok()?.split(' ').map_while(|word| word.parse().ok());
         let removals = Removals::reported(numbers.next()?, numbers.next()?)?;
         let end = Offset(numbers.next()?);
-        let parsed = Compacted { removals, end, epoch: LeaderEpoch(i32::try_from(numbers.next()?).ok()?) };
+        let epoch = LeaderEpoch(i32::try_from(numbers.next()?).ok()?);
+        let deadline = Some(Timestamp(numbers.next()?)).filter(|deadline| *deadline != Timestamp::NONE);
+        let parsed = Compacted { removals, end, epoch, deadline };
         (parsed.render().as_bytes() == bytes).then_some(parsed)
     }
 }
@@ -79,17 +84,31 @@ impl Log {
         self.compacted.end.max(self.compacted.removals.end)
     }
 
-    /// Gives up the rest of an unfinished copy, before the winner of an unclean election reuses its offsets.
-    pub(crate) fn abandon_copy(&mut self) -> Result<(), FileError> {
+    /// Returns the epoch of the leader from which this log has copied gaps, while it lacks records that caused them.
+    pub fn unfinished_copy(&self) -> Option<LeaderEpoch> {
+        (self.log_start < self.log_end && self.is_half_copied()).then_some(self.compacted.epoch)
+    }
+
+    /// Gives up the rest of an unfinished copy, before the winner of an unclean election reuses its offsets. The removals
+    /// then cover the next offset, so that all other replicas start afresh. An import brings the lost records back instead.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn abandon_copy(&mut self, epoch: LeaderEpoch, is_import: bool) -> Result<(), FileError> {
         if !self.is_half_copied() {
             return Ok(());
         }
+        let covers_next = !is_import && self.unfinished_copy().is_some();
+        let removals = self.removals().changed(Offset(self.log_end.0 + i64::from(covers_next)), epoch.0.into());
         self.flush()?;
-        self.store_compacted(Compacted { removals: self.removals(), end: self.log_end, ..self.compacted })
+        self.store_compacted(Compacted { removals, end: self.log_end, epoch, deadline: None })
     }
 
     /// Records that a pass has applied the records before `end`, and is about to remove these tombstones and markers.
     pub(super) fn record_pass(&mut self, end: Offset, removed: Option<Removals>) -> Result<(), FileError> {
+        if self.recovery_point < end {
+            self.flush()?; // a transaction whose marker is lost may end the other way
+        }
         let known = self.compacted.removals;
         let removals = removed.map_or(known, |removed| known.changed(known.end.max(removed.end), removed.stamp));
         self.store_compacted(Compacted { removals, end: self.compacted.end.max(end), ..self.compacted })
@@ -113,6 +132,8 @@ impl Log {
         let end = if is_in_doubt { self.cleaned.max(self.high_watermark) } else { cleaned };
         if let Some(stored) = bytes.as_deref().and_then(Compacted::parse) {
             self.compacted = stored;
+            // Followers look for gaps only below the high watermark, whose checkpoint may be older.
+            self.advance_high_watermark(stored.end);
         } else if Offset::ZERO < end {
             self.compacted.removals = Removals { end, stamp: self.bytes() as i64 }.changed(end, wall.0);
         }

@@ -57,8 +57,8 @@ impl Session {
             let partition = FetchPartition {
                 partition: index.0,
                 current_leader_epoch: wanted.leader_epoch.0,
-                fetch_offset: wanted.offset.0,
-                last_fetched_epoch: wanted.last_epoch.0,
+                fetch_offset: wanted.probed_epoch.map_or(wanted.offset.0, |_| i64::MAX),
+                last_fetched_epoch: wanted.probed_epoch.unwrap_or(wanted.last_epoch).0,
                 log_start_offset: wanted.log_start.0,
                 partition_max_bytes: bytes_max,
                 ..FetchPartition::default()
@@ -124,7 +124,7 @@ mod tests {
         let keys = [(Uuid::ZERO, 0), (Uuid::ZERO, 1), (Uuid::ONE, 0)];
         let keys = keys.map(|(topic, index)| (TopicId(topic), PartitionIndex(index)));
         let (epoch, offset) = (LeaderEpoch(0), Offset(0));
-        let start = Wanted { leader_epoch: epoch, offset, last_epoch: epoch, log_start: offset };
+        let start = Wanted { leader_epoch: epoch, offset, last_epoch: epoch, log_start: offset, probed_epoch: None };
         let wanted = BTreeMap::from(keys.map(|key| (key, ((), start))));
         let mut session = Session::default();
         for expected in keys.into_iter().cycle().take(7) {
@@ -143,7 +143,7 @@ mod tests {
     fn a_session_names_only_the_checked_partitions_that_moved_or_left() {
         let keys = [0, 1, 2, 3].map(|index| (TopicId(Uuid::ONE), PartitionIndex(index)));
         let (epoch, offset) = (LeaderEpoch(0), Offset(0));
-        let start = Wanted { leader_epoch: epoch, offset, last_epoch: epoch, log_start: offset };
+        let start = Wanted { leader_epoch: epoch, offset, last_epoch: epoch, log_start: offset, probed_epoch: None };
         let mut wanted = BTreeMap::from(keys.map(|key| (key, ((), start))));
         let mut session = Session { checked: keys.into(), ..Session::default() };
         session.request(&wanted, 1000);

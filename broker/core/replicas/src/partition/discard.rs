@@ -7,7 +7,7 @@ use ottla_commit_log::{AppendError, FileError, Log, RecoveryPoints};
 use ottla_vocabulary::{Now, Offset};
 
 use super::replicate::divergence_point;
-use super::{Copied, LogState, Partition};
+use super::{Copied, LogState, Partition, Wanted};
 
 /// The logger of a follower's truncations.
 const LOGGER: &str = "ottla_replicas::partition::replicate";
@@ -18,6 +18,7 @@ impl Partition {
         &self,
         points: &RecoveryPoints,
         state: &mut LogState,
+        asked: &Wanted,
         copied: &Copied<'_>,
         now: Now,
     ) -> Result<(), AppendError> {
@@ -32,6 +33,9 @@ impl Partition {
             }
             return Ok(reset?);
         };
+        if asked.probed_epoch.is_some() && log.resume_copy((epoch, epoch_end), asked.leader_epoch)? {
+            return Ok(());
+        }
         let end = divergence_point(log, (epoch, epoch_end));
         if end < Offset::ZERO {
             return Err(AppendError::UnexpectedOffset { base_offset: end, expected: Offset::ZERO });

@@ -334,7 +334,6 @@ impl Followers {
             led_since: self.led_since,
             elected_at: self.since,
             is_in_sync: self.described.isr.contains(&self.own),
-            is_eligible: self.described.elr.contains(&self.own),
         }
     }
 }

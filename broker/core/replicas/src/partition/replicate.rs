@@ -24,6 +24,9 @@ pub(crate) struct Wanted {
     /// The epoch of the last record; −1 if there is none.
     pub(crate) last_epoch: LeaderEpoch,
     pub(crate) log_start: Offset,
+    /// The earlier epoch of an unfinished copy. The fetch then claims that this epoch is endless: every leader responds with
+    /// its real end as a divergence, and does not count the fetch as progress.
+    pub(crate) probed_epoch: Option<LeaderEpoch>,
 }
 
 /// The leader's response for one partition.
@@ -62,6 +65,7 @@ impl Partition {
             offset: status.log_end,
             last_epoch: status.last_epoch,
             log_start: status.log_start.min(Offset(self.durable_start.load(Ordering::Acquire))),
+            probed_epoch: status.unfinished_copy.filter(|epoch| *epoch != role.epoch),
         })
     }
 
@@ -94,7 +98,8 @@ impl Partition {
     /// Returns whether applying a response may have to wait for a sync.
     pub(crate) fn may_sync(&self, asked: &Wanted, copied: &Copied<'_>) -> bool {
         let settings = self.settings.load();
-        let may_be_compacted = (settings.log.compaction.is_some() && asked.offset < copied.high_watermark)
+        let has_gaps = || settings.log.compaction.is_some() || self.status().unfinished_copy.is_some();
+        let may_be_compacted = (asked.offset < copied.high_watermark && has_gaps())
             || copied.removals.is_some_and(|removals| asked.offset < removals.end);
         copied.is_cut() || (!copied.records.is_empty() && (settings.syncs_writes() || may_be_compacted))
     }
@@ -112,7 +117,8 @@ impl Partition {
             })?;
             let committed = state.log.high_watermark();
             let applied = match copied.is_cut() {
-                true => self.cut(recovery_points, state, &copied, now),
+                true => self.cut(recovery_points, state, asked, &copied, now),
+                false if asked.probed_epoch.is_some() => Ok(()),
                 false => self.append_copies(recovery_points, state, &copied, role, now),
             };
             // An error may have come after a part of the work.
@@ -161,10 +167,23 @@ impl Partition {
             removals: copied.removals,
             high_watermark: copied.high_watermark,
             epoch: role.epoch,
-            is_electable: role.is_in_sync || role.is_eligible,
+            is_import: self.settings.load().imports,
         };
-        if !copied.records.is_empty() && !log.prepare_copy(copied.records, replication, now.wall)? {
-            return Ok(self.start_afresh(recovery_points, state, now)?);
+        if !copied.records.is_empty() {
+            if self.has_stale_offloaded(log, copied.removals, role.epoch) {
+                return Ok(self.start_afresh(recovery_points, state, now)?);
+            }
+            let decision = log.prepare_copy(copied.records, replication, now.wall)?;
+            if let Some(settings) = log.settings().compaction.filter(|_| decision.is_late) {
+                let advice = match decision.starts_afresh {
+                    true => "raise it or the replication throttle if the copy keeps starting again",
+                    false => "this copy may miss tombstones, so run `ottla compare-replicas` when it has ended",
+                };
+                tracing::warn!(partition = %self.name, "delete.retention.ms: must be twice as long as a copy from Apache Kafka or an older release takes (got {}); {advice}", settings.delete_retention_ms);
+            }
+            if decision.starts_afresh {
+                return Ok(self.start_afresh(recovery_points, state, now)?);
+            }
         }
         state.rolled |= log.append_replicated(copied.records, now)?;
         if !copied.records.is_empty() {
@@ -244,6 +263,9 @@ impl Partition {
         let (now, (status, seen)) = (disks.runtime().now().instant, self.read_and_mark());
         if !status.role.is_leader || status.role.replicas < 2 || status.phase != Phase::Open {
             return None;
+        }
+        if status.unfinished_copy.is_some() {
+            self.abandon_copy_later(disks, status.role);
         }
         let place = (topic, self.index());
         let ends = (status.joins_from(), status.log_end);

@@ -54,6 +54,7 @@ impl Partition {
             status.must_sync = is_due;
             status.has_failed = log.failure().is_some();
             status.removals = log.removals();
+            status.unfinished_copy = log.unfinished_copy();
             self.check(status, seen.mark.max(log.high_watermark()));
         };
         let fails = log.failure().is_some() && !before.has_failed;

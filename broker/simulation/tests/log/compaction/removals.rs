@@ -26,8 +26,8 @@ impl Table {
         let Some(span) = leader.log.read(self.log.log_end(), limits).unwrap() else { return Ok(false) };
         let batch = span.read().unwrap();
         let removals = report(leader.log.removals());
-        let from = Replication { removals, high_watermark, epoch: LeaderEpoch(0), is_electable: false };
-        if !self.log.prepare_copy(&batch, from, now.wall)? {
+        let from = Replication { removals, high_watermark, epoch: leader.epoch, is_import: false };
+        if self.log.prepare_copy(&batch, from, now.wall)?.starts_afresh {
             self.directory.recovery_points().reset_to(&partition(), &mut self.log, Offset::ZERO, now)?;
             return Ok(true);
         }
@@ -105,6 +105,35 @@ fn a_new_copy_continues_after_both_sides_have_restarted() {
 }
 
 #[test]
+fn a_slow_copy_from_a_leader_without_reports_starts_afresh() {
+    for restarts in [false, true] {
+        let [mut leader, mut copy] = [(); 2].map(|()| Table::new(settings()));
+        leader.put(Anonymous, "x=1 | a=1 | x=2 | a");
+        copy.fetch(&mut leader, |_| None).unwrap();
+        copy.fetch(&mut leader, |_| None).unwrap();
+        if restarts {
+            copy.settle();
+            copy.lose_power(1);
+        }
+        leader.expire();
+        assert!(copy.catch_up(&mut leader, |_| None));
+    }
+}
+
+#[test]
+fn a_copy_that_cannot_keep_up_with_a_short_retention_is_repeated_only_once() {
+    let [mut leader, mut copy] = [(); 2].map(|()| Table::new(settings()));
+    leader.put(Anonymous, "a=1 | b=1 | b=2 | c=1 | c=2");
+    leader.compact();
+    let restarts = [(); 5].map(|()| {
+        leader.millis += RETENTION_MS;
+        copy.fetch(&mut leader, |_| None).unwrap()
+    });
+    assert_eq!(restarts, [false, true, false, false, false]);
+    assert_eq!(copy.log.log_end(), leader.log.log_end());
+}
+
+#[test]
 fn a_marker_that_expires_below_earlier_removals_is_noticed() {
     let [mut leader, mut copy] = [(); 2].map(|()| Table::new(settings()));
     leader.put(Transactional(1), "b=1");
@@ -169,13 +198,16 @@ fn a_copied_tombstone_outlives_the_value_that_it_deletes() {
 
 /// Lets three replicas copy, compact, lead and lose power at random.
 fn replicate(seed: u64, report: Report) {
+    let retention_ms = 4 * 3_600_000;
+    let mut settings = settings();
+    settings.compaction.as_mut().unwrap().delete_retention_ms = retention_ms;
     let mut random = Random::new(seed);
-    let [mut leader, first, second] = [(); 3].map(|()| Table::new(settings()));
+    let [mut leader, first, second] = [(); 3].map(|()| Table::new(settings.clone()));
     let mut followers = [first, second];
     for _ in 0..120 {
         let follower = &mut followers[random.index(2)];
         let record = format!("{}{}", random.below(8), if random.percent(60) { "=1" } else { "" });
-        leader.millis += RETENTION_MS / 4;
+        leader.millis += retention_ms as u64 / 4;
         match random.below(16) {
             0..3 => leader.put(Anonymous, &record),
             3 | 4 => leader.put(Transactional(1), &record),
@@ -185,6 +217,7 @@ fn replicate(seed: u64, report: Report) {
             13 => {
                 follower.catch_up(&mut leader, report);
                 follower.millis = leader.millis;
+                follower.epoch = LeaderEpoch(leader.epoch.0 + 1);
                 std::mem::swap(follower, &mut leader);
             }
             _ => {
@@ -205,6 +238,13 @@ fn replicate(seed: u64, report: Report) {
 fn replicas_agree_whatever_expires_while_they_lag() {
     for seed in 0..100 {
         assert!(catch_unwind(|| replicate(seed, Some)).is_ok(), "seed {seed}");
+    }
+}
+
+#[test]
+fn replicas_agree_with_leaders_that_report_no_removals() {
+    for seed in 0..100 {
+        assert!(catch_unwind(|| replicate(seed, |_| None)).is_ok(), "seed {seed}");
     }
 }
 

@@ -23,6 +23,11 @@ impl Followers {
         awaited.min()
     }
 
+    /// Returns whether a follower has fetched in this leader epoch.
+    pub(crate) fn has_any_fetched(&self) -> bool {
+        !self.progress.is_empty()
+    }
+
     /// Returns whether a follower may have missed a removal, and notes when it begins a new copy.
     pub(crate) fn has_missed(&mut self, node: NodeId, asked: &PartitionRequest, removals: Removals) -> bool {
         if asked.offset <= asked.log_start || asked.last_fetched_epoch == LeaderEpoch::NONE {
