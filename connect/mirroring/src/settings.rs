@@ -34,6 +34,9 @@ pub const SKIP_FOREIGN: &str = "ottla.skip.foreign.records.topics";
 pub const FAILBACK: &str = "ottla.failback.to";
 /// The setting that names the compacted source topics whose records a failback copies even after newer ones.
 pub const COPY_LATE: &str = "ottla.failback.late.records.topics";
+/// The setting with which copied ACLs are deleted when the source revokes them. It is off by default, because the source
+/// also revokes the rules of applications that have moved to the target.
+pub const REVOKE_ACLS: &str = "ottla.revoke.acls";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -85,6 +88,8 @@ pub struct Settings {
     pub forces_target_defaults: bool,
     /// How often ACLs are mirrored.
     pub sync_acls: Option<Duration>,
+    /// See [`REVOKE_ACLS`].
+    pub revokes_acls: bool,
     /// Whether aborted and open transactions are left out.
     pub reads_committed: bool,
     /// Whether a partition without a valid position starts at its end instead of its beginning.
@@ -201,6 +206,10 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
             format!("applies only to a source connector with {FAILBACK}; remove it"),
         ));
     }
+    if settings.revokes_acls && !(settings.sync_acls.is_some() && kind == Kind::Source) {
+        let message = "applies only to a source connector with sync.topic.acls.enabled=true; remove it";
+        errors.push(SettingError::new(REVOKE_ACLS, message));
+    }
     errors.extend(failback_error(&settings).map(|message| SettingError::new(FAILBACK, message)));
     errors.extend(support::all_unsupported(config));
     errors.sort_by(|one, other| one.key.cmp(&other.key));
@@ -289,6 +298,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         uses_source_defaults: !reader.is_target("use.defaults.from"),
         forces_target_defaults: config.get("use.defaults.from").is_some_and(|side| side.trim() == "target"),
         sync_acls: reader.interval("sync.topic.acls"),
+        revokes_acls: reader.boolean(REVOKE_ACLS),
         reads_committed: !consumer_has("isolation.level", "read_uncommitted"),
         starts_at_end: consumer_has("auto.offset.reset", "latest"),
         start_group: Some(reader.text(START_FROM_GROUP).to_owned()).filter(|group| !group.is_empty()),

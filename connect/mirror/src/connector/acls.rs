@@ -1,4 +1,4 @@
-//! Creates the ACLs of mirrored topics, and deletes those that the source has revoked. `ottla_mirroring::acls` decides.
+//! Creates the ACLs of mirrored topics, and on request deletes revoked ones. `ottla_mirroring::acls` decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,7 +68,10 @@ impl<'a> AclSync<'a> {
                 self.note(rule, source.copied());
             }
         }
-        let mut revoked = self.ledger.plan_deletions(&planned, &present, &sources);
+        let mut revoked = match settings.revokes_acls {
+            true => self.ledger.plan_deletions(&planned, &present, &sources),
+            false => BTreeSet::new(),
+        };
         match created {
             Ok(()) => present.extend(planned.iter().cloned()),
             // A refused rule must not hold up a revocation, but it may be the successor of a denial.

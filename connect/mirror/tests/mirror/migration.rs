@@ -4,6 +4,7 @@ use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceT
 use ottla_client::admin::{acls, configs};
 use ottla_client::{ConfigChange, Effect};
 use ottla_mirror::Kind;
+use ottla_mirroring::settings::REVOKE_ACLS;
 
 use crate::pair::{Cluster, Pair, until};
 use crate::sharing::at;
@@ -25,6 +26,10 @@ fn rule(pattern_type: PatternType, name: &str, principal: &str, permission: Perm
     }
 }
 
+fn reader(topic: &str, user: &str) -> Rule {
+    rule(PatternType::Literal, topic, &format!("User:{user}"), Permission::Allow)
+}
+
 /// Waits until exactly these users have rules.
 async fn has_users(cluster: &mut Cluster, users: &[&str]) {
     until(&format!("rules for {users:?}"), async || {
@@ -37,9 +42,29 @@ async fn has_users(cluster: &mut Cluster, users: &[&str]) {
 }
 
 #[tokio::test]
+async fn a_user_who_moves_to_the_target_keeps_the_permission_until_revocation_is_turned_on() {
+    let mut pair = secured().await;
+    pair.source.create("pay", 1, &[]).await;
+    pair.source.admin.create_acls(&[reader("pay", "ann")]).await.unwrap();
+    let connector = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["ann"]).await;
+    pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
+    // The second new rule shows that a whole sync has followed the revocation.
+    for (user, all) in [("bob", &["ann", "bob"][..]), ("eve", &["ann", "bob", "eve"])] {
+        pair.source.admin.create_acls(&[reader("pay", user)]).await.unwrap();
+        has_users(&mut pair.target, all).await;
+    }
+
+    drop(connector);
+    pair.config.insert(REVOKE_ACLS.to_owned(), "true".to_owned());
+    let _connector = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["bob", "eve"]).await;
+}
+
+#[tokio::test]
 async fn a_revoked_permission_leaves_the_target_if_the_mirror_has_created_it() {
     let mut pair = secured().await;
-    let reader = |topic, user| rule(PatternType::Literal, topic, &format!("User:{user}"), Permission::Allow);
+    pair.config.insert(REVOKE_ACLS.to_owned(), "true".to_owned());
     pair.source.create("pay", 1, &[]).await;
     pair.source.admin.create_acls(&["ann", "bob", "eve"].map(|user| reader("pay", user))).await.unwrap();
     pair.target.admin.create_acls(&["ann", "joe"].map(|user| reader("a.pay", user))).await.unwrap();

@@ -1,6 +1,6 @@
 //! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter.
 
-use super::{COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP};
+use super::{COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, REVOKE_ACLS, SKIP_FOREIGN, START_FROM_GROUP};
 use crate::kind::Kind;
 
 /// One connector setting, as Connect's REST API describes it.
@@ -193,6 +193,7 @@ pub const DEFINITIONS: &[Definition] = &[
         None,
         "Regular expressions of the compacted topics whose records are copied even after newer ones.",
     ),
+    define(REVOKE_ACLS, SOURCE, "BOOLEAN", Some("false"), "Whether ACLs that the source revokes leave the target."),
     define("groups", CHECKPOINT, "LIST", Some(".*"), "Regular expressions of the groups whose offsets are translated."),
     define(
         "groups.exclude",

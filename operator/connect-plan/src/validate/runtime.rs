@@ -4,6 +4,7 @@
 use ottla_crds::Part;
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::shared::Workers;
+use ottla_mirroring::settings::REVOKE_ACLS;
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 use ottla_model::finding::{Findings, Reason};
 
@@ -63,7 +64,7 @@ pub(super) fn decide(
         values.any(|value| !value.trim().eq_ignore_ascii_case(off))
     };
     if let (Runtime::Java, Some((key, _))) =
-        (runtime, [(IDENTICAL_OFFSETS, "false"), (FAILBACK, "")].into_iter().find(is_set))
+        (runtime, [(IDENTICAL_OFFSETS, "false"), (FAILBACK, ""), (REVOKE_ACLS, "false")].into_iter().find(is_set))
     {
         let message = format!(
             "the setting {key} needs the native mirror, but Apache's Java worker would be used, because \
