@@ -137,6 +137,7 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
     let (rack_labels, without_rack) = racks::decide_labels(|pod| names.has_labels(pod), inquiry);
     if shared::is_true(resource.annotation(shared::PAUSE)) {
         let mut plan = Plan { actions: rack_labels, status: status::paused(resource, now), ..Plan::default() };
+        plan.actions.extend(start_list::decide_removal(names, &plan, world));
         applied::record(&mut plan.status, names, None, world);
         return WorkersPlan { plan, ..WorkersPlan::default() };
     }
@@ -157,6 +158,7 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
     let plan = &mut planned.plan;
     let targets: Vec<_> = plan.actions.iter().map(Action::target).collect();
     plan.actions.extend(rack_labels.into_iter().filter(|action| !targets.contains(&action.target())));
+    plan.actions.extend(start_list::decide_removal(names, plan, world));
     plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
     let unwatched = [Reason::MissingResource, Reason::ForeignObject, Reason::ResourceConflict];
     let is_polled = findings.refusals.iter().any(|one| unwatched.contains(&one.reason));

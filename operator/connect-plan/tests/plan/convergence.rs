@@ -176,3 +176,23 @@ fn workers_that_return_are_told_which_connectors_may_run() {
     namespace.converge(&mut connect);
     assert!(list(&namespace).is_null());
 }
+
+#[test]
+fn the_start_list_goes_without_a_restart_once_a_worker_is_up_even_if_the_resource_is_paused_or_refused() {
+    for (pause, replicas) in [("false", 3), ("true", 3), ("false", -1)] {
+        let (mut namespace, mut connect) = running(connect(&json!({})));
+        let mut has_list = |connect: &mut _, readiness: &str| {
+            let status = json!({"status": {"conditions": [{"type": "Ready", "status": readiness}]}});
+            (0..3)
+                .for_each(|ordinal| namespace.patch(&ObjectKind::Pod.named(format!("my-connect-{ordinal}")), &status));
+            namespace.converge(connect);
+            namespace.get(ObjectKind::ConfigMap, "my-connect-config")["data"]["start-list.json"].is_string()
+        };
+        assert!(has_list(&mut connect, "False"));
+        annotate(&mut connect, "strimzi.io/pause-reconciliation", pause);
+        change(&mut connect, &json!({"replicas": replicas}));
+        assert!(has_list(&mut connect, "False"));
+        assert!(!has_list(&mut connect, "True"), "{pause}, {replicas}");
+        assert!(namespace.restarted.is_empty());
+    }
+}

@@ -238,6 +238,7 @@ impl Namespace {
                 self.restarted.extend(matches!(action, Action::RestartPod { .. }).then_some(key.name));
             }
             Action::Replace { .. } => drop(self.world.remove(&key).unwrap()),
+            Action::Patch { patch, .. } => self.patch(&key, patch),
             Action::Annotate { annotation, value, .. } => {
                 self.patch(&key, &json!({"metadata": {"annotations": {*annotation: value}}}));
             }

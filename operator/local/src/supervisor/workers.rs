@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_connect_plan::names::{Names, REST_PORT};
-use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
+use ottla_connect_plan::names::{Names, REST_PORT, START_LIST_FILE};
+use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers, roll};
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_model::ObjectKind;
@@ -113,10 +113,12 @@ impl Supervisor {
             }
             namespace.workers.extend(wanted.iter().map(|worker| (worker.pod.clone(), worker.clone())));
         }
-        for worker in namespace.workers.values().filter(is_own) {
+        for worker in namespace.workers.values_mut().filter(|worker| is_own(&&**worker)) {
             let pod = worker.pod();
             match namespace.objects.get(&pod.key) {
                 Some(present) if Meta::of(&present).is_terminating() => continue,
+                // The plan of a paused or refused resource does not remove a used start list.
+                Some(present) if roll::is_up(&present) => drop(worker.files.remove(START_LIST_FILE)),
                 Some(_) => {}
                 None => namespace.objects.create(pod.key, pod.body)?,
             }
