@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::key::{Key, Kind};
+use ottla_config::value::Value;
 use ottla_config::{Properties, catalogue, validate_topic_configs};
 use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord};
@@ -13,7 +14,7 @@ use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord}
 use super::diskless::check_diskless;
 use super::group_settings::{GroupBudget, check_group};
 use super::subscription::check_client_metrics;
-use super::tiered::check_default_policy;
+use super::tiered::DefaultPolicy;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Resource, ResourceType, Settings};
 
@@ -54,8 +55,10 @@ pub fn decide_incremental_alter_configs(
     validate_only: bool,
     forwarded: bool,
 ) -> Decision<Vec<Result<(), Refusal>>> {
-    let alter =
-        |(resource, changes): &(Resource, Vec<ConfigChange>)| alter(context, resource, changes, false, forwarded);
+    let mut policy = DefaultPolicy::default();
+    let alter = |(resource, changes): &(Resource, Vec<ConfigChange>)| {
+        alter(context, resource, changes, false, forwarded, &mut policy)
+    };
     together(context, resources.iter().map(alter), validate_only)
 }
 
@@ -66,12 +69,13 @@ pub fn decide_alter_configs(
     validate_only: bool,
     forwarded: bool,
 ) -> Decision<Vec<Result<(), Refusal>>> {
+    let mut policy = DefaultPolicy::default();
     let replace = |(resource, settings): &(Resource, Settings)| {
         let known = context.image.configs.get(resource);
         let gone = known.into_iter().flat_map(|known| known.keys()).filter(|name| !settings.contains_key(*name));
         let gone = gone.map(|name| ConfigChange { name: name.clone(), operation: Operation::Delete });
         let set = settings.iter().map(|(name, value)| ConfigChange::set(name, value));
-        alter(context, resource, &set.chain(gone).collect::<Vec<_>>(), false, forwarded)
+        alter(context, resource, &set.chain(gone).collect::<Vec<_>>(), false, forwarded, &mut policy)
     };
     together(context, resources.iter().map(replace), validate_only)
 }
@@ -82,7 +86,14 @@ pub(super) fn alter_new_topic(
     topic: &Resource,
     changes: &[ConfigChange],
 ) -> Result<Vec<Record>, Refusal> {
-    alter(context, topic, changes, true, true).map(|records| records.into_iter().map(Record::from).collect())
+    alter(context, topic, changes, true, true, &mut DefaultPolicy::default())
+        .map(|records| records.into_iter().map(Record::from).collect())
+}
+
+/// Returns whether a topic's overrides set a key to true.
+pub(super) fn is_on(overrides: &Properties, name: &str) -> bool {
+    let value = overrides.get(name).and_then(|text| catalogue::topic_key(name)?.parse(text).ok());
+    value == Some(Value::Boolean(true))
 }
 
 fn together(
@@ -146,6 +157,7 @@ fn alter(
     changes: &[ConfigChange],
     is_new: bool,
     forwarded: bool,
+    policy: &mut DefaultPolicy,
 ) -> Result<Vec<ConfigRecord<'static>>, Refusal> {
     let before = context.image.configs.properties(resource);
     let mut after = before.clone();
@@ -174,6 +186,7 @@ fn alter(
             check_diskless(context, &resource.name, &before, &after)?;
         }
     }
+    policy.admit(context.image, resource, &before, &after)?;
     Ok(records)
 }
 
@@ -295,7 +308,7 @@ fn check_whole(
             validate_topic_configs(before, after, &context.config.values)
                 .map_err(|problem| Refusal::new(ErrorCode::InvalidConfig, problem.message))
         }
-        ResourceType::BROKER => broker_id(&resource.name).and_then(|_| check_default_policy(context, before, after)),
+        ResourceType::BROKER => broker_id(&resource.name).map(drop),
         ResourceType::CLIENT_METRICS => check_client_metrics(&resource.name, after),
         ResourceType::GROUP if resource.name.is_empty() => {
             Err(invalid_request("Default group resources are not allowed.".to_owned()))

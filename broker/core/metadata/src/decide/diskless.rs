@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use ottla_config::Properties;
 use ottla_config::catalogue::{DISKLESS_KEY, IMPORT_KEY};
 use ottla_config::value::Value;
-use ottla_config::{Properties, catalogue};
 use ottla_vocabulary::TopicName;
 use ottla_wire::ErrorCode;
 
+use super::configs::is_on;
 use super::{Context, Refusal};
 
 /// Controllers do not read the settings of the store, so this key stands for them, as it does for tiered topics.
@@ -58,9 +59,4 @@ pub(super) fn check_diskless(
         "needs brokers in at least two racks ({found}); set broker.rack, or spec.kafka.rack in the Kafka resource, and \
          try again when brokers of two racks have started"
     ))
-}
-
-fn is_on(overrides: &Properties, name: &str) -> bool {
-    let value = overrides.get(name).and_then(|text| catalogue::topic_key(name)?.parse(text).ok());
-    value == Some(Value::Boolean(true))
 }
