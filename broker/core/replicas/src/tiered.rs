@@ -21,7 +21,7 @@ mod upkeep;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
 use ottla_commit_log::{FileError, Files, Log, ReadError};
@@ -84,6 +84,8 @@ pub(crate) struct Remote {
     offloaded: ArcSwap<Lineage>,
     /// The leader epoch and the local start for which this replica has last stored its state.
     shared_at: Mutex<Option<(LeaderEpoch, Offset)>>,
+    /// The leader epoch in which this replica last skipped the records that its leader has offloaded.
+    pub(crate) skipped_in: AtomicI32,
     /// The offset before which this replica has deleted all objects.
     deleted_end: Mutex<Offset>,
     /// The log end with which copying has kept pace, whatever backlog there was before.
@@ -114,10 +116,6 @@ enum Failure {
         "a local batch at or after offset {0} is missing or corrupt; let another replica lead, or delete the records"
     )]
     DamagedLog(Offset),
-    #[error(
-        "the copy of offset {0} is lost, and was compacted further than this replica; restore it, or delete the records"
-    )]
-    Outranked(Offset),
     #[error("{0} cannot be used: {1}")]
     Unreadable(String, &'static str),
     #[error(
@@ -233,6 +231,7 @@ impl Remote {
             inherited_in: Mutex::default(),
             offloaded: ArcSwap::default(),
             shared_at: Mutex::default(),
+            skipped_in: AtomicI32::new(LeaderEpoch::NONE.0),
             deleted_end: Mutex::new(Offset::ZERO),
             paced_end: Mutex::default(),
             has_turn: AtomicBool::new(false),
@@ -276,6 +275,13 @@ impl Remote {
         let key = self.folder.index(segment);
         let index = self.tier.store.get(&key).await?.and_then(|bytes| Index::parse(&bytes));
         index.filter(|index| index.state.end == segment.run.end).ok_or(Failure::Damaged(key))
+    }
+
+    async fn delete_index(&self, segment: Segment) -> Result<(), Failure> {
+        for name in segment.alias().into_iter().chain([segment]) {
+            self.tier.store.delete(&self.folder.index(&name)).await?;
+        }
+        Ok(())
     }
 }
 

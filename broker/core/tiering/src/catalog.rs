@@ -2,22 +2,24 @@
 //!
 //! Segments may overlap, because replicas roll at different offsets. After an unclean election, they may also hold
 //! records that the log has lost. A segment counts for exactly those offsets that have its epoch in the log.
+//!
+//! Replicas also compact at different times, so one may have a value whose tombstone another has removed. Segments that
+//! may lack tombstones have their log's [`Stamp`]. A partition is read from a *chain* of segments with one stamp, which
+//! begins at its start and has no hole, and then from segments without a stamp. Whichever chain that is, and wherever it
+//! ends, every deleted value is followed by its tombstone.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ottla_commit_log::{EpochHistory, Log};
 use ottla_vocabulary::{Offset, Timestamp};
 
-use crate::segment::{Deletion, Run, Segment};
+use crate::segment::{Deletion, Run, Segment, Stamp};
 
 /// The stored segments of a partition, as far as they are known.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
-    /// Sorted by epoch and end.
+    /// Sorted by stamp, epoch and end.
     segments: Vec<Segment>,
-    /// Those with a [rank](Catalog::rank) again, in the same order.
-    ranked: BTreeMap<Offset, Vec<Segment>>,
     deletions: Vec<Deletion>,
 }
 
@@ -88,13 +90,7 @@ impl Catalog {
         let mut segments: Vec<Segment> = names.iter().filter_map(|name| Segment::parse(name)).collect();
         segments.sort_unstable();
         let deletions = names.iter().filter_map(|name| Deletion::parse(name)).collect();
-        let mut catalog = Catalog { segments, ranked: BTreeMap::new(), deletions };
-        for (segment, rank) in names.iter().filter_map(|name| name.split_once('.')) {
-            if let Some((segment, rank)) = Segment::parse(segment).zip(rank.parse().ok()) {
-                catalog.rank(segment, Offset(rank));
-            }
-        }
-        catalog
+        Catalog { segments, deletions }
     }
 
     /// Returns the segments of all lineages.
@@ -109,73 +105,46 @@ impl Catalog {
 
     /// Adds a segment.
     pub fn insert(&mut self, segment: Segment) {
-        insert_sorted(&mut self.segments, segment);
-    }
-
-    /// Notes that a segment comes from a log that has removed tombstones before an offset, which is its rank.
-    ///
-    /// Copies of a lower rank may have the values that those tombstones deleted. So such a log copies all its records
-    /// before that offset, in order, and readers prefer the highest rank.
-    pub fn rank(&mut self, segment: Segment, rank: Offset) {
-        if self.segments.binary_search(&segment).is_ok() {
-            insert_sorted(self.ranked.entry(rank).or_default(), segment);
+        if let Err(place) = self.segments.binary_search(&segment) {
+            self.segments.insert(place, segment);
         }
     }
 
-    /// Returns the ranks of a segment, from the lowest.
-    pub fn ranks(&self, segment: &Segment) -> Vec<Offset> {
-        self.ranked.iter().filter(|(_, all)| all.binary_search(segment).is_ok()).map(|(rank, _)| *rank).collect()
+    /// Removes the segments that meet a condition.
+    pub fn remove(&mut self, is_gone: impl Fn(&Segment) -> bool) {
+        self.segments.retain(|segment| !is_gone(segment));
     }
 
-    /// Returns whether the copies of a rank reach back to the start of a lineage. Those of a replica that starts later lack
-    /// the tombstones of values that the lineage still has.
-    fn applies(&self, rank: Offset, lineage: &Lineage) -> bool {
-        rank <= lineage.start()
-            || self.ranked.get(&rank).into_iter().flatten().any(|one| one.run.base <= lineage.start())
+    /// Returns the segments with a stamp, or those without any.
+    pub fn with_stamp(&self, stamp: Option<Stamp>) -> &[Segment] {
+        let first = self.segments.partition_point(|one| one.stamp < stamp);
+        &self.segments[first..self.segments.partition_point(|one| one.stamp <= stamp)]
     }
 
-    /// Returns the segments of each rank that applies, from the highest.
-    fn preferred<'a>(&'a self, lineage: &'a Lineage) -> impl Iterator<Item = &'a [Segment]> {
-        self.ranked.iter().rev().filter(|(rank, _)| self.applies(**rank, lineage)).map(|(_, all)| all.as_slice())
+    fn stamps(&self) -> impl Iterator<Item = Stamp> {
+        let after = |stamp| self.segments.get(self.segments.partition_point(|one| one.stamp <= stamp))?.stamp;
+        std::iter::successors(after(None), move |stamp| after(Some(*stamp)))
     }
 
-    /// Removes deleted segments.
-    pub fn remove(&mut self, deletion: Deletion) {
-        for segments in self.ranked.values_mut().chain([&mut self.segments]) {
-            segments.retain(|segment| !deletion.covers(segment.run));
-        }
+    /// Returns the end of the chain with a stamp.
+    pub fn chain_end(&self, lineage: &Lineage, stamp: Stamp) -> Offset {
+        let last = walk(self.with_stamp(Some(stamp)), lineage, lineage.start()).last();
+        last.map_or(lineage.start(), |piece| piece.offsets.end)
+    }
+
+    /// Returns the end and the stamp of the longest chain, unless readers need none. An older build that has copied the
+    /// same offsets has stamped nothing, so its segments must not follow a chain.
+    pub fn chain(&self, lineage: &Lineage) -> Option<(Offset, Stamp)> {
+        let (end, stamp) = self.stamps().map(|stamp| (self.chain_end(lineage, stamp), stamp)).max()?;
+        let mut unstamped = walk(self.with_stamp(None), lineage, lineage.start());
+        (lineage.start() < end && unstamped.all(|piece| piece.offsets.end < end)).then_some((end, stamp))
     }
 
     /// Returns consecutive pieces from an offset on, up to the first offset that is not stored.
-    pub fn pieces<'a>(&'a self, lineage: &'a Lineage, mut from: Offset) -> impl Iterator<Item = Piece> + 'a {
-        std::iter::from_fn(move || {
-            let run = lineage.run_from(from)?;
-            let segment = self
-                .preferred(lineage)
-                .find_map(|all| find(all, run, |_| true))
-                .or_else(|| find(&self.segments, run, |one| self.ranks(one).is_empty()))
-                .or_else(|| find(&self.segments, run, |_| true))?;
-            from = segment.run.end.min(run.end);
-            Some(Piece { segment, offsets: run.base..from })
-        })
-    }
-
-    /// Returns the piece from which a reader gets an offset.
-    ///
-    /// A log that has copied a gap counts all of it to the epoch before. Another log's records must not fill that gap,
-    /// because their tombstones may be gone. Those are stored nevertheless, for builds that know no ranks.
-    pub fn piece_to_read(&self, lineage: &Lineage, from: Offset) -> Option<Piece> {
-        let run = lineage.run_from(from)?;
-        let has_epoch = |epoch| lineage.epochs.entries().binary_search_by_key(&epoch, |entry| entry.epoch).is_ok();
-        let mut higher = self.preferred(lineage).take_while(|all| find(all, run, |_| true).is_none());
-        let gap = higher.find_map(|all| {
-            let (earlier, later) = all.split_at(all.partition_point(|one| one.run.epoch < run.epoch));
-            let segment = *earlier.iter().rfind(|one| (one.run.base..one.run.end).contains(&from))?;
-            // Logs that share an epoch share all before it, so no unclean election has lost this segment.
-            let is_shared = later.iter().any(|one| segment.run.end <= one.run.base && has_epoch(one.run.epoch));
-            is_shared.then(|| Piece { segment, offsets: from..segment.run.end.min(run.end) })
-        });
-        gap.or_else(|| self.pieces(lineage, from).next())
+    pub fn pieces<'a>(&'a self, lineage: &'a Lineage, from: Offset) -> impl Iterator<Item = Piece> + 'a {
+        let chain = self.chain(lineage).filter(|(end, _)| from < *end);
+        let stamped = chain.map(|(_, stamp)| self.with_stamp(Some(stamp))).unwrap_or_default();
+        walk(stamped, lineage, from).chain(walk(self.with_stamp(None), lineage, chain.map_or(from, |(end, _)| end)))
     }
 
     /// Returns the first offset from this one on that is not stored.
@@ -183,35 +152,7 @@ impl Catalog {
         self.pieces(lineage, from).last().map_or(from, |piece| piece.offsets.end)
     }
 
-    /// Returns the first offset of a local log that is not stored, or only with a lower rank than the log's.
-    pub fn copied_end(&self, log: &Log) -> Offset {
-        self.current_end(&Lineage::of(log, log.high_watermark()), log.log_start(), log.removals().end)
-    }
-
-    fn current_end(&self, lineage: &Lineage, local_start: Offset, rank: Offset) -> Offset {
-        let applies = self.applies(rank, lineage);
-        // A log makes its rank apply by copying its first records, unless they have left the disk.
-        let can_apply = applies || local_start <= lineage.start();
-        let is_current = |piece: &Piece| {
-            let ranks = self.ranks(&piece.segment);
-            let highest = ranks.iter().copied().rfind(|one| self.applies(*one, lineage));
-            match piece.offsets.start < rank {
-                true => Some(rank) <= highest || !can_apply,
-                false => highest.is_some() || ranks.is_empty(),
-            }
-        };
-        let end = self.pieces(lineage, local_start).take_while(is_current).last().map(|piece| piece.offsets.end);
-        end.filter(|end| rank <= *end || applies || !can_apply).unwrap_or(local_start)
-    }
-
-    /// Returns whether the copies of a rank above this one have lost the index with an offset.
-    pub fn has_hole_above(&self, rank: Offset, lineage: &Lineage, offset: Offset) -> bool {
-        let mut higher = self.ranked.iter().filter(|(other, _)| rank < **other && self.applies(**other, lineage));
-        higher
-            .any(|(_, all)| Some(offset) < all.iter().filter(|one| offset < one.run.end).map(|one| one.run.base).min())
-    }
-
-    /// Returns the first offset from this one on that is stored.
+    /// Returns the first offset from this one on that any segment has.
     pub fn next_stored(&self, lineage: &Lineage, from: Offset) -> Option<Offset> {
         let epochs = lineage.epochs.entries();
         let starts = self.segments.iter().filter(|one| from < one.run.end).filter_map(|Segment { run, .. }| {
@@ -222,9 +163,13 @@ impl Catalog {
         starts.min()
     }
 
-    /// Returns all pieces of a lineage, also those after a hole.
+    /// Returns all pieces of a lineage, also those after a hole. They give sizes and times, and must not be read.
     pub fn all_pieces<'a>(&'a self, lineage: &'a Lineage) -> impl Iterator<Item = Piece> + 'a {
-        let at = |from| self.pieces(lineage, from).next();
+        let preferred = self.chain(lineage).map(|(_, stamp)| stamp);
+        let at = move |from| {
+            let mut stamps = [preferred, None].into_iter().chain(self.stamps().map(Some));
+            stamps.find_map(|stamp| walk(self.with_stamp(stamp), lineage, from).next())
+        };
         let next = move |from| at(from).or_else(|| at(self.next_stored(lineage, from)?));
         std::iter::successors(next(lineage.start()), move |piece| next(piece.offsets.end))
     }
@@ -235,13 +180,9 @@ impl Catalog {
         latest.filter(|_| self.stored_end(lineage, lineage.start()) == lineage.end)
     }
 
-    /// Returns the segments after which a follower can continue, in order, without skipping a record from `from` on
+    /// Returns the segments after which a follower can continue, without skipping a record from `from` on
     /// that is not stored.
-    pub fn continuations<'a>(
-        &'a self,
-        lineage: &'a Lineage,
-        from: Offset,
-    ) -> impl DoubleEndedIterator<Item = &'a Segment> {
+    pub fn continuations<'a>(&'a self, lineage: &'a Lineage, from: Offset) -> impl Iterator<Item = &'a Segment> {
         let ends = from..=self.stored_end(lineage, from);
         self.segments.iter().filter(move |Segment { run, has_producers, .. }| {
             *has_producers
@@ -289,16 +230,20 @@ impl Catalog {
     }
 }
 
-fn insert_sorted(segments: &mut Vec<Segment>, segment: Segment) {
-    if let Err(place) = segments.binary_search(&segment) {
-        segments.insert(place, segment);
-    }
+/// Returns the consecutive pieces of some sorted segments from an offset on.
+fn walk<'a>(segments: &'a [Segment], lineage: &'a Lineage, mut from: Offset) -> impl Iterator<Item = Piece> + 'a {
+    std::iter::from_fn(move || {
+        let run = lineage.run_from(from)?;
+        let segment = find(segments, run)?;
+        from = segment.run.end.min(run.end);
+        Some(Piece { segment, offsets: run.base..from })
+    })
 }
 
 /// Returns the one of some sorted segments that has the first offset of a run.
-fn find(segments: &[Segment], run: Run, counts: impl Fn(&Segment) -> bool) -> Option<Segment> {
+fn find(segments: &[Segment], run: Run) -> Option<Segment> {
     let first = segments.partition_point(|one| (one.run.epoch, one.run.end) <= (run.epoch, run.base));
-    let mut later = segments[first..].iter().take_while(|one| one.run.epoch == run.epoch).filter(|one| counts(one));
+    let mut later = segments[first..].iter().take_while(|one| one.run.epoch == run.epoch);
     let found = later.find(|one| one.run.base <= run.base)?;
     // A shorter segment with the same end may replace a damaged one.
     later.take_while(|one| one.run.end == found.run.end && one.run.base <= run.base).last().or(Some(found)).copied()
@@ -325,7 +270,7 @@ mod tests {
     #[test]
     fn a_segment_counts_only_where_the_log_has_its_epoch() {
         let catalog =
-            catalog("0_10_0_1_1_1 5_20_0_1_1_1 15_30_1_1_1_1 15_25_2_1_1_1 25_28_2_1_1_0 30_40_2_1_1_1 other");
+            catalog("0_10_0_9_1_1 5_20_0_9_1_1 15_30_1_9_1_1 15_25_2_9_1_1 25_28_2_9_1_0 30_40_2_9_1_1 other");
         let lineage = lineage();
         let pieces = catalog.pieces(&lineage, Offset(0)).map(|piece| (piece.segment.run.epoch.0, piece.offsets.end.0));
         assert_eq!(pieces.collect::<Vec<_>>(), [(0, 10), (0, 15), (2, 25), (2, 28)]);
@@ -333,35 +278,26 @@ mod tests {
     }
 
     #[test]
-    fn a_rank_is_preferred_only_if_its_copies_reach_back_to_the_start() {
-        let catalog = catalog("0_5_0_1_1_1 5_15_0_9_1_1 5_10_0_1_1_1 5_10_0_1_1_1.8");
-        let mut lineage = lineage();
-        let end = |lineage: &Lineage| catalog.pieces(lineage, Offset(5)).next().unwrap().offsets.end.0;
-        assert_eq!(end(&lineage), 15);
-        lineage.epochs.truncate_from_start(Offset(5));
-        assert_eq!(end(&lineage), 10);
-    }
-
-    #[test]
-    fn no_copy_is_repeated_because_its_rank_does_not_apply() {
-        let end = |names: &str, local_start| catalog(names).current_end(&lineage(), Offset(local_start), Offset(8)).0;
-        let abandoned = "0_10_0_9_1_1 0_5_0_1_1_1 0_5_0_1_1_1.9 5_15_0_2_1_1 5_15_0_2_1_1.8";
-        assert_eq!(end(abandoned, 0), 0);
-        assert_eq!(end(&format!("{abandoned} 0_5_0_1_1_1.8"), 0), 15);
-        assert_eq!(end("0_5_0_1_1_1 5_15_0_1_1_1 5_15_0_1_1_1.8 5_10_0_1_1_1 5_10_0_1_1_1.9", 5), 10);
-    }
-
-    #[test]
-    fn a_ranked_segment_of_an_earlier_epoch_is_a_gap_only_if_a_shared_epoch_follows() {
-        for (next, read) in [(2, 0), (1, 2), (3, 2)] {
-            let names = format!("15_40_2_1_1_1 0_20_0_1_1_1 0_20_0_1_1_1.25 20_30_{next}_1_1_1 20_30_{next}_1_1_1.25");
-            assert_eq!(catalog(&names).piece_to_read(&lineage(), Offset(15)).unwrap().segment.run.epoch.0, read);
+    fn a_stamped_segment_is_read_only_in_a_chain_from_the_start() {
+        for (names, start, sizes) in [
+            ("0_5_0_2_1_1_s7 5_10_0_3_1_1_s7 0_8_0_4_1_1_s9 8_15_0_5_1_1", 0, vec![2, 3, 5]),
+            ("0_5_0_2_1_1_s7 5_10_0_3_1_1_s-8", 0, vec![2]),
+            ("0_5_0_2_1_1_s7 5_10_0_3_1_1_s-8", 5, vec![3]),
+            ("0_5_0_2_1_1_s7 5_10_0_3_1_1 10_15_0_4_1_1_s7", 0, vec![2, 3]),
+            ("0_5_0_2_1_1_s7 0_5_0_3_1_1 5_10_0_4_1_1", 0, vec![3, 4]),
+            ("0_20_0_2_1_1_s7 15_20_2_3_1_1 20_40_2_4_1_1_s7", 0, vec![2, 3]),
+            ("0_5_0_2_1_1 5_10_0_1_1_1", 0, vec![2]),
+        ] {
+            let mut lineage = lineage();
+            lineage.epochs.truncate_from_start(Offset(start));
+            let read: Vec<_> = catalog(names).pieces(&lineage, Offset(start)).map(|one| one.segment.bytes).collect();
+            assert_eq!(read, sizes, "{names}");
         }
     }
 
     #[test]
     fn a_deposed_leader_deletes_nothing_of_later_epochs() {
-        let catalog = catalog("deleted_1_30 0_15_0_1_1_1 15_25_2_1_1_1");
+        let catalog = catalog("deleted_1_30 0_15_0_9_1_1 15_25_2_9_1_1");
         assert_eq!(catalog.deleted_end(&lineage()), Offset(15));
         let covered = catalog.segments.iter().map(|segment| catalog.deletions[0].covers(segment.run));
         assert_eq!(covered.collect::<Vec<_>>(), [true, false]);

@@ -42,6 +42,13 @@ pub struct Chunk {
     pub crc: u32,
 }
 
+impl Chunk {
+    /// Returns whether an object has the chunk's size and checksum.
+    pub fn matches(&self, bytes: &[u8]) -> bool {
+        bytes.len() == self.bytes as usize && crc(bytes) == self.crc
+    }
+}
+
 impl Index {
     /// Returns the chunks from the one with an offset on.
     pub fn chunks_from(&self, offset: Offset) -> &[Chunk] {

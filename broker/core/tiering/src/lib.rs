@@ -6,7 +6,6 @@
 //!                                    /<partition>/chunks/<run>/…   record batches, as in a log, or a leader's state
 //!                                    /<partition>/segments/<run>_… the index, written after the chunks
 //!                                    /<partition>/segments/deleted_<epoch>_<offset>
-//!                                    /<partition>/segments/<run>_….<offset>  the rank of a compacted segment
 //! ```
 //!
 //! A leader epoch and an offset identify a record, and the name of an object says which records it holds. So any
@@ -21,4 +20,4 @@ mod segment;
 
 pub use catalog::{Catalog, Lineage, Piece, Retention};
 pub use index::{Chunk, Index};
-pub use segment::{Deletion, Folder, Run, Segment};
+pub use segment::{Deletion, Folder, Run, Segment, Stamp};

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
+use ottla_commit_log::Log;
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, Timestamp};
 
 use crate::index::Chunk;
 
@@ -20,6 +21,8 @@ pub struct Run {
 /// A completely stored run. All fields are in the name of its index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Segment {
+    /// Set if it may lack tombstones or markers. It then continues only segments with the same stamp.
+    pub stamp: Option<Stamp>,
     /// Its offsets.
     pub run: Run,
     /// The size of its batches.
@@ -29,6 +32,10 @@ pub struct Segment {
     /// Whether its index has a producer snapshot, so that a follower can continue after it.
     pub has_producers: bool,
 }
+
+/// Identifies the tombstones and markers that compaction has removed from a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Stamp(i64);
 
 /// A leader's notice that it deletes the records before an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,10 +70,35 @@ impl fmt::Display for Run {
 }
 
 impl Segment {
+    /// The size in the name of an alias. No batch is that small.
+    pub(crate) const ALIAS_BYTES: u64 = 1;
+
+    /// Returns the second name of a stamped segment's index. Only builds that know no stamps read it.
+    pub fn alias(self) -> Option<Segment> {
+        self.stamp.map(|_| Segment { stamp: None, bytes: Segment::ALIAS_BYTES, ..self })
+    }
+
     pub(crate) fn parse(name: &str) -> Option<Segment> {
+        let (name, stamp) = match name.split_once("_s") {
+            Some((name, stamp)) => (name, Some(Stamp(stamp.parse().ok()?))),
+            None => (name, None),
+        };
         let [base, end, epoch, bytes, latest, producers] = numbers(name)?;
-        let (run, bytes) = (Run::of(base, end, epoch)?, bytes.try_into().ok()?);
-        Some(Segment { run, bytes, latest: Timestamp(latest), has_producers: producers == 1 })
+        let run = Run::of(base, end, epoch)?;
+        let bytes = u64::try_from(bytes).ok().filter(|bytes| *bytes != Segment::ALIAS_BYTES)?;
+        Some(Segment { stamp, run, bytes, latest: Timestamp(latest), has_producers: producers == 1 })
+    }
+}
+
+impl Stamp {
+    /// Returns the stamp for a copy of a node's log from an offset on, if it needs one.
+    pub fn of(log: &Log, node: NodeId, from: Offset) -> Option<Stamp> {
+        let removals = log.removals();
+        // Copies of a leader that reports no removals all have the stamp 0, but may differ.
+        let stamp =
+            if removals.stamp == 0 { removals.end.0.rotate_left(32) ^ i64::from(node.0) } else { removals.stamp };
+        // The part with removals is offloaded as a whole, so what is left has none.
+        (from < removals.end && !log.has_offloaded()).then_some(Stamp(stamp))
     }
 }
 
@@ -89,13 +121,9 @@ impl Folder {
     }
 
     /// Returns the key of a segment's index.
-    pub fn index(&self, Segment { run, bytes, latest, has_producers }: &Segment) -> String {
-        format!("{}/{run}_{bytes}_{}_{}", self.segments(), latest.0, u8::from(*has_producers))
-    }
-
-    /// Returns the key of the empty object that gives a segment a [rank](crate::Catalog::rank).
-    pub fn rank(&self, segment: &Segment, rank: Offset) -> String {
-        format!("{}.{}", self.index(segment), rank.0)
+    pub fn index(&self, Segment { stamp, run, bytes, latest, has_producers }: &Segment) -> String {
+        let stamp = stamp.map(|stamp| format!("_s{}", stamp.0)).unwrap_or_default();
+        format!("{}/{run}_{bytes}_{}_{}{stamp}", self.segments(), latest.0, u8::from(*has_producers))
     }
 
     /// Returns the key of a notice.

@@ -2,6 +2,7 @@
 
 mod archive;
 mod by_hand;
+mod compacted;
 mod defaults;
 mod outcomes;
 mod progress;

@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
+use ottla_commit_log::compaction::Removals;
 use ottla_commit_log::offload::Offloaded;
 use ottla_commit_log::{FileError, Log, ReadLimits};
 use ottla_tiering::{Lineage, Retention};
@@ -125,7 +127,7 @@ impl Partition {
     /// Returns the first offset that is not known to be in tiered storage, if the topic is tiered.
     pub(crate) fn first_unstored(&self, log: &Log) -> Option<Offset> {
         let remote = self.remote.as_ref().filter(|_| self.settings.load().tiering.is_enabled)?;
-        Some(remote.catalog().copied_end(log))
+        Some(remote.catalog().stored_end(&Lineage::of(log, log.high_watermark()), log.log_start()))
     }
 
     /// Gives up a leader's offloaded records that are beyond the retention. It needs no store. `is_complete` says that
@@ -163,6 +165,14 @@ impl Partition {
         }
         tracing::warn!(partition = %self.name, start = log.log_start().0, "the oldest segments are missing, and the topic is not tiered; starting at the first segment");
         log.advance_log_start(log.log_start())
+    }
+
+    /// Returns whether the leader of an epoch may have removed the tombstones of values that a follower has offloaded.
+    /// A leader that has made it skip those records has offloaded all its removals, whatever it reports.
+    pub(super) fn has_stale_offloaded(&self, log: &Log, removals: Option<Removals>, epoch: LeaderEpoch) -> bool {
+        log.has_offloaded()
+            && removals.is_some_and(|removals| removals.are_missed(log.log_end(), log.removals()))
+            && self.remote.as_ref().is_some_and(|remote| remote.skipped_in.load(Ordering::Acquire) != epoch.0)
     }
 
     /// Continues a follower's log after the offloaded part of its leader's, unless the fetch is outdated.

@@ -2,15 +2,13 @@
 //!
 //! An interrupted copy needs no cleaning up. The next attempt writes the same objects again.
 //!
-//! Followers copy only what the leader has passed: a segment that is lost, or corrupt on the leader, a gap from compaction
-//! that has another epoch in their logs, or records that they have compacted further.
-//!
-//! No log replaces a lost copy of a higher rank: the copies after it may lack the tombstones of this log's values.
+//! Followers copy only what the leader has passed: a segment that is lost, or corrupt on the leader, or a gap from
+//! compaction that has another epoch in their logs.
 
 use ottla_commit_log::offload::{LocalSegment, crc};
 use ottla_commit_log::{Log, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, stored_batches};
-use ottla_tiering::{Chunk, Index, Lineage, Piece, Retention, Run, Segment};
+use ottla_tiering::{Catalog, Chunk, Index, Lineage, Piece, Retention, Run, Segment, Stamp};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_waiting::all;
 
@@ -18,7 +16,7 @@ use super::upkeep::committed;
 use super::{Failure, Tiered};
 
 /// How many chunks of a partition are in memory and in flight at a time.
-const CHUNKS_AT_ONCE: usize = 2;
+pub(super) const CHUNKS_AT_ONCE: usize = 2;
 
 impl Tiered {
     /// Copies the next segment in a leader epoch, and returns whether there was one.
@@ -38,7 +36,7 @@ impl Tiered {
     async fn pass_damage(&self, mut end: Offset, epoch: LeaderEpoch) -> Result<(), Failure> {
         loop {
             let decide = move |this: &Tiered, log: &mut Log| {
-                // Copies with a rank must leave no hole.
+                // A stamped segment would be useless after a hole.
                 let from = end.max(log.removals().end);
                 let is_passed = this.remote.catalog().next_stored(&committed(log), from).is_some();
                 if is_passed { Ok(None) } else { this.decide_copy_from(log, from) }
@@ -52,22 +50,45 @@ impl Tiered {
         }
     }
 
-    /// Copies the records of a damaged piece again.
-    pub(super) async fn replace(&self, Piece { segment, offsets }: Piece) -> Result<(), Failure> {
+    /// Copies the records of a damaged piece again, and returns the new segment if there is just one.
+    pub(super) async fn replace(&self, Piece { segment, offsets }: Piece) -> Result<Option<Segment>, Failure> {
         let epoch = self.partition.status().role.epoch;
         let run = Run { base: offsets.start, end: offsets.end, ..segment.run };
-        let begin = move |this: &Tiered, log: &mut Log| {
-            if Some(log.removals().end.max(run.base)) < this.remote.catalog().ranks(&segment).first().copied() {
-                return Err(Failure::Outranked(run.base));
-            }
-            begin_index(log, run)
-        };
-        let index = self.on_disk(move |this| this.with_log(|log| begin(this, log))).await?;
-        let copied = self.copy(run, segment.latest, index.ok_or(Failure::Outdated)?, epoch).await?;
-        if run == segment.run && copied != segment {
-            self.tier.store.delete(&self.remote.folder.index(&segment)).await?;
+        if self.stamp_from(run.base).await? != segment.stamp {
+            return self.bypass(segment, epoch).await.map(|()| None);
         }
-        Ok(())
+        let index = self.on_disk(move |this| this.with_log(|log| begin_index(log, run))).await?;
+        let copied = self.copy(run, segment.latest, index.ok_or(Failure::Outdated)?, epoch).await?;
+        if run == segment.run && copied.stamp == segment.stamp && copied != segment {
+            self.remote.delete_index(segment).await?;
+        }
+        Ok(Some(copied))
+    }
+
+    /// Copies until readers need neither a damaged segment nor the rest of its chain, and then deletes its index.
+    async fn bypass(&self, damaged: Segment, epoch: LeaderEpoch) -> Result<(), Failure> {
+        let decide = move |this: &Tiered, log: &mut Log| {
+            let mut others = Catalog::clone(&this.remote.catalog());
+            others.remove(|one| *one == damaged);
+            let chain = damaged.stamp.iter().flat_map(|stamp| others.with_stamp(Some(*stamp)));
+            let needed = chain.fold(damaged.run.end, |end, one| end.max(one.run.end));
+            let stored = others.stored_end(&committed(log), log.partition_start());
+            if needed <= stored {
+                return Ok(None);
+            }
+            if stored < log.log_start() {
+                return Err(Failure::Outdated);
+            }
+            let from = this.copy_start(log, &others, stored);
+            this.decide_copy_from(log, from)?.ok_or(Failure::Outdated).map(Some)
+        };
+        while let Some((run, written, index)) = self.on_disk(move |this| this.with_log(|log| decide(this, log))).await?
+        {
+            if self.copy(run, written, index, epoch).await? == damaged {
+                return Ok(());
+            }
+        }
+        self.remote.delete_index(damaged).await
     }
 
     async fn copy(
@@ -79,18 +100,22 @@ impl Tiered {
     ) -> Result<Segment, Failure> {
         let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
         mark().await?;
-        let rank = self.on_disk(|this| this.with_log(|log| Ok(log.removals().end))).await?;
+        let stamp = self.stamp_from(run.base).await?;
         let copied = async {
             index.chunks = self.copy_chunks(run, epoch).await?;
+            if self.stamp_from(run.base).await? != stamp {
+                return Err(Failure::Outdated);
+            }
             let latest = index.chunks.iter().map(|chunk| chunk.latest).max().filter(|time| Timestamp::NONE < *time);
             let bytes = index.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum();
             let segment = Segment {
+                stamp,
                 run,
                 bytes,
                 latest: latest.unwrap_or(written),
                 has_producers: !index.state.producers.is_empty(),
             };
-            self.put_index(segment, &index, rank).await?;
+            self.put_index(segment, &index).await?;
             tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
             Ok(segment)
         };
@@ -100,8 +125,12 @@ impl Tiered {
         copied
     }
 
-    /// Makes a segment count, with the rank of its log if it starts before that.
-    async fn put_index(&self, segment: Segment, index: &Index, rank: Offset) -> Result<(), Failure> {
+    async fn stamp_from(&self, from: Offset) -> Result<Option<Stamp>, Failure> {
+        self.on_disk(move |this| this.with_log(|log| Ok(Stamp::of(log, this.tier.view.identity.node_id, from)))).await
+    }
+
+    /// Makes a segment count.
+    async fn put_index(&self, segment: Segment, index: &Index) -> Result<(), Failure> {
         let folder = &self.remote.folder;
         // An immutable bucket refuses to replace an index, although only its log end may differ.
         if let Err(error) = self.tier.store.put(&folder.index(&segment), index.render()).await
@@ -110,12 +139,6 @@ impl Tiered {
             return Err(error.into());
         }
         self.remote.change_catalog(|catalog| catalog.insert(segment));
-        // Rank 0 always applies. It says that a segment which another log has ranked lacks no tombstone.
-        let rank = if segment.run.base < rank { rank } else { Offset::ZERO };
-        if Offset::ZERO < rank || !self.remote.catalog().ranks(&segment).is_empty() {
-            self.tier.store.put(&folder.rank(&segment, rank), Vec::new()).await?;
-            self.remote.change_catalog(|catalog| catalog.rank(segment, rank));
-        }
         Ok(())
     }
 
@@ -126,10 +149,14 @@ impl Tiered {
         if !leads && (is_half_copied || self.remote.catalog().next_stored(&committed(log), from).is_none()) {
             return Ok(None);
         }
-        if self.remote.catalog().has_hole_above(log.removals().end, &committed(log), from) {
-            return Err(Failure::Outranked(from));
-        }
+        let from = self.copy_start(log, &self.remote.catalog(), from);
         self.decide_copy_from(log, from)
+    }
+
+    /// Returns where to copy in order to get past the stored records. A log that lacks later tombstones needs its own chain.
+    fn copy_start(&self, log: &Log, catalog: &Catalog, stored: Offset) -> Offset {
+        let stamp = Stamp::of(log, self.tier.view.identity.node_id, stored);
+        stamp.map_or(stored, |stamp| catalog.chain_end(&committed(log), stamp))
     }
 
     fn decide_copy_from(&self, log: &mut Log, from: Offset) -> Result<Option<(Run, Timestamp, Index)>, Failure> {

@@ -42,7 +42,7 @@ impl Replicas {
         let (remote, partition) = (&tiered.remote, &tiered.partition);
         let (local_start, _) = self.ask_leader(partition, asked.leader_epoch, EARLIEST_LOCAL).await?;
         let (last, epoch) = self.ask_leader(partition, asked.leader_epoch, LATEST_TIERED).await?;
-        let mut part = match tiered.find_continuation(local_start, last, epoch).await {
+        let mut part = match tiered.find_continuation(start, local_start, last, epoch).await {
             Err(failure @ Failure::Damaged(_)) => {
                 let state = tiered.tier.store.get(&remote.folder.state(asked.leader_epoch, local_start)).await?;
                 state.and_then(|bytes| Offloaded::parse(&bytes)).ok_or(failure)?
@@ -54,6 +54,7 @@ impl Replicas {
         }
         part.epochs.truncate_from_start(start);
         part.latest = part.latest.or(remote.catalog().latest(&Lineage { epochs: part.epochs.clone(), end: part.end }));
+        remote.skipped_in.store(asked.leader_epoch.0, Ordering::Release);
         tiered.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.now())?)).await
     }
 
@@ -88,6 +89,7 @@ impl Tiered {
     /// Returns the state at the end of a segment in the leader's local log, given the leader's last stored record.
     async fn find_continuation(
         &self,
+        start: Offset,
         local_start: Offset,
         last: Offset,
         epoch: LeaderEpoch,
@@ -98,10 +100,11 @@ impl Tiered {
         // Logs that share a record share all before it, so this segment has the leader's epochs.
         let has_last = |one: &&Segment| one.run.epoch == epoch && (one.run.base..one.run.end).contains(&last);
         let latest = catalog.segments().iter().find(has_last).ok_or_else(missing)?;
-        let lineage = Lineage { epochs: remote.read_index(latest).await?.state.epochs, end: last.next() };
+        let mut lineage = Lineage { epochs: remote.read_index(latest).await?.state.epochs, end: last.next() };
+        lineage.epochs.truncate_from_start(start);
         let segment = match self.tier.config(|config| config.follows_from_last_tiered) {
-            true => catalog.continuations(&lineage, local_start).next_back(),
-            false => catalog.continuations(&lineage, local_start).next(),
+            true => catalog.continuations(&lineage, local_start).max_by_key(|one| one.run.end),
+            false => catalog.continuations(&lineage, local_start).min_by_key(|one| one.run.end),
         };
         Ok(remote.read_index(segment.ok_or_else(missing)?).await?.state)
     }

@@ -4,7 +4,6 @@ use std::io::IoSlice;
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_commit_log::offload::crc;
 use ottla_commit_log::{AbortedTransaction, Descriptor, FileError, ReadLimits, Span};
 use ottla_records::{BatchHeader, stored_batches};
 use ottla_tiering::{Chunk, Index, Lineage, Piece, Run, Segment};
@@ -105,7 +104,7 @@ impl Tiered {
 
     /// Returns the piece that starts at an offloaded offset. Lists the store if the catalog lacks it.
     pub(super) fn piece(&self, offloaded: &Arc<Lineage>, offset: Offset, notify: Notify<'_>) -> Result<Piece, Miss> {
-        let find = || self.remote.catalog().piece_to_read(offloaded, offset);
+        let find = || self.remote.catalog().pieces(offloaded, offset).next();
         if let Some(piece) = find() {
             return Ok(piece);
         }
@@ -144,8 +143,7 @@ impl Tiered {
                 None => tier.store.get(&key).await?,
             };
             let saved = tier.on_disk(this.partition.disk(), Work::Serve, move || {
-                let is_intact = |bytes: &[u8]| bytes.len() == chunk.bytes as usize && crc(bytes) == chunk.crc;
-                let bytes = bytes.filter(|bytes| index.source.is_some() || is_intact(bytes));
+                let bytes = bytes.filter(|bytes| index.source.is_some() || chunk.matches(bytes));
                 this.save(&format!("{run}_{}_{}", chunk.end, chunk.crc), &bytes.ok_or(Failure::Damaged(key))?)
             });
             Ok(Loaded::Chunk(Arc::new(saved.await?)))

@@ -22,12 +22,12 @@ impl Tier {
         let image = self.view.image();
         let end = image.topics.get(topic).map(|_| image.end)?;
         let key = format!("{}/{topic}/{MARK}", self.root);
-        Some(move || self.put_once(key.clone(), end.0.to_string()))
+        Some(move || self.put_once(key.clone(), end.0.to_string().into()))
     }
 
     /// Notes the name of a topic, without which a sweep would not find the folder of Kafka's plug-in.
     pub(super) fn mark_inherited(&self, topic: TopicId, name: &str) -> Stored<()> {
-        self.put_once(format!("{}/{topic}/{INHERITED}", self.root), name.to_owned())
+        self.put_once(format!("{}/{topic}/{INHERITED}", self.root), name.into())
     }
 
     /// Returns the folder in which Kafka's plug-in keeps a topic.
@@ -36,12 +36,12 @@ impl Tier {
     }
 
     /// Writes an object unless it exists, because Google Cloud Storage allows only one write per second to a key.
-    fn put_once(&self, key: String, text: String) -> Stored<()> {
+    pub(super) fn put_once(&self, key: String, bytes: Vec<u8>) -> Stored<()> {
         let store = self.store.clone();
         Box::pin(async move {
             match store.get(&key).await? {
                 Some(_) => Ok(()),
-                None => store.put(&key, text.into_bytes()).await,
+                None => store.put(&key, bytes).await,
             }
         })
     }

@@ -6,6 +6,7 @@ use ottla_commit_log::Log;
 use ottla_tiering::{Deletion, Lineage, Retention, Run};
 use ottla_vocabulary::{LeaderEpoch, Timestamp};
 
+use super::offload::SEGMENTS_PER_TURN;
 use super::{Failure, Tiered};
 use crate::partition::Phase;
 
@@ -51,6 +52,7 @@ impl Tiered {
         match self.offload(Retention { ms: tiering.local_ms, bytes: tiering.local_bytes }, wall).await {
             Ok(0) => {}
             Ok(segments) => {
+                has_more |= SEGMENTS_PER_TURN <= segments;
                 tracing::info!(partition = %self.partition.name, segments, "removed local segments that are in tiered storage");
             }
             Err(failure) => self.report("offload to", &failure),
@@ -68,6 +70,9 @@ impl Tiered {
 
     /// Gives up the offloaded records that have expired or were deleted. Followers learn of retention from their leader.
     fn advance_start(&self, log: &mut Log, wall: Option<Timestamp>, is_complete: bool) -> Result<(), Failure> {
+        if !self.partition.may_remove(&self.tier.view, self.tier.now().instant) {
+            return Ok(log.advance_log_start(self.remote.catalog().deleted_end(&committed(log)))?);
+        }
         let (catalog, settings) = (self.remote.catalog(), self.partition.settings.load());
         // A replica that was elected from outside the ISR may not know what its predecessor deleted.
         let mut start = catalog.deleted_end(&committed(log));
@@ -120,13 +125,10 @@ impl Tiered {
         }
         for segment in catalog.segments() {
             if deletion.covers(segment.run) {
-                for rank in catalog.ranks(segment) {
-                    store.delete(&folder.rank(segment, rank)).await?;
-                }
-                store.delete(&folder.index(segment)).await?;
+                self.remote.delete_index(*segment).await?;
             }
         }
-        self.remote.change_catalog(|catalog| catalog.remove(deletion));
+        self.remote.change_catalog(|catalog| catalog.remove(|segment| deletion.covers(segment.run)));
         Ok(())
     }
 }

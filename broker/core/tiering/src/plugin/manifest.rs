@@ -57,7 +57,8 @@ impl Manifest {
     pub fn segment(&self, run: Run, has_producers: bool) -> Segment {
         let count = |end: Offset| u128::from(end.0.abs_diff(self.offsets.start.0));
         let before = |offset| (u128::from(self.framing.bytes) * count(offset) / count(self.offsets.end)) as u64;
-        Segment { run, bytes: before(run.end) - before(run.base), latest: self.latest, has_producers }
+        let bytes = (before(run.end) - before(run.base)).max(Segment::ALIAS_BYTES + 1);
+        Segment { stamp: None, run, bytes, latest: self.latest, has_producers }
     }
 }
 

@@ -6,140 +6,21 @@ use ottla_commit_log::Files;
 
 use super::*;
 
-fn restart(archive: &mut Archive) {
+pub(super) fn restart(archive: &mut Archive) {
     BROKERS.into_iter().for_each(|place| archive.cluster.end(place, Death::Kill));
     archive.settle();
 }
 
 /// Removes the index or the chunks of the segment that starts at an offset.
-fn lose(archive: &Archive, folder: &str, base: i64) {
+pub(super) fn lose(archive: &Archive, folder: &str, base: i64) {
     let part = format!("/{folder}/{base:020}_");
     assert_ne!(archive.store.bucket().objects.extract_if(.., |key, _| key.contains(&part)).count(), 0);
 }
 
 #[track_caller]
-fn check_offloaded(archive: &Archive) {
+pub(super) fn check_offloaded(archive: &Archive) {
     let bytes = BROKERS.map(|place| archive.local_bytes(place));
     assert!(bytes.iter().all(|bytes| *bytes < 1700), "{bytes:?}");
-}
-
-/// Compacts the start of an epoch away, and copies the log to the third broker, for which that epoch starts later.
-fn check_gap(leader: usize) {
-    let configs = "remote.storage.enable=false cleanup.policy=compact min.cleanable.dirty.ratio=0";
-    let mut archive = Archive::start(1, configs, "log.cleaner.backoff.ms=500");
-    archive.key = Some(b"a");
-    archive.write(1);
-    archive.key = Some(b"b");
-    archive.write(20);
-    restart(&mut archive);
-    archive.write(20);
-    archive.pass(70_000);
-    archive.configure(OF_TOPIC, TOPIC, "cleanup.policy=delete");
-    replace_last_replica(&mut archive);
-    leave_only(&mut archive, leader);
-    archive.settle();
-    archive.acknowledged = archive.read(leader, 0).unwrap();
-    assert!(archive.acknowledged.contains_key(&1) && !archive.acknowledged.contains_key(&43));
-    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true");
-    archive.write(30);
-    check_offloaded(&archive);
-    archive.check_from(0);
-}
-
-#[test]
-fn a_leader_offloads_a_gap_that_it_has_copied() {
-    check_gap(3);
-}
-
-#[test]
-fn a_follower_offloads_a_gap_that_it_has_copied() {
-    check_gap(1);
-}
-
-#[test]
-fn a_key_that_was_deleted_while_tiering_was_disabled_does_not_return_from_the_store() {
-    let configs = "local.retention.bytes=-2 min.cleanable.dirty.ratio=0 delete.retention.ms=0";
-    let mut archive = Archive::start(1, configs, "log.cleaner.backoff.ms=500");
-    // Retention would remove a first segment without records.
-    archive.key = Some(b"first");
-    archive.write(1);
-    archive.key = Some(b"deleted");
-    archive.write(19);
-    assert_eq!(archive.first_stored(), Some(0));
-    let compacted = "remote.storage.enable=false remote.log.delete.on.disable=true cleanup.policy=compact";
-    archive.configure(OF_TOPIC, TOPIC, compacted);
-    let value = archive.value.take();
-    archive.write(1);
-    archive.key = Some(b"kept");
-    archive.value = value;
-    archive.until(|archive| {
-        archive.write(10);
-        BROKERS.iter().all(|place| archive.read(*place, 0).unwrap().range(2..42).count() == 0)
-    });
-    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true cleanup.policy=delete local.retention.ms=1");
-    for place in BROKERS {
-        assert_eq!(archive.local_bytes(place), 0);
-        assert_eq!(archive.read(place, 0).unwrap().range(2..42).count(), 0);
-    }
-    archive.configure(OF_TOPIC, TOPIC, "retention.ms=1");
-    assert!(!archive.store.bucket().objects.keys().any(|key| key.contains("/segments/0")));
-}
-
-/// Deletes the key of the offsets 2 and 3, which begin an epoch. Only the second broker keeps them and their tombstones.
-fn compacted_unequally() -> Archive {
-    let configs =
-        "remote.storage.enable=false cleanup.policy=compact min.cleanable.dirty.ratio=0 delete.retention.ms=0";
-    let mut archive = Archive::start(1, configs, "log.cleaner.backoff.ms=500");
-    archive.key = Some(b"first");
-    archive.write(1);
-    archive.cluster.configure(2, "log.cleaner.enable=false");
-    leave_only(&mut archive, 3);
-    archive.settle();
-    archive.key = Some(b"deleted");
-    archive.write(1);
-    for key in b"abcdefghijklmnopqrstu".chunks(1) {
-        archive.key = Some(key);
-        archive.produce(BatchOptions::default()).unwrap();
-    }
-    archive.key = Some(b"deleted");
-    let value = archive.value.take();
-    archive.write(1);
-    archive.key = Some(b"kept");
-    archive.value = value;
-    archive.until(|archive| {
-        archive.write(10);
-        [1, 3].iter().all(|place| !archive.read(*place, 0).unwrap().contains_key(&47))
-    });
-    archive.configure(OF_TOPIC, TOPIC, "cleanup.policy=delete");
-    assert!(archive.read(2, 0).unwrap().contains_key(&3));
-    archive
-}
-
-#[test]
-fn a_deleted_key_does_not_return_from_a_gap_that_has_another_epoch_in_a_moved_replica() {
-    let mut archive = compacted_unequally();
-    replace_last_replica(&mut archive);
-    archive.settle();
-    leave_only(&mut archive, 3);
-    archive.cluster.start(2);
-    archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true local.retention.ms=1");
-    archive.until(|archive| archive.local_bytes(2) == 0);
-    assert_eq!(archive.read(2, 0).unwrap(), archive.read(3, 0).unwrap());
-}
-
-#[test]
-fn a_replica_that_has_compacted_less_revives_no_key_when_an_object_is_lost() {
-    for folder in ["chunks", "segments"] {
-        let mut archive = compacted_unequally();
-        archive.store.bucket().cut_off.insert(3);
-        archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true local.retention.ms=1");
-        archive.until(|archive| archive.local_bytes(1) + archive.local_bytes(3) == 0);
-        lose(&archive, folder, 2);
-        archive.store.bucket().heal();
-        archive.pass(10_000);
-        let read = archive.read(2, 0).unwrap();
-        assert!(read.contains_key(&5) && read.contains_key(&3) == read.contains_key(&47), "{folder}: {read:?}");
-    }
 }
 
 #[test]
@@ -237,6 +118,20 @@ fn what_the_store_has_lost_is_copied_again_before_it_leaves_the_last_disk() {
         check_offloaded(&archive);
         archive.check_from(0);
     }
+}
+
+#[test]
+fn a_corrupt_chunk_is_copied_again_before_it_leaves_the_last_disk() {
+    let mut archive = Archive::start(1, "", "");
+    archive.store.bucket().cut_off.insert(3);
+    archive.write(60);
+    for (_, bytes) in archive.store.bucket().objects.iter_mut().filter(|(key, _)| key.ends_with(".log")).step_by(4) {
+        bytes[70] ^= 1;
+    }
+    archive.store.bucket().heal();
+    archive.write(20);
+    check_offloaded(&archive);
+    archive.check_from(0);
 }
 
 #[test]
