@@ -4,6 +4,7 @@
 //! removing are durable once the folder is synced. [`Image::after_power_loss`] chooses which pending changes survive.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::path::{Path, PathBuf};
 
 use ottla_vocabulary::Timestamp;
@@ -56,10 +57,9 @@ enum ContentChange {
 
 impl NameChange {
     fn is_in(&self, folder: &Path) -> bool {
-        let is_in = |path: &PathBuf| path.parent() == Some(folder);
         match self {
-            NameChange::Set { path, .. } | NameChange::Remove { path } => is_in(path),
-            NameChange::Rename { from, to } => is_in(from) || is_in(to),
+            NameChange::Set { path, .. } | NameChange::Remove { path } => is_child(path, folder),
+            NameChange::Rename { from, to } => is_child(from, folder) || is_child(to, folder),
         }
     }
 
@@ -87,6 +87,18 @@ impl NameChange {
             }
         }
     }
+}
+
+/// Returns the rest of a path below a folder. It compares bytes, because `Path` parses both sides on every call, which
+/// would dominate the time of a sweep.
+fn relative<'a>(path: &'a Path, folder: &Path) -> Option<&'a [u8]> {
+    let folder = folder.as_os_str().as_encoded_bytes();
+    let rest = path.as_os_str().as_encoded_bytes().strip_prefix(folder)?;
+    if rest.is_empty() || folder.ends_with(b"/") { Some(rest) } else { rest.strip_prefix(b"/") }
+}
+
+fn is_child(path: &Path, folder: &Path) -> bool {
+    relative(path, folder).is_some_and(|rest| !rest.is_empty() && !rest.contains(&b'/'))
 }
 
 /// Returns a path and all paths below it, which follow it directly in the order of paths.
@@ -129,8 +141,9 @@ impl Image {
     }
 
     pub(crate) fn names_in(&self, folder: &Path) -> impl Iterator<Item = (&Path, Name)> {
-        let within = self.names.range(folder.to_owned()..).take_while(move |(path, _)| path.starts_with(folder));
-        within.filter(move |(path, _)| path.parent() == Some(folder)).map(|(path, name)| (path.as_path(), *name))
+        let later = self.names.range((Excluded(folder.to_owned()), Unbounded));
+        let within = later.take_while(move |(path, _)| relative(path, folder).is_some());
+        within.filter(move |(path, _)| is_child(path, folder)).map(|(path, name)| (path.as_path(), *name))
     }
 
     pub(crate) fn length(&self, inode: Inode) -> u64 {
@@ -187,7 +200,8 @@ impl Image {
         // the old folder, before any later one.
         let moves = |change: &NameChange| match change {
             NameChange::Rename { from: path, .. } | NameChange::Remove { path } => {
-                folder.starts_with(path) || (change.is_in(folder) && self.waiting.iter().any(|other| other.is_in(path)))
+                relative(folder, path).is_some()
+                    || (change.is_in(folder) && self.waiting.iter().any(|other| other.is_in(path)))
             }
             NameChange::Set { .. } => false,
         };
