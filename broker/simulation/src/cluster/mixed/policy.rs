@@ -1,7 +1,8 @@
 //! Which records the settings of a topic allow to disappear. The settings are resolved here and not with the broker's
 //! code, so that a mistake in that code shows.
 //!
-//! Brokers learn of a change at different times. So a policy counts for as long as any of them has it.
+//! Brokers learn of a change at different times. So a replaced policy counts while any of them has it, but it may remove
+//! records for little more than a session.
 
 use std::collections::BTreeMap;
 
@@ -14,6 +15,9 @@ use super::{Feature, SEGMENT_BYTES};
 
 /// How long a broker may take to apply the image that it has published.
 const APPLIED_WITHIN: Duration = Duration::from_millis(500);
+
+/// The session of a broker, plus the time for which a deposed controller may still confirm its metadata.
+const OUTDATED_MAX: Duration = Duration::from_secs(4 + 3);
 
 /// Brokers estimate the size of a part of a remote segment, and a delete horizon makes a batch larger.
 const SIZE_ERROR_BYTES: u64 = SEGMENT_BYTES / 2;
@@ -36,7 +40,7 @@ pub(super) struct Policy {
 /// How far a partition and the clocks have advanced.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Extent {
-    /// The latest time that any node's clock has shown.
+    /// The latest time that any broker's clock has shown.
     pub(super) wall: Timestamp,
     /// The end of the committed records.
     pub(super) end: Offset,
@@ -44,9 +48,16 @@ pub(super) struct Extent {
     pub(super) bytes: u64,
 }
 
-/// Every policy that a topic has had, with the end of its validity and the extent at that time.
+/// Every policy that a topic has had.
 #[derive(Debug, Default)]
-pub(super) struct Policies(BTreeMap<Policy, (Instant, Extent)>);
+pub(super) struct Policies {
+    /// The end of each one's validity, and the extent at that time.
+    valid: BTreeMap<Policy, (Instant, Extent)>,
+    /// The last time at which each was that of the newest image.
+    newest_at: BTreeMap<Policy, Instant>,
+    /// The end of the records that had been tiered when tiering was last disabled.
+    dropped_end: Offset,
+}
 
 impl Policy {
     pub(super) fn of(image: &Image, topic: &str) -> Policy {
@@ -70,15 +81,30 @@ impl Policy {
 }
 
 impl Policies {
-    /// Notes the policies that nodes have now.
-    pub(super) fn on_seen(&mut self, policies: impl Iterator<Item = Policy>, now: Instant, extent: Extent) {
-        self.0.extend(policies.map(|policy| (policy, (now + APPLIED_WITHIN, extent))));
-        self.0.values_mut().filter(|(until, _)| now <= *until).for_each(|(_, reached)| *reached = extent);
+    /// Notes the newest policy, and those that brokers have now.
+    pub(super) fn on_seen(
+        &mut self,
+        newest: Policy,
+        known: impl Iterator<Item = Policy>,
+        now: Instant,
+        extent: Extent,
+    ) {
+        self.newest_at.insert(newest, now);
+        for mut policy in known {
+            if OUTDATED_MAX < now.since(*self.newest_at.entry(policy).or_insert(now)) {
+                policy = Policy { compacts: false, retention_ms: None, retention_bytes: None, ..policy };
+            }
+            self.valid.insert(policy, (now + APPLIED_WITHIN, extent));
+        }
+        self.valid.values_mut().filter(|(until, _)| now <= *until).for_each(|(_, reached)| *reached = extent);
+        if newest.drops_remote {
+            self.dropped_end = self.end_of(|policy| policy.is_tiered);
+        }
     }
 
     /// Returns the end of the records that have been under a policy of some kind.
     pub(super) fn end_of(&self, is_of_kind: fn(&Policy) -> bool) -> Offset {
-        let ends = self.0.iter().filter(|(policy, _)| is_of_kind(policy)).map(|(_, (_, extent))| extent.end);
+        let ends = self.valid.iter().filter(|(policy, _)| is_of_kind(policy)).map(|(_, (_, extent))| extent.end);
         ends.max().unwrap_or(Offset::ZERO)
     }
 
@@ -89,12 +115,12 @@ impl Policies {
 
     /// Returns whether the disabling of tiering may have deleted an offset.
     pub(super) fn may_drop(&self, offset: Offset) -> bool {
-        offset < self.end_of(|policy| policy.is_tiered).min(self.end_of(|policy| policy.drops_remote))
+        offset < self.dropped_end
     }
 
     /// Returns the kind of retention that may have deleted a record of a batch, and whether its limit was a default.
     pub(super) fn expiry(&self, entry: &Entry, timestamp: Timestamp) -> Option<(Feature, bool)> {
-        self.0.iter().filter(|(_, (_, extent))| entry.header.base_offset < extent.end).find_map(
+        self.valid.iter().filter(|(_, (_, extent))| entry.header.base_offset < extent.end).find_map(
             |(policy, (_, extent))| {
                 let is_old = policy.retention_ms.is_some_and(|ms| timestamp.0 + ms < extent.wall.0);
                 let is_surplus = policy

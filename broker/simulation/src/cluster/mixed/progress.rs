@@ -97,8 +97,10 @@ impl Mixed {
         if is_away {
             store.bucket().cut_off.extend(1..=cluster.len() as i32);
         } else {
+            let id = cluster.newest_image().and_then(|image| image.topics.by_text(TOPICS[topic])).map(|one| one.id);
+            let folder = format!("{}/0/segments/0", id.unwrap_or_default());
             let objects = &mut store.bucket().objects;
-            let indexes: Vec<String> = objects.keys().filter(|key| key.contains("/segments/0")).cloned().collect();
+            let indexes: Vec<String> = objects.keys().filter(|key| key.contains(&folder)).cloned().collect();
             let lost = indexes.get(self.random.index(indexes.len().max(1)));
             tracing::info!(?lost, "the store loses an index");
             objects.retain(|key, _| Some(key) != lost);
@@ -107,9 +109,7 @@ impl Mixed {
             self.brokers.clone().for_each(|place| cluster.end(place, Death::Kill));
             cluster.start_all();
         }
-        // A race can leave the topic under a default of compact. Then only a change that also sets its policy is accepted.
-        let settings = ["cleanup.policy=delete retention.ms=2000", "cleanup.policy=delete retention.bytes=1000"]
-            [self.random.index(2)];
+        let settings = ["retention.ms=2000", "retention.bytes=1000"][self.random.index(2)];
         let until = cluster.now().instant + DONE_WITHIN;
         while !configure(cluster, self.brokers.start, (TOPIC_RESOURCE, TOPICS[topic]), settings)? {
             if until <= cluster.now().instant {

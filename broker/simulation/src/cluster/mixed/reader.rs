@@ -105,9 +105,10 @@ fn check(witness: &mut Witness, place: usize, reading: &Reading) -> Result<(), D
     let journal = &mut witness.journal;
     // A replica that lags can lack a value that its leader has replaced by a later one.
     let copy = View { range: range.start..journal.end(), records: reading.view.records.clone() };
-    model.check(&copy, Law::LastValues)?;
     model.range.start = witness.policies.end_of(|policy| policy.compacts).clamp(range.start, range.end);
     model.check(&copy, Law::Records)?;
+    model.range.start = range.start;
+    model.check(&copy, Law::LastValues)?;
 
     let last: BTreeMap<_, _> = model.records.iter().map(|(offset, record)| (&record.key, offset)).collect();
     for (offset, record) in model.records.range(range.clone()).filter(|(offset, _)| !copy.records.contains_key(offset))

@@ -77,7 +77,9 @@ impl Witness {
         }
         self.adding = partition.adding.to_vec();
         for (place, member) in members.iter().enumerate() {
-            self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
+            if image.cluster.broker(NodeId(member.id)).is_some() {
+                self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
+            }
             if self.observe(place, member).is_none() {
                 self.replicas.remove(&place);
             }
@@ -88,7 +90,9 @@ impl Witness {
         let bytes = self.journal.bytes() + tails.max().unwrap_or(0);
         let extent = Extent { wall: Timestamp(self.journal.wall_ms), end: self.journal.end(), bytes };
         let now = Runtime::now(&members[0].runtime).instant;
-        self.policies.on_seen(self.known.values().map(|(_, policy)| *policy), now, extent);
+        let current = self.known.values().find(|(end, _)| *end == image.end);
+        let newest = current.map_or_else(|| Policy::of(image, name), |(_, policy)| *policy);
+        self.policies.on_seen(newest, self.known.values().map(|(_, policy)| *policy), now, extent);
         self.check_start().map_err(named)
     }
 
