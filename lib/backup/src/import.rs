@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use futures::{StreamExt, stream};
 use ottla_archive::cut::Transactions;
 use ottla_archive::manifest::{Log, Manifest};
+use ottla_archive::point;
 use ottla_client::admin::members::PartitionName;
 use ottla_client::relay::Relay;
 use ottla_client::{ClientError, ErrorCode, Offsets};
@@ -33,12 +34,17 @@ pub(crate) async fn records(
         let mut cut = transactions.cut(index, log);
         let restored = cut.resume(ends[&name]);
         let importing = async {
-            for chunk in &log.chunks {
+            for (chunk, sources) in point::steps(log) {
                 if restored.0 < chunk.end {
-                    let mut imports = Vec::new();
-                    for batch in batches(&archive.chunk(chunk).await?) {
-                        imports.extend(cut.on_batch(&batch?)?.map(Arc::new));
+                    let mut stored = Vec::new();
+                    for source in sources {
+                        stored.push(archive.chunk(source).await?);
                     }
+                    let mut imports = Vec::new();
+                    for batch in point::merge(&stored, chunk.end)? {
+                        imports.extend(cut.on_batch(&batch)?.map(Arc::new));
+                    }
+                    drop(stored);
                     send(relay, &name, &imports).await?;
                     read.set(read.get() + chunk.bytes);
                 }
@@ -58,6 +64,7 @@ pub(crate) async fn read_transactions(archive: &Archive<'_>, plan: &Manifest) ->
     let chunks = logs(&plan.topics).enumerate().flat_map(|(index, (_, log))| {
         log.chunks
             .iter()
+            .chain(&log.tail)
             .filter(|chunk| chunk.has_markers && log.settled < chunk.end)
             .map(move |chunk| (index, log, chunk))
     });

@@ -1,8 +1,8 @@
 //! Tells the topic operator which settings of a restore the KafkaTopics must not undo.
 //!
 //! A pin is a default of all brokers, so only an administrator can set it. Its name says everything, because brokers hide the
-//! values of unknown keys. `ottla.restored.KEY` keeps a setting that a KafkaTopic omits. `ottla.restored.KEY:VALUE` keeps
-//! this value even if the KafkaTopic has another. Tools split lists of keys at commas, so the value has `_` in their place.
+//! values of unknown keys. `ottla.restored.KEY:VALUE` keeps this value if a KafkaTopic omits the key, and with `:always`
+//! even if it has another. Tools split lists of keys at commas, so the value has `_` in their place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,14 +21,18 @@ pub(crate) const VALUE: &str = "true";
 pub(crate) fn wanted(plan: &Manifest, topic_config: &Config, inherited: &Config, now: i64) -> BTreeSet<String> {
     let saved = plan.metadata.configs.iter().flat_map(|(_, _, config)| config.keys());
     let mut pins = BTreeSet::from_iter(saved.filter(|key| key.starts_with(PREFIX)).cloned());
-    let overridden = plan.topics.values().flat_map(|topic| topic.overrides(inherited, now).into_keys());
-    pins.extend(overridden.map(|key| format!("{PREFIX}{key}")));
+    let overridden = plan.topics.values().flat_map(|topic| topic.overrides(inherited, now));
+    pins.extend(overridden.map(|(key, value)| if_omitted(&key, &value)));
     let retention = topic_config.iter().filter(|(key, _)| KEYS.contains(&key.as_str()));
-    pins.extend(retention.map(|(key, value)| of_value(key, value)));
+    pins.extend(retention.map(|(key, value)| always(key, value)));
     pins
 }
 
-pub(crate) fn of_value(key: &str, value: &str) -> String {
+pub(crate) fn always(key: &str, value: &str) -> String {
+    if_omitted(key, value) + ":always"
+}
+
+fn if_omitted(key: &str, value: &str) -> String {
     format!("{PREFIX}{key}:{}", value.replace(' ', "").replace(',', "_"))
 }
 

@@ -239,7 +239,7 @@ async fn begin(admin: &mut Admin, plan: &Manifest, options: &Options) -> Result<
     let mut warnings = Box::pin(metadata::write_configs(admin, &plan.metadata)).await?;
     if !options.is_annotated {
         let mut wanted = pins::wanted(plan, &options.topic_config, &Config::new(), now());
-        wanted.extend(IMPORTING.map(|(key, value)| pins::of_value(key, value)));
+        wanted.extend(IMPORTING.map(|(key, value)| pins::always(key, value)));
         Box::pin(pins::set(admin, &wanted)).await?;
     }
     for (name, topic) in &plan.topics {

@@ -360,8 +360,11 @@ fn password_change(
         .map_err(|why| refusal(Reason::NotSupported, format!("the brokers keep no passwords of users: {why}")))?;
     // A restored cluster may have the name of its source, and an older password.
     let restored = Meta::of(&wanted.body).annotation(names::PASSWORD_SENT_TO);
+    // The Secret of an earlier KafkaUser may come from such a source.
+    let owner = wanted.body["metadata"]["ownerReferences"][0]["uid"].as_str().filter(|uid| !uid.is_empty());
     let is_of_cluster = |present: &Value| {
         Meta::of(present).annotation(names::APPLIED).is_some()
+            && owner.is_none_or(|uid| Meta::of(present).is_owned_by(uid))
             && (restored.is_none() || Meta::of(present).annotation(names::PASSWORD_SENT_TO) == restored)
             && [names::CLUSTER, names::CLUSTER_NAMESPACE]
                 .iter()

@@ -246,6 +246,30 @@ async fn a_backup_has_the_output_behind_an_open_transaction() {
     assert_eq!(second["bytes"], 0);
 }
 
+#[tokio::test]
+async fn a_restore_undoes_a_deletion_behind_an_open_transaction() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start(&store, &[]);
+    old.run("ottla topics create ledger --partitions 2");
+    let mut aborted = open_transaction(&old, "aborted").await;
+    old.run("seq 2 | ottla produce ledger --partition 0");
+    let mut committed = open_transaction(&old, "committed").await;
+    old.run("echo 3 | ottla produce ledger --partition 0 && ottla consume ledger --group audit -n 7");
+    old.run(&format!("{BACKUP} --transaction-wait 0s"));
+    aborted.abort().await.unwrap();
+    committed.commit().await.unwrap();
+    let stable = || Ok(Some(records(&old, "ledger")).filter(|all| all.lines().count() == 5));
+    let expected = until("the markers are written", stable).unwrap();
+    let between = old.run("date -u +%FT%T.%3NZ && sleep 0.01");
+    old.run(&format!("ottla topics delete-records ledger --partition 0 --before 3 && {BACKUP}"));
+
+    let (new, _new) = start(&store, &[]);
+    new.run(&format!("{RESTORE} --to {between}"));
+    assert_eq!(records(&new, "ledger"), expected);
+    new.run("echo 4 | ottla produce ledger --partition 0");
+    assert_eq!(new.run("ottla consume ledger --group audit -n 1"), "4\n");
+}
+
 #[test]
 fn a_restore_whose_backup_expires_says_so_and_can_start_over() {
     let store = tempfile::tempdir().unwrap();

@@ -47,6 +47,9 @@ fn a_topic_keeps_the_restored_retention_that_its_resource_omits() {
         assert_eq!(outcome(&new, &format!("rm -r store/backups && {BACKUP}"))["warnings"].to_string(), "[]");
         assert!(!apply(&new, &json!({"retention.ms": 5})).contains("RestoredConfig"));
         new.await_cells(SETTINGS, "key value", "retention.ms 5");
+        // A short retention that has purged the topic is not pinned.
+        assert!(!apply(&new, &json!({"retention.bytes": 7})).contains("RestoredConfig"));
+        new.await_cells(SETTINGS, "key value", "retention.bytes 7");
     }
 }
 
@@ -57,10 +60,12 @@ fn the_retention_for_all_topics_overrides_their_resources_until_it_is_released()
     old.run(&format!("echo key:1 | ottla produce ledger -K : && {BACKUP}"));
     let (new, _new) = start(&store, &[]);
     let defaults = new.cells(DEFAULTS, "key");
-    new.run(&format!("{RESTORE} --topic-config retention.ms=-1 --topic-config cleanup.policy=compact,delete"));
+    new.run(&format!("{RESTORE} --topic-config retention.ms=900000 --topic-config cleanup.policy=compact,delete"));
     let config = json!({"retention.ms": 5, "cleanup.policy": "delete"});
     let status = apply(&new, &config);
-    assert_eq!(new.cells(SETTINGS, "key value"), "cleanup.policy compact,delete; retention.ms -1");
+    assert_eq!(new.cells(SETTINGS, "key value"), "cleanup.policy compact,delete; retention.ms 900000");
+    apply(&new, &json!({"retention.ms": -1}));
+    new.await_cells(SETTINGS, "key value", "cleanup.policy compact,delete; retention.ms -1");
     new.run(status.split('`').nth(1).unwrap());
     new.await_cells(DEFAULTS, "key", &defaults);
     apply(&new, &config);

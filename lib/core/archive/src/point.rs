@@ -5,7 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::manifest::{Commit, Group, Log, Manifest, Topic};
+use ottla_records::{BatchError, BatchView, batches};
+
+use crate::manifest::{Chunk, Commit, Group, Log, Manifest, Topic};
 
 /// Returns everything that a restore to `time` reads. Consecutive chunks may overlap.
 pub fn plan(earlier: Manifest, later: Option<Manifest>, time: i64) -> Manifest {
@@ -25,7 +27,6 @@ pub fn plan(earlier: Manifest, later: Option<Manifest>, time: i64) -> Manifest {
     for (name, topic) in later.topics {
         add_topic(&mut plan, &name, topic);
     }
-    plan.topics.values_mut().for_each(append_tails);
     // A group that was first seen later would otherwise follow `auto.offset.reset`, which by default skips everything.
     for (id, Group { is_share, commits }) in later.groups {
         let group = plan.groups.entry(id).or_insert(Group { is_share, commits: Vec::new() });
@@ -36,19 +37,40 @@ pub fn plan(earlier: Manifest, later: Option<Manifest>, time: i64) -> Manifest {
     for group in plan.groups.values_mut() {
         group.commits.retain_mut(|commit| {
             let log = plan.topics.get(&commit.topic).and_then(|topic| topic.logs.get(commit.partition as usize));
-            log.inspect(|log| commit.offset = commit.offset.min(log.settled).max(log.start)).is_some()
+            // With `read_uncommitted`, a group may have passed an open transaction.
+            log.inspect(|log| commit.offset = commit.offset.min(log.settled.max(log.decided)).max(log.start)).is_some()
         });
     }
     plan.groups.retain(|_, group| !group.commits.is_empty());
     plan
 }
 
-fn append_tails(topic: &mut Topic) {
-    topic.logs.iter_mut().for_each(|log| log.chunks.append(&mut log.tail));
+/// Returns the chunks of a planned log in order, each with those to [`merge`] up to its end. The tail has records that the
+/// brokers have since removed, and the later chunks have the transactions that were open.
+pub fn steps(log: &Log) -> Vec<(&Chunk, Vec<&Chunk>)> {
+    let mut steps = Vec::new();
+    for chunk in log.chunks.iter().chain(&log.tail) {
+        if log.tail.is_empty() || chunk.end <= log.end {
+            steps.push((chunk, vec![chunk]));
+        } else {
+            let sources = [&log.tail, &log.chunks].map(|list| list.iter().find(|other| chunk.end <= other.end));
+            steps.push((chunk, sources.into_iter().flatten().collect()));
+        }
+    }
+    steps.sort_by_key(|(chunk, _)| chunk.end);
+    steps
+}
+
+/// Returns the batches before `end`, by offset. Two versions of a batch keep the order of their chunks.
+pub fn merge(chunks: &[Vec<u8>], end: i64) -> Result<Vec<BatchView<'_>>, BatchError> {
+    let mut merged = chunks.iter().flat_map(|bytes| batches(bytes)).collect::<Result<Vec<_>, _>>()?;
+    merged.retain(|batch| batch.header().base_offset.0 < end);
+    merged.sort_by_key(|batch| batch.header().base_offset);
+    Ok(merged)
 }
 
 fn add_topic(plan: &mut Manifest, name: &str, mut later: Topic) {
-    append_tails(&mut later);
+    later.logs.iter_mut().for_each(|log| log.chunks.append(&mut log.tail));
     later.logs.iter_mut().for_each(|log| (log.settled, log.decided) = (log.start, 0));
     // Kafka does not record when a topic or a partition was created, so its first record decides.
     let existed =
@@ -92,10 +114,17 @@ fn add_topic(plan: &mut Manifest, name: &str, mut later: Topic) {
             continue;
         }
         if log.end < next.start {
-            plan.warnings.push(format!("{name}-{number}: offsets {} to {} are in no backup", log.end, next.start - 1));
+            let unless = if log.tail.is_empty() { "" } else { ", unless they were committed before the earlier one" };
+            plan.warnings.push(format!(
+                "{name}-{number}: offsets {} to {} are in no backup{unless}",
+                log.end,
+                next.start - 1
+            ));
         }
-        // The later copy replaces the tail, because it also has the transactions that were open.
-        log.chunks.extend(log.tail.drain(..).filter(|chunk| chunk.end <= next.start));
+        // Unless the brokers have removed records, the later copy has the whole tail.
+        if next.start.max(next.gap_end) <= log.end {
+            log.tail.clear();
+        }
         log.chunks.extend(next.chunks.into_iter().filter(|chunk| log.end < chunk.end));
     }
     if added.iter().any(existed) {

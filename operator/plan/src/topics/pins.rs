@@ -19,9 +19,13 @@ pub(super) fn keep(
     let mut pins = Vec::new();
     for pin in default_keys {
         let Some(setting) = pin.strip_prefix(PREFIX) else { continue };
-        let (key, value) = setting.split_once(':').unwrap_or((setting, "*"));
+        let always = setting.strip_suffix(":always");
+        let Some((key, value)) = always.unwrap_or(setting).split_once(':') else { continue };
         let wanted = |resource: &KafkaTopic| settings(resource).get(key).map(|value| answered(key, value));
         let before = wanted(resource);
+        if before.as_ref().is_some_and(|own| always.is_none() || is_higher(own, value)) {
+            continue;
+        }
         keep_restored(resource, observed, &[(key.to_owned(), value.replace('_', ","))].into());
         if let Some(value) = wanted(resource).filter(|after| before.as_ref() != Some(after)) {
             kept.push(format!("{key}={value}"));
@@ -35,4 +39,10 @@ pub(super) fn keep(
         pins.join(",")
     );
     (!kept.is_empty()).then(|| condition::warning("RestoredConfig", &message))
+}
+
+/// Returns whether both values are limits, and the first keeps more records. A negative one keeps all.
+fn is_higher(own: &str, pinned: &str) -> bool {
+    let limit = |text: &str| text.parse::<i64>().ok().map(|number| u64::try_from(number).unwrap_or(u64::MAX));
+    limit(own).zip(limit(pinned)).is_some_and(|(own, pinned)| pinned < own)
 }

@@ -128,6 +128,17 @@ fn a_password_is_random_and_stays_until_another_is_asked_for() {
 }
 
 #[test]
+fn the_secret_of_a_recreated_user_replaces_a_restored_password() {
+    let mut cluster = Cluster::default();
+    cluster.settle(&mut user("alice", scram()));
+    cluster.passwords.insert("alice".to_owned(), "an older one".to_owned());
+    let mut alice = user("alice", scram());
+    alice.metadata.uid = Some("another".to_owned());
+    cluster.settle(&mut alice);
+    assert_eq!(cluster.passwords["alice"], cluster.entry("alice", "password"));
+}
+
+#[test]
 fn a_password_of_the_user_s_choice_is_followed() {
     let key = json!({"name": "chosen", "key": "secret"});
     let spec = json!({"authentication": {"type": "scram-sha-512", "password": {"valueFrom": {"secretKeyRef": key}}}});
