@@ -88,6 +88,8 @@ pub(crate) struct Remote {
     pub(crate) skipped_in: AtomicI32,
     /// The offset before which this replica has deleted all objects.
     deleted_end: Mutex<Offset>,
+    /// The start of the piece that has failed its check before an offload, or −1.
+    failed_at: Mutex<Offset>,
     /// The log end with which copying has kept pace, whatever backlog there was before.
     paced_end: Mutex<Option<Offset>>,
     /// The partition is queued for a turn, or is taking one.
@@ -233,6 +235,7 @@ impl Remote {
             shared_at: Mutex::default(),
             skipped_in: AtomicI32::new(LeaderEpoch::NONE.0),
             deleted_end: Mutex::new(Offset::ZERO),
+            failed_at: Mutex::new(Offset::NONE),
             paced_end: Mutex::default(),
             has_turn: AtomicBool::new(false),
             is_skipping: AtomicBool::new(false),

@@ -146,6 +146,12 @@ fn records_that_an_unclean_election_lost_do_not_return_from_the_store() {
 fn an_isolated_leader_deletes_nothing_that_its_successor_keeps() {
     // The records are about 1,000 seconds old.
     let mut archive = filled("retention.ms=1000000");
+    // The leader trusts its settings for longer than it is isolated.
+    archive.cluster.end(1, Death::Kill);
+    archive.cluster.configure(1, "broker.session.timeout.ms=200000\n");
+    archive.settle();
+    leave_only(&mut archive, 1);
+    archive.settle();
     for other in [0, 2, 3] {
         archive.cluster.cut(1, other, true);
         archive.cluster.cut(other, 1, true);

@@ -37,10 +37,17 @@ impl Tiered {
             Ok((pieces.collect::<Vec<_>>(), end))
         };
         let (pieces, end) = self.on_disk(move |this| this.with_log(|log| plan(this, log))).await?;
+        // A lasting failure must not make every turn download the pieces before it.
+        let failed_at = *self.remote.failed_at.lock();
+        if let Some(piece) = pieces.iter().skip(1).find(|piece| piece.offsets.contains(&failed_at)) {
+            self.ensure_stored(piece, end).await?;
+        }
+        *self.remote.failed_at.lock() = Offset::NONE;
         let mut stored = None;
         for piece in pieces {
             if let Err(failure) = self.ensure_stored(&piece, end).await {
                 self.report("offload to", &failure);
+                *self.remote.failed_at.lock() = piece.offsets.start;
                 break;
             }
             stored = Some(piece.offsets.end);
