@@ -85,8 +85,8 @@ pub struct Log {
     pub(crate) cleaned: Offset,
     /// The record of removals by this log's cleaner, or by that of a leader which it copied.
     pub(crate) compacted: Compacted,
-    /// Until when a copy that was repeated for being late may be late again.
-    pub(crate) copy_grace_end: Option<Timestamp>,
+    /// The copy has started afresh for being late. It does so only once, because it might never end otherwise.
+    pub(crate) is_repeated_copy: bool,
     /// Replaced on every truncation and interruption. A compaction pass continues only while it shares this with the
     /// log.
     pub(crate) lineage: Arc<()>,

@@ -103,7 +103,7 @@ impl Log {
             failure: Arc::default(),
             cleaned: Offset::ZERO,
             compacted: Compacted::default(),
-            copy_grace_end: None,
+            is_repeated_copy: false,
             lineage: Arc::default(),
             unfinished_output: None,
             unreadable: None,

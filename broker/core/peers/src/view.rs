@@ -30,7 +30,7 @@ pub struct ClusterView {
     image: ArcSwap<Image>,
     /// Set while the broker is registered. Its mark is the end offset of the image.
     epoch: Watched<Option<BrokerEpoch>>,
-    /// The latest lease whose end the image had reached when the next one came, and the latest of all.
+    /// A lease whose end the image has reached, and a later one.
     leases: Lock<[Option<Lease>; 2]>,
 }
 
@@ -131,6 +131,10 @@ impl ClusterView {
         let expiry = at.map_or(Instant { nanos: u64::MAX }, |at| at + duration);
         let published = self.image.load().end;
         self.leases.with(|[reached, latest]| {
+            // An image that stays one commit behind would never reach the newest lease.
+            if latest.is_some_and(|lease| published < lease.end && now < lease.expiry) {
+                return;
+            }
             if let Some(lease) = latest.replace(Lease { end, expiry }).filter(|lease| lease.end <= published) {
                 *reached = Some(Lease { expiry: lease.expiry.min(now + duration), ..lease });
             }

@@ -11,9 +11,6 @@ use super::removals::{Compacted, Removals};
 use crate::files::FileError;
 use crate::log::Log;
 
-/// How long a repeated copy may take in any case. With a `delete.retention.ms` of seconds, none would end otherwise.
-const GRACE_MS: i64 = 60 * 60 * 1000;
-
 /// The circumstances of a fetch response with records.
 #[derive(Clone, Copy, Debug)]
 pub struct Replication {
@@ -57,7 +54,7 @@ impl Log {
         if ended != self.compacted.epoch || end < self.compacted_end() {
             return Ok(false);
         }
-        self.copy_grace_end = None;
+        self.is_repeated_copy = false;
         self.store_compacted(Compacted { epoch, deadline: None, ..self.compacted }).map(|()| true)
     }
 
@@ -82,7 +79,7 @@ impl Log {
         let Compacted { mut removals, mut end, mut epoch, .. } = known;
         let mut deadline = self.copy_deadline(from, is_empty, wall);
         let mut decision = CopyDecision::default();
-        self.copy_grace_end.take_if(|end| *end <= wall || epoch != from.epoch);
+        self.is_repeated_copy &= epoch == from.epoch;
         match from.removals {
             Some(reported) if reported == removals => {}
             Some(reported) if reported.are_missed(next, removals) => {
@@ -94,7 +91,7 @@ impl Log {
                     && deadline.map_or_else(|| self.has_outlived_tombstones(wall), |deadline| Ok(deadline <= wall))?
                 {
                     decision.is_late = deadline.take().is_some();
-                    decision.starts_afresh = self.copy_grace_end.is_none();
+                    decision.starts_afresh = !self.is_repeated_copy;
                 }
                 if removals.stamp != 0 || !(gaps.end..=committed).contains(&removals.end) {
                     removals = Removals { end: committed, stamp: 0 };
@@ -106,7 +103,7 @@ impl Log {
             _ => {}
         }
         if decision.starts_afresh {
-            self.copy_grace_end = decision.is_late.then_some(Timestamp(wall.0.saturating_add(GRACE_MS)));
+            self.is_repeated_copy = decision.is_late;
             return Ok(decision);
         }
         if removals.end < gaps.epoch_end {
@@ -122,7 +119,7 @@ impl Log {
         }
         if committed <= gaps.batches_end {
             deadline = None;
-            self.copy_grace_end = None;
+            self.is_repeated_copy = false;
         }
         if next < end.max(removals.end) || deadline.is_some() {
             epoch = from.epoch;

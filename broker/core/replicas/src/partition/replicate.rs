@@ -176,7 +176,7 @@ impl Partition {
             let decision = log.prepare_copy(copied.records, replication, now.wall)?;
             if let Some(settings) = log.settings().compaction.filter(|_| decision.is_late) {
                 let advice = match decision.starts_afresh {
-                    true => "raise it or the replication throttle if the copy keeps starting again",
+                    true => "the copy is repeated once, so raise the replication throttle if there is one",
                     false => "this copy may miss tombstones, so run `ottla compare-replicas` when it has ended",
                 };
                 tracing::warn!(partition = %self.name, "delete.retention.ms: must be twice as long as a copy from Apache Kafka or an older release takes (got {}); {advice}", settings.delete_retention_ms);

@@ -17,8 +17,13 @@ use crate::script::{now, partition};
 type Report = fn(Removals) -> Option<Removals>;
 
 impl Table {
-    /// Copies one batch, as a follower does. Returns whether the log started afresh instead.
+    /// Copies one batch, as a follower does. Returns whether the log started afresh instead, which a user makes it do
+    /// after the warning about a late copy.
     fn fetch(&mut self, leader: &mut Table, report: Report) -> Result<bool, AppendError> {
+        self.fetch_with(leader, report, true)
+    }
+
+    fn fetch_with(&mut self, leader: &mut Table, report: Report, heeds_warning: bool) -> Result<bool, AppendError> {
         self.millis = leader.millis;
         let now = now(self.millis);
         let high_watermark = leader.log.log_end();
@@ -27,7 +32,8 @@ impl Table {
         let batch = span.read().unwrap();
         let removals = report(leader.log.removals());
         let from = Replication { removals, high_watermark, epoch: leader.epoch, is_import: false };
-        if self.log.prepare_copy(&batch, from, now.wall)?.starts_afresh {
+        let decision = self.log.prepare_copy(&batch, from, now.wall)?;
+        if decision.starts_afresh || (heeds_warning && decision.is_late) {
             self.directory.recovery_points().reset_to(&partition(), &mut self.log, Offset::ZERO, now)?;
             return Ok(true);
         }
@@ -127,7 +133,7 @@ fn a_copy_that_cannot_keep_up_with_a_short_retention_is_repeated_only_once() {
     leader.compact();
     let restarts = [(); 5].map(|()| {
         leader.millis += RETENTION_MS;
-        copy.fetch(&mut leader, |_| None).unwrap()
+        copy.fetch_with(&mut leader, |_| None, false).unwrap()
     });
     assert_eq!(restarts, [false, true, false, false, false]);
     assert_eq!(copy.log.log_end(), leader.log.log_end());
@@ -198,16 +204,13 @@ fn a_copied_tombstone_outlives_the_value_that_it_deletes() {
 
 /// Lets three replicas copy, compact, lead and lose power at random.
 fn replicate(seed: u64, report: Report) {
-    let retention_ms = 4 * 3_600_000;
-    let mut settings = settings();
-    settings.compaction.as_mut().unwrap().delete_retention_ms = retention_ms;
     let mut random = Random::new(seed);
-    let [mut leader, first, second] = [(); 3].map(|()| Table::new(settings.clone()));
+    let [mut leader, first, second] = [(); 3].map(|()| Table::new(settings()));
     let mut followers = [first, second];
     for _ in 0..120 {
         let follower = &mut followers[random.index(2)];
         let record = format!("{}{}", random.below(8), if random.percent(60) { "=1" } else { "" });
-        leader.millis += retention_ms as u64 / 4;
+        leader.millis += RETENTION_MS / 4;
         match random.below(16) {
             0..3 => leader.put(Anonymous, &record),
             3 | 4 => leader.put(Transactional(1), &record),
