@@ -33,6 +33,8 @@ fn the_seeds_of_rare_cases_pass() {
     tally(793); // a topic is tiered, compacted and tiered again
     tally(1280); // retention is raised while a disk serves no requests
     tally(1420); // the same, with a limit that is lifted
+    tally(100_284); // a fenced follower misses a DeleteRecords, and is unfenced before its next fetch
+    tally(200_689); // the store loses the index of a record whose timestamp is in the future
 }
 
 #[test]

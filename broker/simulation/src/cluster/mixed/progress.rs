@@ -4,6 +4,7 @@
 //! At last, retention must delete the tiered topics although the store is away or has lost an index.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use ottla_vocabulary::{Duration, Offset};
 
@@ -104,6 +105,7 @@ impl Mixed {
             let lost = indexes.get(self.random.index(indexes.len().max(1)));
             tracing::info!(?lost, "the store loses an index");
             objects.retain(|key, _| Some(key) != lost);
+            cluster.agreement.witnesses[topic].unindexed = lost.map(|key| offsets_of(key));
         }
         if self.random.percent(70) {
             self.brokers.clone().for_each(|place| cluster.end(place, Death::Kill));
@@ -124,6 +126,13 @@ impl Mixed {
             Ok(backlog.flatten().map(|backlog| format!("{backlog} while the store {fault}")))
         })
     }
+}
+
+/// Returns the offsets with which the name of an index begins.
+fn offsets_of(key: &str) -> Range<Offset> {
+    let name = key.rsplit('/').next().unwrap_or(key);
+    let numbers: Vec<i64> = name.split('_').map_while(|number| number.parse().ok()).collect();
+    Offset(numbers[0])..Offset(numbers[1])
 }
 
 fn is_replica(cluster: &Cluster, topic: usize, place: usize) -> bool {

@@ -2,6 +2,7 @@
 //! or retention can, and checks that no log start passes a record that must be kept.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::PathBuf;
 
 use ottla_agreement::History;
@@ -28,6 +29,8 @@ pub(in crate::cluster) struct Witness {
     pub(super) deletion_acknowledged: Offset,
     /// The end of the segments that were removed by hand.
     pub(super) removed_end: Offset,
+    /// The offsets of an index that the store has lost.
+    pub(super) unindexed: Option<Range<Offset>>,
     /// The open replicas, by place.
     pub(super) replicas: BTreeMap<usize, Replica>,
     /// The policy of each running broker, with the end of the image from which it comes.
@@ -59,6 +62,7 @@ impl Witness {
             deletion_requested: Offset::ZERO,
             deletion_acknowledged: Offset::ZERO,
             removed_end: Offset::ZERO,
+            unindexed: None,
             replicas: BTreeMap::new(),
             known: BTreeMap::new(),
             adding: Vec::new(),
@@ -166,6 +170,10 @@ impl Witness {
             let entry = &entries[entries.partition_point(|entry| entry.header.next_offset() <= offset)];
             let timestamp =
                 records.get(&offset).and_then(|record| record.timestamp).unwrap_or(entry.header.max_timestamp);
+            // The timestamps are lost with an index, so its records expire with the next ones.
+            let unindexed = self.unindexed.as_ref().filter(|offsets| offsets.contains(&offset));
+            let next = unindexed.and_then(|offsets| entries.iter().find(|one| offsets.end <= one.header.base_offset));
+            let timestamp = next.map_or(timestamp, |next| timestamp.min(next.header.max_timestamp));
             if offset < self.deletion_requested {
                 features.extend((start == self.deletion_requested).then_some(Feature::DeleteRecords));
             } else if offset < self.removed_end || self.policies.may_drop(offset) {
