@@ -36,15 +36,16 @@ pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
     let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| UNOPTIMIZED.to_owned());
     let mut records = 0;
     let mut failure = None;
-    for release in from {
-        let mut tests = tests_from(release, &profile)?;
-        let what = format!("clusters of {release} and of this checkout");
-        let (lines, error) = listen(&mut tests, "upgrade", &what, |line| line.ends_with(ARRIVED))?;
-        records += lines.iter().filter_map(|line| records_in(line)).sum::<u64>();
-        if let Some(error) = error {
-            // The next release would replace the failed cluster and the log.
-            failure = Some(format!("from {release}: {error}"));
-            break;
+    'releases: for release in from {
+        for mut tests in tests_from(release, &profile)? {
+            let what = format!("clusters of {release} and of this checkout");
+            let (lines, error) = listen(&mut tests, "upgrade", &what, |line| line.ends_with(ARRIVED))?;
+            records += lines.iter().filter_map(|line| records_in(line)).sum::<u64>();
+            if let Some(error) = error {
+                // The next release would replace the failed cluster and the log.
+                failure = Some(format!("from {release}: {error}"));
+                break 'releases;
+            }
         }
     }
     let seeds = format!("from {}, {profile}", from.join(" and "));
@@ -52,8 +53,8 @@ pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
     Ok(Finding::new("upgrade", seeds, format!("{records}{ARRIVED}"), failure).shortened_if(!is_complete))
 }
 
-/// Builds a release, and returns the command that tests the upgrade from it.
-fn tests_from(from: &str, profile: &str) -> Result<Command> {
+/// Builds a release, and returns the commands that test the upgrade from it.
+fn tests_from(from: &str, profile: &str) -> Result<Vec<Command>> {
     let commit =
         program::output(git().args(["rev-parse", "--verify", "--end-of-options", &format!("{from}^{{commit}}")]));
     let commit = commit.with_context(|| format!("--from: must be a commit of this clone; got {from}"))?;
@@ -64,8 +65,13 @@ fn tests_from(from: &str, profile: &str) -> Result<Command> {
     packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
     let mut command = ignored_tests("ottla-test-end-to-end", "--test upgrade")?;
     // Each test replaces the operator.
-    command.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", programs);
-    Ok(command)
+    command.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", &programs);
+    if from == RELEASES[0] {
+        return Ok(vec![command]);
+    }
+    let mut mixed = ignored_tests("ottla-test-cluster", "--test mixed")?;
+    mixed.env("OTTLA_EARLIER_PROGRAMS", programs);
+    Ok(vec![mixed, command])
 }
 
 fn records_in(line: &str) -> Option<u64> {

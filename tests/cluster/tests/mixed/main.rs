@@ -3,6 +3,8 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod tombstones;
+
 use ottla_test_cluster::leader::Leader;
 use ottla_test_cluster::{Cluster, Shape, Trouble, Writers, ledger, until};
 
