@@ -204,7 +204,10 @@ impl Replica {
                 segments[first..].iter().flat_map(|(_, inode)| batches(image.bytes(*inode)).map_while(Result::ok))
             {
                 let base = batch.header().base_offset;
-                if from <= base {
+                // One step can commit and compact a batch, so its first reading counts.
+                let known = self.tail.get(&base).and_then(|bytes| BatchView::parse(bytes).ok());
+                let epoch = known.map(|known| known.header().partition_leader_epoch);
+                if from <= base && epoch != Some(batch.header().partition_leader_epoch) {
                     self.tail.insert(base, batch.bytes().to_vec());
                 }
             }
