@@ -23,6 +23,7 @@ const EXEMPT: &[&str] = &[
     "connect/program/src/distribution.rs",
     "connect/program/src/launch/host.rs",
     "connect/program/src/training.rs",
+    "connect/worker/src/start_list.rs",
     "console/program/src/page.rs",
     "crds/src/bin/",
     "lib/core/metrics/src/process.rs",
