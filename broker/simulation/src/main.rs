@@ -5,6 +5,8 @@
 use std::ops::Range;
 use std::panic::{UnwindSafe, catch_unwind};
 use std::process::ExitCode;
+use std::sync::mpsc;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
@@ -60,6 +62,12 @@ fn parse_range(text: &str) -> Result<Range<u64>, String> {
     Ok(number(from)?..number(to)?)
 }
 
+/// How many seeds a thread may be ahead of the slowest one.
+const SEEDS_AHEAD: usize = 16;
+
+/// As much as a main thread has.
+const STACK_BYTES: usize = 8 << 20;
+
 /// The simulated system: a single node or a cluster, optionally with a planted bug.
 #[derive(Clone, Copy)]
 enum World {
@@ -70,7 +78,31 @@ enum World {
     Mixed(Option<cluster::mutant::Mutant>),
 }
 
+/// The counters of a run that kept all promises.
+enum Outcome {
+    Node(Summary),
+    Cluster(Box<Tally>),
+    Balancing(balancing::Tally),
+}
+
 impl World {
+    fn run(self, seed: u64, traces: bool) -> Result<Outcome, String> {
+        let of_cluster = |option, mutant: Option<cluster::mutant::Mutant>, run: fn(_, _) -> _| {
+            let tally = explain(option, seed, mutant.map(|mutant| mutant.name()), || run(seed, mutant))?;
+            Ok(Outcome::Cluster(Box::new(tally)))
+        };
+        match self {
+            World::Node(mutant) => run(seed, mutant, traces).map(Outcome::Node),
+            World::Cluster(mutant) => of_cluster("--cluster", mutant, trouble::run),
+            World::Diskless(mutant) => of_cluster("--diskless", mutant, trouble::run_diskless),
+            World::Mixed(mutant) => of_cluster("--mixed", mutant, trouble::run_mixed),
+            World::Balancing(mutant) => {
+                let name = mutant.map(balancing::Mutant::name);
+                explain("--balancing", seed, name, || balancing::run(seed, mutant)).map(Outcome::Balancing)
+            }
+        }
+    }
+
     fn of(arguments: &Arguments) -> Result<World, String> {
         if arguments.balancing {
             let named = |name: &String| {
@@ -121,19 +153,15 @@ fn main() -> ExitCode {
     let began = Instant::now();
     let mut reported = began;
     let mut total = Totals::default();
-    for seed in seeds {
-        if patience.is_some_and(|patience| patience <= began.elapsed()) {
-            break;
-        }
-        let outcome = match world {
-            World::Cluster(mutant) => run_cluster(seed, mutant).map(|tally| total.add_cluster(&tally)),
-            World::Balancing(mutant) => run_balancing(seed, mutant).map(|tally| total.add_balancing(&tally)),
-            World::Diskless(mutant) => run_diskless(seed, mutant).map(|tally| total.add_cluster(&tally)),
-            World::Mixed(mutant) => run_mixed(seed, mutant).map(|tally| total.add_cluster(&tally)),
-            World::Node(mutant) => run(seed, mutant, arguments.trace).map(|summary| total.add(&summary)),
-        };
+    let outcomes: Box<dyn Iterator<Item = _>> = match arguments.trace {
+        true => Box::new(seeds.clone().map(|seed| world.run(seed, true))),
+        false => Box::new(run_in_parallel(world, &seeds)),
+    };
+    for (seed, outcome) in (seeds.start..seeds.end).zip(outcomes) {
         match outcome {
-            Ok(()) => {}
+            Ok(Outcome::Node(summary)) => total.add(&summary),
+            Ok(Outcome::Cluster(tally)) => total.add_cluster(&tally),
+            Ok(Outcome::Balancing(tally)) => total.add_balancing(&tally),
             Err(story) => {
                 println!("seed {seed}:\n{story}");
                 total.failed += 1;
@@ -145,6 +173,9 @@ fn main() -> ExitCode {
         if PROGRESS <= reported.elapsed() {
             reported = Instant::now();
             eprintln!("{} s, seed {seed}: {total}", began.elapsed().as_secs());
+        }
+        if patience.is_some_and(|patience| patience <= began.elapsed()) {
+            break;
         }
     }
     if let (0, [one, other]) = total.mixed.meetings.rarest()
@@ -158,24 +189,19 @@ fn main() -> ExitCode {
     if total.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs a cluster.
-fn run_cluster(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
-    explain("--cluster", seed, mutant.map(|mutant| mutant.name()), || trouble::run(seed, mutant))
-}
-
-/// Runs a cluster with diskless topics.
-fn run_diskless(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
-    explain("--diskless", seed, mutant.map(|mutant| mutant.name()), || trouble::run_diskless(seed, mutant))
-}
-
-/// Runs a cluster with mixed features.
-fn run_mixed(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
-    explain("--mixed", seed, mutant.map(|mutant| mutant.name()), || trouble::run_mixed(seed, mutant))
-}
-
-/// Runs the balancer on a cluster.
-fn run_balancing(seed: u64, mutant: Option<balancing::Mutant>) -> Result<balancing::Tally, String> {
-    explain("--balancing", seed, mutant.map(balancing::Mutant::name), || balancing::run(seed, mutant))
+/// Deals the seeds out to a thread for each core, and returns the outcomes in the order of the seeds.
+fn run_in_parallel(world: World, seeds: &Range<u64>) -> impl Iterator<Item = Result<Outcome, String>> {
+    let threads = thread::available_parallelism().map_or(1, usize::from);
+    let spawn = |first| {
+        let (sender, receiver) = mpsc::sync_channel(SEEDS_AHEAD);
+        let mut share = seeds.clone().skip(first).step_by(threads);
+        let work = move || share.all(|seed| sender.send(world.run(seed, false)).is_ok());
+        thread::Builder::new().stack_size(STACK_BYTES).spawn(work).expect("a thread starts");
+        receiver
+    };
+    let receivers: Vec<_> = (0..threads).map(spawn).collect();
+    let turns = seeds.clone().zip((0..threads).cycle());
+    turns.map(move |(_, turn)| receivers[turn].recv().expect("a run catches its panics"))
 }
 
 /// Turns the failure of a run into a message that says how to repeat it.
