@@ -122,11 +122,16 @@ async fn brokers_forget_a_user_whose_resource_is_deleted_and_one_that_never_had_
         server.until(all_ready).await;
         let of_users = ["User:deleted", "User:kept", "User:replaced"];
         assert_eq!(principals(&broker), [&kept[..], &of_users].concat());
-        let before = broker.state().passwords.clone();
+        let mut before = broker.state().passwords.clone();
         assert_eq!(before.keys().collect::<Vec<_>>(), ["deleted", "kept", "replaced"]);
+        let password = || server.state().secrets["replaced"]["data"]["password"].as_str().unwrap().to_owned();
+        let old_password = password();
         ["deleted", "replaced"].iter().for_each(|name| server.state().delete(name));
         server.state().apply("replaced", &spec("scram-sha-512"));
         server.until(all_ready).await;
+        assert_eq!(password(), old_password);
+        // It is sent again with a new salt, because a restore may have replaced it.
+        before.insert("replaced".to_owned(), broker.state().passwords["replaced"].clone());
         assert_eq!(broker.state().passwords, before, "a resource that comes back at once keeps its user");
         tokio::time::pause();
         tokio::time::advance(GRACE).await;
