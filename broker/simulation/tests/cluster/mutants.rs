@@ -29,7 +29,7 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
         Mutant::LastEpochsIgnored => Some(4),
-        Mutant::StaleCommitsAccepted => Some(22),
+        Mutant::StaleCommitsAccepted => Some(72),
         Mutant::RevocationsNotAwaited => Some(62),
         // These need the mixed workload, whose own tests plant them.
         Mutant::MarkersDropped | Mutant::RemovalsUnreported | Mutant::EarlierBatchesForgotten => None,
