@@ -20,7 +20,8 @@ pub(crate) fn decide_add(
     }
     current.check_producer(producer)?;
     let is_open = current.state == State::Ongoing;
-    if is_open && partitions.iter().all(|partition| current.partitions.contains(partition)) {
+    // Without epoch bumps, a deposed coordinator may have an earlier transaction open, so a retry must write a record too.
+    if is_open && version.bumps_epoch() && partitions.iter().all(|partition| current.partitions.contains(partition)) {
         return Ok(Decision::reply(Ok(producer)));
     }
     let started = if is_open { current.started } else { now };

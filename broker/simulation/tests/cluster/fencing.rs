@@ -147,6 +147,40 @@ fn a_zombie_commits_no_offset_before_or_after_a_failover() {
     }
 }
 
+/// Cuts a node off from the others, and waits until they have replaced it.
+fn depose(cluster: &mut Cluster, place: usize) {
+    for other in (0..3).filter(|other| *other != place) {
+        cluster.cut(place, other, true);
+        cluster.cut(other, place, true);
+    }
+    cluster.pass(20_000).unwrap();
+}
+
+/// Before KIP-890, the requests of the next transaction look like retries.
+#[test]
+fn a_deposed_coordinator_acknowledges_no_request_as_a_retry() {
+    for has_committed in [true, false] {
+        let cluster = &mut started();
+        let (id, producer_id, producer_epoch) = init(cluster, "copier");
+        let add =
+            AddOffsetsToTxnRequest { transactional_id: id.into(), producer_id, producer_epoch, group_id: GROUP.into() };
+        let end = EndTxnRequest { transactional_id: id.into(), producer_id, producer_epoch, committed: true };
+        // Both responses have the same fields.
+        let code_of = |cluster: &Cluster, bytes: &[u8]| cluster.read::<EndTxnResponse>(bytes, 3).unwrap().error_code;
+        let (deposed, code, _) = ask(cluster, &add, 3, code_of);
+        assert_eq!(code, ErrorCode::None);
+        assert!(!has_committed || ask(cluster, &end, 3, code_of).1 == ErrorCode::None);
+        cluster.pass(2000).unwrap();
+        depose(cluster, deposed);
+        let answering = Vec::from_iter((0..3).filter(|place| {
+            let bytes =
+                if has_committed { cluster.ask(*place, &end, 3, 10_000) } else { cluster.ask(*place, &add, 3, 10_000) };
+            bytes.unwrap().is_some_and(|bytes| code_of(cluster, &bytes) == 0)
+        }));
+        assert!(answering.len() == 1 && answering != [deposed], "{answering:?} answer, and {deposed} is deposed");
+    }
+}
+
 /// A copier that resumed at an outdated offset would commit its copies a second time.
 #[test]
 fn a_deposed_coordinator_returns_no_stable_offset() {
@@ -155,11 +189,7 @@ fn a_deposed_coordinator_returns_no_stable_offset() {
     let (deposed, member) = join(cluster, 600_000);
     assert_eq!(commit(cluster, &mut producer, &member, 1), ErrorCode::None);
     assert_eq!(committed(cluster), 1);
-    for other in (0..3).filter(|other| *other != deposed) {
-        cluster.cut(deposed, other, true);
-        cluster.cut(other, deposed, true);
-    }
-    cluster.pass(20_000).unwrap();
+    depose(cluster, deposed);
     let answering = Vec::from_iter((0..3).filter(|place| {
         let bytes = cluster.ask(*place, &fetch_stable(), 7, 10_000).unwrap().unwrap();
         cluster.read::<OffsetFetchResponse<'_>>(&bytes, 7).unwrap().error_code == 0
