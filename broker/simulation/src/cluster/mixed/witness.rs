@@ -84,7 +84,7 @@ impl Witness {
             if image.cluster.broker(NodeId(member.id)).is_some() {
                 self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
             }
-            if self.observe(place, member).is_none() {
+            if self.observe(place, member, image).is_none() {
                 self.replicas.remove(&place);
             }
         }
@@ -114,13 +114,21 @@ impl Witness {
     }
 
     /// Returns `None` if the node has no open replica.
-    fn observe(&mut self, place: usize, member: &Member) -> Option<()> {
+    fn observe(&mut self, place: usize, member: &Member, newest: &Image) -> Option<()> {
         let known = self.known.remove(&place);
-        let node = member.apis.as_ref().filter(|_| member.has_entered())?.node();
+        let node = member.apis.as_ref()?.node();
         let image = node.image();
         image.cluster.broker(NodeId(member.id))?;
+        // The policy of a starting broker counts only after it has caught up once.
+        if !member.has_entered() && known.is_none() && Policy::of(&image, self.topic) != Policy::of(newest, self.topic)
+        {
+            return None;
+        }
         let known = known.filter(|(end, _)| *end == image.end);
         self.known.insert(place, known.unwrap_or_else(|| (image.end, Policy::of(&image, self.topic))));
+        if !member.has_entered() {
+            return None;
+        }
         let now = node.replicas.partition_metrics(image.topics.by_text(self.topic)?.id, PartitionIndex(0))?;
         let replica = self.replicas.entry(place).or_default();
         if now.is_leader && now.leader_epoch == replica.epoch && now.producers < replica.producers {
