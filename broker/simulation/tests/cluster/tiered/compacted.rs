@@ -51,12 +51,7 @@ fn a_key_that_was_deleted_while_tiering_was_disabled_does_not_return_from_the_st
     archive.key = Some(b"deleted");
     archive.write(19);
     assert_eq!(archive.first_stored(), Some(0));
-    let compacted = "remote.storage.enable=false remote.log.delete.on.disable=true cleanup.policy=compact";
-    archive.configure(OF_TOPIC, TOPIC, compacted);
-    let value = archive.value.take();
-    archive.write(1);
-    archive.key = Some(b"kept");
-    archive.value = value;
+    compact_and_delete_key(&mut archive, b"kept");
     archive.until(|archive| {
         archive.write(10);
         BROKERS.iter().all(|place| archive.read(*place, 0).unwrap().range(2..42).count() == 0)
@@ -181,12 +176,7 @@ fn a_replica_that_has_offloaded_everything_misses_no_tombstone() {
     }
     assert_eq!(archive.local_bytes(1), 0);
     leave_only(&mut archive, 2);
-    let compacted = "remote.storage.enable=false remote.log.delete.on.disable=true cleanup.policy=compact";
-    archive.configure(OF_TOPIC, TOPIC, compacted);
-    let value = archive.value.take();
-    archive.write(1);
-    archive.key = Some(b"c");
-    archive.value = value;
+    compact_and_delete_key(&mut archive, b"c");
     archive.until(|archive| {
         archive.write(10);
         archive.read(2, 0).unwrap().range(2..6).count() == 0
@@ -194,4 +184,14 @@ fn a_replica_that_has_offloaded_everything_misses_no_tombstone() {
     archive.configure(OF_TOPIC, TOPIC, "remote.storage.enable=true cleanup.policy=delete");
     archive.settle();
     assert_eq!(archive.read(1, 0).unwrap(), archive.read(2, 0).unwrap());
+}
+
+/// Switches the topic from tiering to compaction, writes a tombstone for the current key, and continues with another.
+fn compact_and_delete_key(archive: &mut Archive, next_key: &'static [u8]) {
+    let compacted = "remote.storage.enable=false remote.log.delete.on.disable=true cleanup.policy=compact";
+    archive.configure(OF_TOPIC, TOPIC, compacted);
+    let value = archive.value.take();
+    archive.write(1);
+    archive.key = Some(next_key);
+    archive.value = value;
 }
