@@ -62,10 +62,10 @@ fn parse_range(text: &str) -> Result<Range<u64>, String> {
     Ok(number(from)?..number(to)?)
 }
 
-/// How many seeds a thread may be ahead of the slowest one.
+/// A thread waits once this many of its results are unread.
 const SEEDS_AHEAD: usize = 16;
 
-/// As much as a main thread has.
+/// The usual stack size of a main thread on Linux.
 const STACK_BYTES: usize = 8 << 20;
 
 /// The simulated system: a single node or a cluster, optionally with a planted bug.

@@ -21,7 +21,7 @@ use ottla_mirroring::worker::START_LIST_FILE;
 use crate::internal_topic::Log;
 use crate::properties::to_config;
 
-/// How long Apache's worker is held back. It has no health endpoint meanwhile, and reports unreachable brokers itself.
+/// The longest delay of Apache's worker. It has no health endpoint meanwhile, and reports unreachable brokers itself.
 const DELAY_MAX: Duration = Duration::from_secs(15);
 /// The prefixes of the settings that lead to the config topic. Others may have placeholders that only Java can resolve.
 const CONNECTION_KEYS: [&str; 5] = ["bootstrap.servers", "config.", "sasl.", "security.protocol", "ssl."];

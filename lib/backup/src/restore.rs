@@ -35,7 +35,7 @@ pub struct Options {
     pub topic_config: Config,
     /// The cluster-wide settings that are not restored, because the new cluster has its own.
     pub own_keys: Vec<String>,
-    /// Whether the annotations of a Kafka protect the restored retention, so that it needs no pins.
+    /// True if the Kafka resource's annotations already protect the restored retention. No pins are needed then.
     pub is_annotated: bool,
 }
 

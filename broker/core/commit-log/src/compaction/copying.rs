@@ -20,7 +20,7 @@ pub struct Replication {
     pub high_watermark: Offset,
     /// The leader's epoch.
     pub epoch: LeaderEpoch,
-    /// Whether the topic imports its records, which leaves gaps too.
+    /// True if the topic imports its records. Imports leave gaps, as compaction does.
     pub is_import: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Whether the runs of two mirrors show the same order in both clusters.
+//! Tests how a mirror finds out that a failback has reordered a topic.
 
 use ottla_mirroring::failback::is_reordered;
 use ottla_mirroring::runs::{Page, Run, TopicIds};
