@@ -269,6 +269,21 @@ fn pin_references(
     missing.map_or(Ok(deleted), Err)
 }
 
+/// Refuses to store a sensitive property that the registry's owner expects to be encrypted.
+pub(crate) fn check_sensitive(
+    exchange: &Exchange<'_>,
+    field: &str,
+    metadata: Option<&Metadata>,
+) -> Result<(), Failure> {
+    let metadata = metadata.filter(|_| exchange.settings.refuses_sensitive);
+    let found = metadata.and_then(|one| one.sensitive.iter().find(|name| one.properties.contains_key(*name)));
+    let Some(name) = found else { return Ok(()) };
+    Err(Code::InvalidSchema.because(format!(
+        "{field}.sensitive: this registry cannot encrypt the given or inherited property {name:?}, as metadata.encoder.secret \
+         asks; remove the property, or remove that setting to store it unencrypted"
+    )))
+}
+
 /// Returns whether a version has some metadata and rules. [`VERSION_PROPERTY`] only counts if it names another version.
 fn has_contract(stored: &Schema, number: i32, (metadata, rule_set): &Contract) -> bool {
     let property = |metadata: &Option<Metadata>| metadata.as_ref()?.properties.get(VERSION_PROPERTY).cloned();

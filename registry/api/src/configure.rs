@@ -4,7 +4,7 @@ use ottla_schema_log::subject::{self, GLOBAL_CONTEXT};
 use ottla_schema_log::{Config, Level, Mode, Policy, Record};
 use serde_json::{Value, json};
 
-use crate::candidate::check_rules;
+use crate::candidate::{check_rules, check_sensitive};
 use crate::decide::{Exchange, Reply};
 use crate::request::Body;
 use crate::response::{Code, Failure, excerpt};
@@ -28,6 +28,8 @@ pub(crate) fn set_config(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
     check_scope(&scope)?;
     let old = exchange.state.configs().get(&scope);
     let config = updated(old.cloned().unwrap_or_default(), Body::parse(exchange.body)?)?;
+    check_sensitive(exchange, "defaultMetadata", config.default_metadata.as_ref())?;
+    check_sensitive(exchange, "overrideMetadata", config.override_metadata.as_ref())?;
     // An alias redirects the writes of other callers too, including an administrator's deletions.
     let is_new = |alias: &&String| !alias.is_empty() && old.and_then(|old| old.alias.as_ref()) != Some(alias);
     if let Some(alias) = config.alias.as_ref().filter(is_new) {

@@ -27,6 +27,8 @@ pub struct Settings {
     /// Whether to answer as Confluent's registry did up to version 8.1: an incompatible schema has the error code 409, and
     /// a version can be deleted permanently although a soft-deleted version refers to it.
     pub legacy_api: bool,
+    /// True if the owner has asked for sensitive properties to be encrypted, which this registry cannot do.
+    pub refuses_sensitive: bool,
     /// The id of the Kafka cluster.
     pub cluster_id: String,
     /// The id of the group that chooses the leader.
@@ -95,6 +97,7 @@ impl Default for Settings {
             validate_fields: false,
             validate_new_schemas: true,
             legacy_api: false,
+            refuses_sensitive: false,
             cluster_id: String::new(),
             group_id: "schema-registry".to_owned(),
             limits: Limits::default(),

@@ -49,6 +49,7 @@ pub(crate) fn register(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
     objection.map_or(Ok(()), Err)?;
     let number = decide_number(exchange, &subject, target, is_import)?;
     (schema.metadata, schema.rule_set) = contract;
+    candidate::check_sensitive(exchange, "metadata", schema.metadata.as_ref())?;
     if !is_import {
         stamp(&mut schema, number, target);
         let check = Check { subject: &subject, config: &config, parsed: &parsed, metadata: schema.metadata.as_ref() };

@@ -180,6 +180,7 @@ fn api(keys: &Keys) -> Result<Settings> {
         validate_fields: keys.flag("schema.validate.fields")?.unwrap_or(default.validate_fields),
         validate_new_schemas: keys.flag("schema.validate.new.schemas")?.unwrap_or(default.validate_new_schemas),
         legacy_api: keys.flag("ottla.legacy.api")?.unwrap_or(default.legacy_api),
+        refuses_sensitive: keys.text("metadata.encoder.secret").is_some(),
         topic_quota_bytes: keys.positive("ottla.topic.quota.bytes")?.unwrap_or(default.topic_quota_bytes),
         group_id: keys.text("schema.registry.group.id").unwrap_or("schema-registry").to_owned(),
         ..default
@@ -201,11 +202,12 @@ mod tests {
         let keys = keys(
             "listeners=https://0.0.0.0:8443,http://0.0.0.0:8081\nhost.name=a\nssl.keystore.location=/own.jks\n\
              ssl.keystore.password=secret\nschema.compatibility.level=full\nmaster.eligibility=false\ndebug=true\n\
-             kafkastore.linger.ms=5",
+             kafkastore.linger.ms=5\nmetadata.encoder.secret=s",
         );
         let config = Config::read(&keys).unwrap();
         assert_eq!((config.identity.url().as_str(), config.identity.eligible), ("http://a:8081", false));
         assert_eq!(Some(config.api.level), Level::parse("FULL"));
+        assert!(config.api.refuses_sensitive);
         assert_eq!(config.transactional_id(), "schema-registry-_schemas");
         assert_eq!(keys.unused(), ["debug", "kafkastore.linger.ms"]);
     }

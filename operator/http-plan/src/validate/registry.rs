@@ -51,6 +51,7 @@ const OF_USERS: &[&str] = &[
     "kafkastore.topic.replication.factor",
     "kafkastore.topic.skip.validation",
     "leader.eligibility",
+    "metadata.encoder.secret",
     "mode.mutability",
     "ottla.legacy.api",
     "ottla.permissions.cache.ms",
@@ -84,6 +85,8 @@ pub(super) fn read(
     findings: &mut Findings,
 ) -> Role {
     let mut all = settings::read(&spec.field("config"), forbidden, WORKERS, findings);
+    // The registry only checks that it is set, so the secret stays out of the ConfigMap.
+    all.entry("metadata.encoder.secret".to_owned()).and_modify(|secret| *secret = "hidden".to_owned());
     let (topic, group) = storage(spec, findings);
     all.insert("kafkastore.topic".to_owned(), topic.clone());
     all.insert("schema.registry.group.id".to_owned(), group.clone());

@@ -5,7 +5,7 @@
 //!   In place of an error's status, its code.
 //! - `as TOPIC=read TOPIC=write ...` or `as admin`, to change the caller.
 //! - `log KEY VALUE`, to append a record.
-//! - `set legacy` or `set immutable`, to change a setting.
+//! - `set legacy`, `set immutable` or `set encoder`, to change a setting.
 
 use std::collections::BTreeSet;
 
@@ -82,6 +82,7 @@ fn run(bench: &mut Bench, line: &str) -> Option<String> {
         ("#", _) => {}
         ("set", "legacy") => bench.settings.legacy_api = true,
         ("set", "immutable") => bench.settings.mode_mutability = false,
+        ("set", "encoder") => bench.settings.refuses_sensitive = true,
         ("as", "admin") => bench.acls = None,
         ("as", acls) => {
             let access = |name| if name == "write" { Access::Write } else { Access::Read };
