@@ -222,16 +222,17 @@ impl<'a> Copier<'a> {
             if let Some(last) = log.chunks.pop_if(|last| last.bytes < self.chunk_bytes() as u64 / 16) {
                 bytes = [self.stored(&last).await?, bytes].concat();
             }
-            log.chunks.push(self.put(bytes).await?);
+            log.chunks.push(self.put(bytes, false).await?);
         }
         self.record(name, log);
         Ok(())
     }
 
     /// Uploads batches as a new chunk.
-    pub(crate) async fn put(&self, bytes: Vec<u8>) -> Result<Chunk> {
+    pub(crate) async fn put(&self, bytes: Vec<u8>, is_tail: bool) -> Result<Chunk> {
         let archive = self.lease.archive;
-        let chunk = Chunk::describe(&self.lease.run, self.chunks.replace(self.chunks.get() + 1), &bytes);
+        let number = self.chunks.replace(self.chunks.get() + 1);
+        let chunk = Chunk { is_tail, ..Chunk::describe(&self.lease.run, number, &bytes) };
         let turn = self.turn.get().max(Instant::now());
         self.turn.set(turn + Duration::from_secs_f64(chunk.bytes as f64 / archive.store.config.upload_rate_max as f64));
         sleep_until(turn).await;

@@ -3,6 +3,7 @@
 //! ```text
 //! backups/CLUSTER-ID/manifests/TIME     written last: a backup exists once its manifest does
 //! backups/CLUSTER-ID/chunks/RUN/NUMBER  records
+//! backups/CLUSTER-ID/tails/RUN/NUMBER   those behind an open transaction, which older releases would prune from `chunks`
 //! backups/CLUSTER-ID/leases/RUN.TIME    a backup or a restore that has not finished
 //! ```
 //!
@@ -30,8 +31,10 @@ use crate::{PARALLEL, Progress, shown};
 
 /// The folder of all backups in a store.
 const FOLDER: &str = "backups";
+const CHUNKS: &str = "chunks";
+const TAILS: &str = "tails";
 
-/// The numbers of the chunks that backups list, by their run.
+/// The numbers of the chunks that backups list, by their folder.
 type Needed = BTreeMap<String, BTreeSet<u64>>;
 
 /// A store with the backups of any number of clusters.
@@ -189,7 +192,10 @@ impl Archive<'_> {
     /// If the store has refused the `deletions` of this run's lease, it refuses those of young chunks too. That is no error,
     /// and a later run deletes them.
     pub(crate) async fn prune(&self, oldest: i64, deletions: Deletions) -> Result<()> {
-        let runs = self.list("chunks").await?;
+        let mut folders = Vec::new();
+        for parent in [CHUNKS, TAILS] {
+            folders.extend(self.list(parent).await?.iter().map(|run| format!("{parent}/{run}")));
+        }
         if lease::is_any_held(self).await? {
             return Ok(());
         }
@@ -211,8 +217,8 @@ impl Archive<'_> {
         if !expired.is_empty() && lease::is_any_held(self).await? {
             return outcome;
         }
-        for run in runs {
-            let deleted = self.delete_chunks(&run, needed.get(&run)).await;
+        for folder in folders {
+            let deleted = self.delete_chunks(&folder, needed.get(&folder)).await;
             if deleted.is_err() && deletions == Deletions::Allowed {
                 return outcome.and(deleted);
             }
@@ -223,15 +229,14 @@ impl Archive<'_> {
     async fn add_chunks(&self, times: &[i64], needed: &mut Needed) -> Result<()> {
         for time in times {
             for chunk in self.manifest(*time).await?.chunks() {
-                needed.entry(chunk.run.clone()).or_default().insert(chunk.number);
+                needed.entry(folder_of(chunk)).or_default().insert(chunk.number);
             }
         }
         Ok(())
     }
 
-    /// Deletes the chunks of a run, except for those with the `needed` numbers.
-    async fn delete_chunks(&self, run: &str, needed: Option<&BTreeSet<u64>>) -> Result<()> {
-        let folder = &format!("chunks/{run}");
+    /// Deletes the chunks in a folder, except for those with the `needed` numbers.
+    async fn delete_chunks(&self, folder: &str, needed: Option<&BTreeSet<u64>>) -> Result<()> {
         let Some(needed) = needed else { return Ok(self.store.objects.delete_folder(&self.key(folder)).await?) };
         let names = self.list(folder).await?.into_iter();
         let names = names.filter(|name| name.parse().is_ok_and(|number| !needed.contains(&number)));
@@ -275,12 +280,16 @@ impl Archive<'_> {
     }
 
     fn chunk_key(&self, chunk: &Chunk) -> String {
-        self.key(&format!("chunks/{}/{}", chunk.run, chunk.number))
+        self.key(&format!("{}/{}", folder_of(chunk), chunk.number))
     }
 
     fn key(&self, path: &str) -> String {
         format!("{}/{}/{path}", self.store.root(), self.cluster)
     }
+}
+
+fn folder_of(chunk: &Chunk) -> String {
+    format!("{}/{}", if chunk.is_tail { TAILS } else { CHUNKS }, chunk.run)
 }
 
 fn manifest_path(time: i64) -> String {

@@ -44,11 +44,12 @@ pub(crate) async fn copy(copier: &Copier<'_>, mut source: Source<'_>, log: &mut 
             return Ok(false);
         }
         // A hanging transaction outlasts many backups, which share its tail.
-        let is_same = |chunk: &&Chunk| Chunk::describe(&chunk.run, chunk.number, &bytes) == **chunk;
+        let is_same =
+            |chunk: &&Chunk| **chunk == Chunk { is_tail: true, ..Chunk::describe(&chunk.run, chunk.number, &bytes) };
         match earlier.get(log.tail.len()).filter(is_same) {
             Some(chunk) => log.tail.push(chunk.clone()),
             None if bytes.is_empty() => {}
-            None => log.tail.push(copier.put(bytes).await?),
+            None => log.tail.push(copier.put(bytes, true).await?),
         }
     }
     Ok(true)

@@ -228,6 +228,8 @@ async fn a_backup_has_the_output_behind_an_open_transaction() {
     let impatient = format!("{BACKUP} --transaction-wait 0s --keep 0s");
     old.run(&impatient);
     let second = outcome(&old, &impatient);
+    // An older release would prune a tail from `chunks`, because it ignores that field of the manifest.
+    old.run("grep -rq output store/backups/*/tails && ! grep -rq output store/backups/*/chunks");
     let between = old.run("date -u +%FT%T.%3NZ && sleep 0.01");
     undecided.abort().await.unwrap();
     open.commit().await.unwrap();
@@ -244,6 +246,7 @@ async fn a_backup_has_the_output_behind_an_open_transaction() {
         assert!(restored == *expected, "{} records at {time}", restored.lines().count());
     }
     assert_eq!(second["bytes"], 0);
+    old.run(&format!("{impatient} && {VERIFY} && ! grep -rqs output store/backups/*/tails"));
 }
 
 #[tokio::test]

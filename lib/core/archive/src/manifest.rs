@@ -91,6 +91,9 @@ pub struct Chunk {
     pub run: String,
     /// Its number within that run.
     pub number: u64,
+    /// True if it was uploaded for a [`Log::tail`], and so lies in another folder.
+    #[serde(default)]
+    pub is_tail: bool,
     /// The offset after its last batch.
     pub end: i64,
     /// The timestamp of its first record.
