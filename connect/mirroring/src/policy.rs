@@ -5,6 +5,11 @@ pub const HEARTBEATS_TOPIC: &str = "heartbeats";
 /// The start of the name of every runs topic.
 const RUNS_PREFIX: &str = "mm2-offset-runs";
 
+/// Returns whether a topic has the runs of any mirror.
+pub fn is_runs_topic(topic: &str) -> bool {
+    topic.starts_with(RUNS_PREFIX) && topic.ends_with("internal")
+}
+
 /// `DefaultReplicationPolicy` or `IdentityReplicationPolicy`, for one pair of clusters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
@@ -84,7 +89,7 @@ impl Policy {
 
     /// Returns whether a topic of the target has the runs of a source with another alias.
     pub fn is_other_runs_topic(&self, topic: &str) -> bool {
-        topic.starts_with(RUNS_PREFIX) && topic.ends_with("internal") && topic != self.runs_topic()
+        is_runs_topic(topic) && topic != self.runs_topic()
     }
 
     /// Returns the name of the checkpoints topic on the target.

@@ -35,6 +35,11 @@ pub enum Origin {
     Default,
 }
 
+/// Returns whether a key decides how long a topic keeps records, tombstones or overwritten values.
+pub fn affects_retention(key: &str) -> bool {
+    RETENTION_KEYS.contains(&key) || COMPACTION_KEYS.contains(&key)
+}
+
 /// Returns what to do with one key of a source topic on the target: `Some(Some(value))` sets it, `Some(None)` deletes
 /// it, and `None` leaves it alone. The copy may have its `own` value, and the target's default for it may be unknown.
 fn decide_key<'a>(
@@ -43,8 +48,7 @@ fn decide_key<'a>(
     own: Option<&String>,
     default: Option<&'a String>,
 ) -> Option<Option<&'a str>> {
-    let is_guarded =
-        !settings.forces_target_defaults && (RETENTION_KEYS.contains(&key) || COMPACTION_KEYS.contains(&key));
+    let is_guarded = !settings.forces_target_defaults && affects_retention(key);
     match origin {
         _ if key == IMPORT || key == DISKLESS || settings.excluded_configs.matches(key) => None,
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
@@ -79,7 +83,7 @@ fn decide_retention<'a>(
 }
 
 /// Returns whether a limit is lower than another, or a cleanup policy removes records that another keeps.
-fn keeps_less(one: &str, other: &str) -> bool {
+pub fn keeps_less(one: &str, other: &str) -> bool {
     let limit = |text: &str| text.trim().parse::<i64>().map(|limit| if limit < 0 { i64::MAX } else { limit });
     match (limit(one), limit(other)) {
         (Ok(one), Ok(other)) => one < other,

@@ -2,6 +2,7 @@
 
 mod brokers;
 mod caps;
+mod protections;
 mod replicas;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_balancing::Cluster;
-use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ClientError};
 use ottla_crds::raw::KafkaTopic;
 use ottla_model::tenancy::tenant_of;
@@ -22,6 +22,7 @@ use serde_json::Value;
 
 use self::caps::Caps;
 pub use self::caps::KnownTopics;
+use self::protections::Protections;
 
 /// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
 /// requeued.
@@ -201,27 +202,23 @@ async fn plan_round<R: TopicResource>(
     let names: BTreeSet<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
     let mut topics = brokers::observe(admin, &Vec::from_iter(names)).await?;
     let mut plans = Vec::new();
-    // A restore pins a setting before it sets it, so the pins are read after the topics. Most rounds need none.
-    let mut pinned = None;
+    let mut protections = Protections::new(controller);
     for task in open {
-        plans.push(match topics.remove(task.resource.topic_name()).transpose() {
-            Ok(observed) => {
-                let mut plan = task.plan(observed.as_ref(), pinned.as_ref().unwrap_or(controller), now);
-                if pinned.is_none() && plan.commands.iter().any(|one| matches!(one, TopicCommand::Configure { .. })) {
-                    let default_keys = admin.config(ResourceType::Broker, "").await?.into_keys().collect();
-                    let pinned = pinned.insert(TopicController { default_keys, ..controller.clone() });
-                    plan = task.plan(observed.as_ref(), pinned, now);
-                }
-                if plan.has_changes() {
-                    let resource = task.resource.to_kafka_topic();
-                    plan = caps.reserve(admin, &resource, observed.as_ref(), &plan, now).await?.unwrap_or(plan);
-                }
-                // A rival for the topic may follow.
-                topics.extend(observed.map(|topic| (task.resource.topic_name().to_owned(), Ok(topic))));
-                Ok(plan)
+        let observed = match topics.remove(task.resource.topic_name()).transpose() {
+            Ok(observed) => observed,
+            Err(error) => {
+                plans.push(Err(error));
+                continue;
             }
-            Err(error) => Err(error),
-        });
+        };
+        let mut planned = protections.plan(admin, |controller| task.plan(observed.as_ref(), controller, now)).await?;
+        if let Some(plan) = planned.as_ref().ok().filter(|plan| plan.has_changes()) {
+            let resource = task.resource.to_kafka_topic();
+            planned = caps.reserve(admin, &resource, observed.as_ref(), plan, now).await?.map_or(planned, Ok);
+        }
+        // A rival for the topic may follow.
+        topics.extend(observed.map(|topic| (task.resource.topic_name().to_owned(), Ok(topic))));
+        plans.push(planned);
     }
     Ok(plans)
 }

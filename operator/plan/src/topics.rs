@@ -14,6 +14,7 @@
 //! [`deletes_topic`] makes the final decision.
 
 mod alterable;
+pub mod mirrored;
 mod owner;
 mod pins;
 pub mod replicas;

@@ -11,6 +11,7 @@ mod losses;
 mod migration;
 mod mixed;
 mod pair;
+mod resources;
 mod sharing;
 
 use std::collections::BTreeMap;

@@ -43,7 +43,7 @@ impl Claim {
     }
 
     /// Decodes the value of a record. Returns `None` if it is malformed or no claim.
-    pub(crate) fn decode(value: &[u8]) -> Option<Claim> {
+    pub fn decode(value: &[u8]) -> Option<Claim> {
         let mut fields = Fields(value.strip_prefix(&[CLAIM])?);
         let ids = TopicIds { source: TopicId(Uuid(fields.array()?)), target: TopicId(Uuid(fields.array()?)) };
         let producer = ProducerId(i64::from_be_bytes(fields.array()?));

@@ -14,6 +14,7 @@ use crate::consumer::numbers_by_topic;
 use crate::error::ClientError;
 use crate::metadata::Missing;
 use crate::socket::Bounds;
+use crate::{Consumer, ConsumerSettings, Edge};
 
 impl Admin {
     /// Connects to a specific broker, for operations that apply to the connected broker.
@@ -29,6 +30,15 @@ impl Admin {
             return Err(ClientError::Refused { request: "Metadata", code: ErrorCode::BrokerNotAvailable, message });
         };
         Admin::connect(std::slice::from_ref(address), self.leaders.settings().clone()).await
+    }
+
+    /// Returns a consumer that reads a topic from its beginning. It has this client's brokers and connection settings.
+    ///
+    /// # Errors
+    /// As [`Consumer::read_topic`].
+    pub async fn consumer(&mut self, topic: &str, settings: ConsumerSettings) -> Result<Consumer, ClientError> {
+        let settings = ConsumerSettings { connection: self.leaders.settings().clone(), ..settings };
+        Consumer::read_topic(&self.bootstrap, settings, topic, Edge::Beginning).await
     }
 
     /// Looks up the running brokers, and returns their ids. From now on, any of them may replace the bootstrap brokers,

@@ -13,8 +13,8 @@ use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_vocabulary::Timestamp;
 
 use super::{
-    Control, ObservedTopic, TopicPlan, keep_restored, name_field, not_ready, path_of, pins, plan_limited_topic,
-    settings, topic_name,
+    Control, ObservedTopic, TopicPlan, keep_restored, mirrored, name_field, not_ready, path_of, pins,
+    plan_limited_topic, settings, topic_name,
 };
 use crate::model::TopicController;
 use crate::tenancy::{Grant, Tenants, why_ungranted};
@@ -63,6 +63,7 @@ pub fn plan_served_topic(
     keep_restored(&mut resource, observed, &controller.restored);
     let mut warnings = Vec::from_iter(restored_warning(&resource, &own_keys));
     warnings.extend(pins::keep(&mut resource, observed, &controller.default_keys));
+    warnings.extend(observed.and_then(|observed| mirrored::keep(&mut resource, observed, &controller.mirrored)));
     let mut plan =
         plan_limited_topic(&resource, siblings, observed, granted.as_ref().or(controller.alterable.as_ref()), now);
     if let Some(status) = plan.status.as_mut().filter(|_| plan.depends_on_topic && !warnings.is_empty()) {
