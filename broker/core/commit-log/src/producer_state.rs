@@ -151,7 +151,7 @@ pub struct ProducerState {
 
 impl ProducerEntry {
     /// Returns the state of an unknown producer.
-    fn unseen() -> ProducerEntry {
+    pub(crate) fn unseen() -> ProducerEntry {
         ProducerEntry {
             epoch: ProducerEpoch::NONE,
             coordinator_epoch: -1,
@@ -230,14 +230,15 @@ impl ProducerState {
         state
     }
 
-    /// Returns the state for a copy of the log that starts at an offset: the remembered batches that it cannot replay.
+    /// Returns the state for a copy of the log that starts at an offset: the remembered batches and the open
+    /// transactions that it cannot replay.
     #[must_use]
     pub fn before(&self, start: Offset) -> ProducerState {
         let entries = self.producers().filter_map(|(producer, entry)| {
             let mut entry = entry.clone();
             entry.batches.retain(|batch| batch.last_offset < start);
             entry.transaction_start = entry.transaction_start.filter(|first| *first < start);
-            (!entry.batches.is_empty()).then_some((producer, entry))
+            (!entry.batches.is_empty() || entry.transaction_start.is_some()).then_some((producer, entry))
         });
         ProducerState::from_entries(start, entries)
     }

@@ -1,6 +1,7 @@
 //! Moving a log to another log directory. A copy is built there in a `-future` folder, as in Kafka, and finally
 //! replaces the log.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset, TopicId, TopicPartition, Uuid};
@@ -11,6 +12,8 @@ use crate::layout::{deleted_folder, future_folder};
 use crate::log::Log;
 use crate::log_directory::LogDirectory;
 use crate::positions::{Checkpoints, LogPositions};
+use crate::producer_state::{ProducerEntry, ProducerState};
+use crate::read::ReadError;
 use crate::recover::Checkpointed;
 use crate::settings::LogSettings;
 
@@ -47,6 +50,37 @@ impl LogDirectory {
     ) -> Result<LogCopy, FileError> {
         let log = self.create_in(&self.path().join(future_folder(partition, unique)), topic, settings, now)?;
         Ok(LogCopy { log, partition: partition.clone(), checkpoints: Arc::clone(&self.checkpoints) })
+    }
+}
+
+impl Log {
+    /// Returns the producers with which a copy starts. They include the offloaded transactions that end in the local log,
+    /// or the copy would not index their aborts.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn producers_at_start(&mut self) -> Result<ProducerState, ReadError> {
+        let start = self.log_start;
+        let remembered = self.producers.before(start);
+        if !self.has_offloaded() {
+            return Ok(remembered);
+        }
+        let mut entries =
+            BTreeMap::from_iter(remembered.producers().map(|(producer, entry)| (producer, entry.clone())));
+        // A transaction would never end if compaction had removed its marker.
+        let part = self.state_at_start()?.filter(|_| self.markers_start() <= start);
+        let snapshot = part.and_then(|part| part.producers_before(start));
+        for (producer, entry) in snapshot.iter().flat_map(ProducerState::producers) {
+            if entry.transaction_start.is_some() {
+                entries.entry(producer).or_insert_with(|| entry.clone()).transaction_start = entry.transaction_start;
+            }
+        }
+        // Without a snapshot, the index still has the aborted ones.
+        for aborted in self.aborted_transactions(start, start)? {
+            let entry = entries.entry(aborted.producer).or_insert_with(ProducerEntry::unseen);
+            entry.transaction_start = Some(aborted.first_offset);
+        }
+        Ok(ProducerState::from_entries(start, entries))
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn decide_end(
     match current.state {
         State::Ongoing => Ok(Decision::new(vec![prepare(current, outcome, now)], Ok(producer))),
         State::Prepare(_) => Err(ErrorCode::ConcurrentTransactions),
-        // A deposed coordinator would take the end of a later transaction for a retry, but it cannot commit a record.
+        // A deposed coordinator would take the end of a later transaction for a retry. It cannot replicate this write.
         State::Complete(completed) if completed == outcome => Ok(Decision::new(vec![current.clone()], Ok(producer))),
         // librdkafka aborts even if no partition was added, and takes INVALID_TXN_STATE as fatal. Any other abort after a
         // commit may be meant for the committed transaction, and must fail.

@@ -47,19 +47,19 @@ fn lacking(
     bytes_max: u32,
 ) -> Result<Lacking<Span>, ReadError> {
     let log = &mut state.log;
-    let restart = |log: &Log| Lacking::Start(log.producers().before(log.log_start()));
+    let restart = |log: &mut Log| log.producers_at_start().map(Lacking::Start);
     if std::mem::take(&mut state.is_copy_stale) {
-        return Ok(restart(log));
+        return restart(log);
     }
     if epoch != LeaderEpoch::NONE {
         match end_of_epoch(log, epoch, LeaderEpoch(i32::MAX)) {
             Some((known, known_end)) if known < epoch || known_end < end => return Ok(Lacking::Cut(known, known_end)),
             Some(_) => {}
-            None => return Ok(restart(log)),
+            None => return restart(log),
         }
     }
     if !(log.log_start()..=log.log_end()).contains(&end) {
-        return Ok(restart(log));
+        return restart(log);
     }
     let limits = ReadLimits { upper_bound: log.log_end(), bytes_max, at_least_one: true };
     Ok(log.read(end, limits)?.map_or(Lacking::Nothing, Lacking::Records))

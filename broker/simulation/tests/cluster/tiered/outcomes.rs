@@ -49,6 +49,14 @@ fn check(was_committed: bool, absent: &[usize]) {
     archive.acknowledged.retain(|offset, _| !was_committed || 40 <= *offset);
     archive.check_from(0);
     assert_eq!(while_open, [0; 3]);
+    // A move to another directory indexes the marker again, without the records of its transaction.
+    for path in DIRECTORIES {
+        BROKERS.into_iter().for_each(|place| relocate(&mut archive, place, path));
+        archive.pass(500);
+    }
+    BROKERS.into_iter().for_each(|place| archive.cluster.end(place, Death::Kill));
+    archive.settle();
+    archive.check_from(0);
     // The new marker is offloaded too, and no cache knows the outcome.
     archive.write(30);
     BROKERS.into_iter().for_each(|place| archive.cluster.end(place, Death::Kill));
