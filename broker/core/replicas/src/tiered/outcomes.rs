@@ -46,7 +46,7 @@ impl Tiered {
             let (agreed, offloaded, local) = observed.await?;
             let mut index = Arc::unwrap_or_clone(index);
             if agreed < log_end {
-                index.aborted.retain(|one| one.last_offset < agreed);
+                forget_aborts(&mut index, agreed);
                 index.aborted.extend(this.aborted_later(&offloaded, stable, agreed).await?.into_iter().chain(local));
             }
             Ok(Loaded::Index(Arc::new(index)))
@@ -79,8 +79,37 @@ impl Tiered {
     }
 }
 
+/// Drops the aborts whose markers this log may lack. Those from an older build stay: it may have moved the log to another
+/// directory, which kept the markers but lost their entries in the local index.
+fn forget_aborts(index: &mut Index, from: Offset) {
+    if index.log_end.is_some() {
+        index.aborted.retain(|one| one.last_offset < from);
+    }
+}
+
 /// Returns the end of an epoch, if a lineage has records of it.
 fn end_of(lineage: &Lineage, epoch: LeaderEpoch) -> Option<Offset> {
     let entry = lineage.epochs.entries().iter().rfind(|entry| entry.epoch == epoch)?;
     Some(lineage.run_from(entry.start)?.end)
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_commit_log::offload::Offloaded;
+    use ottla_vocabulary::ProducerId;
+
+    use super::*;
+
+    #[test]
+    fn the_index_of_an_older_build_keeps_its_aborts() {
+        let [first_offset, last_offset, last_stable_offset] = [0, 8, 9].map(Offset);
+        for (log_end, kept) in [(None, 1), (Some((LeaderEpoch(1), Offset(9))), 0)] {
+            let aborted =
+                vec![AbortedTransaction { producer: ProducerId(1), first_offset, last_offset, last_stable_offset }];
+            let state = Offloaded::new(Default::default(), Offset(5), Vec::new());
+            let mut index = Index { chunks: Vec::new(), aborted, log_end, source: None, state };
+            forget_aborts(&mut index, Offset(5));
+            assert_eq!(index.aborted.len(), kept);
+        }
+    }
 }
