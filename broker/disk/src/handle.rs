@@ -7,7 +7,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use ottla_commit_log::{Descriptor, FileError, FileOperation, LogFile};
 use ottla_waiting::blocking;
@@ -42,6 +42,8 @@ pub(crate) struct Handle {
 pub(crate) struct OpenFile {
     file: File,
     known: Arc<SharedState>,
+    /// False if nothing tells whether `sendfile` would wait for the disk.
+    is_sendable: OnceLock<bool>,
 }
 
 /// The state of a file that is shared between a handle and its descriptors.
@@ -107,7 +109,7 @@ impl Handle {
         descriptors.make_room();
         let opened = descriptors.open_with_room(|| open(self.path()));
         let file = opened.map_err(|error| refuse(act, self.path(), &error))?;
-        let file = Arc::new(OpenFile { file, known: Arc::clone(&self.known) });
+        let file = Arc::new(OpenFile { file, known: Arc::clone(&self.known), is_sendable: OnceLock::new() });
         let mut slot = self.file.lock();
         if let Some(file) = &*slot {
             return Ok(file.clone()); // another thread was faster
@@ -190,7 +192,7 @@ impl Descriptor for OpenFile {
     }
 
     fn fd(&self) -> Option<BorrowedFd<'_>> {
-        Some(self.file.as_fd())
+        self.is_sendable.get_or_init(|| cached::is_readable(&self.file)).then(|| self.file.as_fd())
     }
 }
 

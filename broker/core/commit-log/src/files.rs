@@ -167,7 +167,8 @@ pub trait Descriptor: fmt::Debug + Send + Sync + 'static {
     /// As [`LogFile::sync`].
     fn sync(&self) -> Result<(), FileError>;
 
-    /// Returns the operating system's descriptor, from which the shell sends. A file in memory has none.
+    /// Returns the operating system's descriptor, from which the shell sends. A file has none if it is in memory, or
+    /// if [`Descriptor::read_cached`] can never succeed.
     fn fd(&self) -> Option<BorrowedFd<'_>>;
 }
 
