@@ -240,7 +240,8 @@ async fn announce_configs(node: Arc<Node>, configs: watch::Sender<Arc<BrokerConf
 
 /// Reads the configuration and logs its warnings.
 fn load_config(options: &Serve) -> Result<BrokerConfig> {
-    let (config, warnings) = settings::load(options)?;
+    let (mut config, warnings) = settings::load(options)?;
+    config.ottla.memory_limit = config.ottla.memory_limit.or_else(ottla_cgroup::memory_limit);
     for warning in warnings {
         tracing::warn!("{warning}");
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ottla_api::{Answer, Close, Handled, Peer, Session, expects_no_response, is_produce};
+use ottla_api::{Answer, Close, Cost, Handled, Peer, Reply, Session, expects_no_response, is_produce};
 use ottla_config::broker::sections::NetworkConfig;
 use ottla_waiting::MaybeReady;
 use tokio::io::Interest;
@@ -21,9 +21,10 @@ use crate::connection_set::Activity;
 use crate::frames::{Ended, Frames};
 use crate::listener::is_for_clients;
 use crate::login::Client;
+use crate::memory::{Caller, Share, SocketBuffers};
 use crate::metrics::Started;
 use crate::responses::Responses;
-use crate::send::send;
+use crate::send::send_within;
 use crate::shell::Shell;
 use crate::stream::Stream;
 use crate::tls::explain;
@@ -81,12 +82,14 @@ async fn requests(
 ) -> Result<Infallible, End> {
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
-    let pool = if is_for_clients(&shell.node.config(), &peer.listener.name) { &shell.pool } else { &shell.node_pool };
-    let mut frames = Frames::new(Arc::clone(pool), limits.frame_bytes_max, limits.idle_max);
-    let owed = Responses::new(&shell.traffic.requests);
-    let mut out = Output { shell, owed, idle_max: limits.idle_max, outlives_peer: false };
+    let mut out = Output::new(shell, peer, limits);
+    let pool = if out.client.is_some() { &shell.memory.requests } else { &shell.memory.node_requests };
+    let mut frames = Frames::new(Arc::clone(pool), out.caller, limits.frame_bytes_max, limits.idle_max);
     loop {
         let is_early = !out.owed.is_empty();
+        if !is_early && let Some(buffers) = &mut out.client {
+            buffers.on_all_answered();
+        }
         let frame = tokio::select! {
             // Requests that have already arrived come first, so that their responses are sent together.
             biased;
@@ -124,7 +127,9 @@ async fn requests(
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let started = Started::now(frames.bytes(&frame));
-        let Handled { answer, may_overlap, weight } = traced(shell, peer, frames.bytes(&frame), started)?;
+        let bytes = frames.bytes(&frame);
+        let Handled { answer, may_overlap, weight } =
+            out.admit(stream, bytes, frames.is_memory_short, || traced(shell, peer, bytes, started)).await?;
         let may_wait = is_early || matches!(answer, MaybeReady::Later(_));
         out.outlives_peer = may_wait && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
@@ -142,9 +147,76 @@ struct Output<'a> {
     idle_max: Duration,
     /// The last request has acks=0. Its peer may disconnect while further records are still in the socket.
     outlives_peer: bool,
+    caller: Caller,
+    /// `None` on a listener between nodes, whose requests never wait for those of clients.
+    client: Option<SocketBuffers<'a>>,
+    /// The memory of the next response. Requests that reserve some do not overlap.
+    share: Option<Share>,
 }
 
-impl Output<'_> {
+/// A response that has reserved no memory is counted from this size on.
+const COUNTED_BYTES_MIN: usize = 16 << 10;
+
+impl<'a> Output<'a> {
+    fn new(shell: &'a Shell, peer: &Peer, limits: Limits) -> Output<'a> {
+        let buffers = || SocketBuffers::new(&shell.memory.receive_buffers, &shell.memory.send_buffers);
+        Output {
+            shell,
+            owed: Responses::new(&shell.traffic.requests),
+            idle_max: limits.idle_max,
+            outlives_peer: false,
+            caller: Caller::of(&peer.principal),
+            client: is_for_clients(&shell.node.config(), &peer.listener.name).then(buffers),
+            share: None,
+        }
+    }
+
+    /// Handles a request once there is room for its response.
+    async fn admit(
+        &mut self,
+        stream: &Stream,
+        frame: &[u8],
+        is_memory_short: bool,
+        handle: impl FnOnce() -> Result<Handled, String>,
+    ) -> Result<Handled, End> {
+        let Some(buffers) = &mut self.client else { return Ok(handle()?) };
+        buffers.on_request(stream.socket(), frame.len(), is_memory_short);
+        let budget = &self.shell.memory.responses;
+        // The waits are boxed, so that they add nothing to the size of an idle connection.
+        match Cost::of(frame) {
+            Cost::Usual => Ok(handle()?),
+            Cost::Fetch(bytes) => {
+                let reserved = Box::pin(wait(stream, budget.reserve(self.caller, bytes), self.idle_max));
+                self.share = Some(reserved.await.ok_or(None)?);
+                Ok(handle()?)
+            }
+            Cost::Listing => {
+                let listing = self.shell.listings.run(budget, self.caller, || {
+                    let handled = handle();
+                    let bytes = match &handled {
+                        Ok(Handled { answer: MaybeReady::Now(Answer::Reply(reply)), .. }) => reply.memory(),
+                        _ => COUNTED_BYTES_MIN,
+                    };
+                    (handled, bytes)
+                });
+                let (handled, share) = Box::pin(wait(stream, listing, self.idle_max)).await.ok_or(None)?;
+                self.share = Some(share);
+                Ok(handled?)
+            }
+        }
+    }
+
+    /// Counts a reply, and returns how many of its bytes may wait in the socket.
+    fn count(&mut self, stream: &Stream, reply: &Reply) -> usize {
+        let Some(buffers) = &mut self.client else { return usize::MAX };
+        if let Some(share) = &mut self.share {
+            share.resize(reply.memory());
+        } else if COUNTED_BYTES_MIN <= reply.memory() {
+            self.share = Some(self.shell.memory.responses.charge(self.caller, reply.memory()));
+        }
+        buffers.on_response(stream.socket(), reply.length() as usize)
+    }
+
     /// Waits for all responses, and sends them.
     async fn flush(&mut self, stream: &mut Stream) -> Result<(), End> {
         while !self.owed.is_empty() {
@@ -171,7 +243,9 @@ impl Output<'_> {
             Answer::Close(reason) => return Err(Some(reason.to_string())),
         };
         let muted = hold_back(reply.mute_ms, self.idle_max);
-        send(stream, &self.shell.disks, reply).await.map_err(|error| unsent(&error))?;
+        let unsent_max = self.count(stream, &reply);
+        send_within(stream, &self.shell.disks, reply, unsent_max).await.map_err(|error| unsent(&error))?;
+        self.share = None;
         muted.await.ok_or(None)
     }
 }
@@ -252,7 +326,10 @@ pub(crate) fn why(ended: &Ended, limits: Limits, form: &str) -> Option<String> {
         Ended::Broken(error) if error.kind() == std::io::ErrorKind::ConnectionReset => None,
         Ended::Broken(error) => Some(format!("read a request: {}", explain(error))),
         Ended::Slow { length, received } => {
-            Some(format!("a request of {length} bytes was incomplete after 30 seconds (got {received} bytes)"))
+            Some(format!("a request of {length} bytes stopped arriving (got {received} bytes)"))
+        }
+        Ended::Starved { length } => {
+            Some(format!("a request of {length} bytes waited for memory for 30 seconds; raise the memory limit"))
         }
         Ended::Length(first) => Some(match Ended::foreign(*first) {
             Some(protocol) => format!("the peer speaks {protocol}, this listener speaks Kafka's protocol {form}"),

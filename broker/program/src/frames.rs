@@ -16,20 +16,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::time::{Instant, Sleep};
+use tokio::time::{Instant, Sleep, timeout};
 
-use self::pool::Share;
-pub(crate) use self::pool::{BUDGET_BYTES, Pool};
+pub(crate) use self::pool::Pool;
+use crate::memory::{Caller, Share};
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
-/// The time limit from the first byte of a frame to its last. Otherwise a trickling peer could hold a buffer
-/// indefinitely.
-const FRAME_TIME_MAX: Duration = Duration::from_secs(30);
-
-/// The budget that a large frame reserves up front when memory is scarce. Each further reservation matches the bytes
-/// received so far, so a peer that announces a length and sends nothing holds only this much.
-const FIRST_SHARE_BYTES: usize = 16 << 10;
+/// The bytes that count as progress, for each MiB of a frame. Otherwise a peer could hold a buffer indefinitely at no cost.
+const PROGRESS_BYTES: usize = 4096;
+/// How long a frame may make no progress.
+const STALL_MAX: Duration = Duration::from_secs(30);
+/// The same while other frames wait for memory.
+const CONTENDED_STALL_MAX: Duration = Duration::from_secs(10);
+/// How long a frame may wait for memory. Its client has usually given up by then, but the unread bytes hide that.
+const STARVATION_MAX: Duration = Duration::from_secs(30);
 
 /// A complete frame without its length prefix. Release it with [`Frames::done`].
 #[derive(Debug)]
@@ -49,8 +50,10 @@ pub(crate) enum Ended {
     Broken(io::Error),
     /// Nothing was received for `connections.max.idle.ms`.
     Idle,
-    /// A frame was started but not completed in time.
+    /// A frame has stopped making progress.
     Slow { length: usize, received: usize },
+    /// A frame has waited too long for memory.
+    Starved { length: usize },
     /// The length is negative or above the limit. The four bytes may identify another protocol.
     Length([u8; 4]),
 }
@@ -73,10 +76,6 @@ struct Partial {
     buffer: Vec<u8>,
     length: usize,
     share: Share,
-    /// The number of bytes reserved so far.
-    paid: usize,
-    /// When the frame began to wait for memory, while it does.
-    starved_since: Option<Instant>,
 }
 
 /// The frames of one connection.
@@ -87,17 +86,20 @@ pub(crate) struct Frames {
     consumed: usize,
     /// Whether the last frame was small, which predicts the size of the next one.
     expect_small: bool,
-    /// When the first byte of an incomplete frame was seen.
+    /// When an incomplete frame began, or last made progress.
     begun: Option<Instant>,
     partial: Option<Partial>,
+    /// True if other frames were waiting when the last large one got its memory.
+    pub(crate) is_memory_short: bool,
     length_max: usize,
     idle_max: Duration,
     pool: Arc<Pool>,
+    caller: Caller,
     alarm: Pin<Box<Sleep>>,
 }
 
 impl Frames {
-    pub(crate) fn new(pool: Arc<Pool>, length_max: usize, idle_max: Duration) -> Frames {
+    pub(crate) fn new(pool: Arc<Pool>, caller: Caller, length_max: usize, idle_max: Duration) -> Frames {
         let alarm = Box::pin(tokio::time::sleep(idle_max));
         Frames {
             small: Vec::new(),
@@ -105,9 +107,11 @@ impl Frames {
             expect_small: true,
             begun: None,
             partial: None,
+            is_memory_short: false,
             length_max,
             idle_max,
             pool,
+            caller,
             alarm,
         }
     }
@@ -145,7 +149,7 @@ impl Frames {
     }
 
     /// Like [`Frames::next`]. With `is_early`, the connection still owes responses, so the frame may keep its memory for
-    /// as long as the peer likes. It must then leave the scarce half of the budget to others, such as the fetches that
+    /// as long as the peer likes. It must then leave half of the budget to others, such as the fetches that
     /// those responses wait for. Returns `None` if it cannot; a later call reads the frame.
     pub(crate) async fn read<S: AsyncRead + Unpin>(
         &mut self,
@@ -156,20 +160,31 @@ impl Frames {
             let length = self.length(stream).await?;
             self.expect_small = 4 + length <= SMALL_BYTES;
             if self.expect_small {
-                return self.rest_of_small(stream, length).await.map(Some);
+                self.fill_small(stream, length).await?;
+                return Ok(Some(Frame::Small { start: 4, end: 4 + length }));
             }
-            let whole = self.pool.admit_whole(length);
-            if is_early && whole.is_none() {
-                self.begun = None;
-                return Ok(None);
-            }
-            let mut buffer = self.pool.take(length + 4);
+            self.is_memory_short = false;
+            // The buffer also takes the next frame's length.
+            let (mut buffer, share) = match self.pool.take_spare(self.caller, length + 4) {
+                Some(taken) => taken,
+                None if is_early => {
+                    self.begun = None;
+                    return Ok(None);
+                }
+                None => {
+                    // A peer that only claims a length gets no scarce memory.
+                    self.fill_small(stream, length).await?;
+                    let taken = Box::pin(timeout(STARVATION_MAX, self.pool.take(self.caller, length + 4)));
+                    let taken = taken.await.map_err(|_elapsed| Ended::Starved { length })?;
+                    self.is_memory_short = 0 < self.pool.budget.waiting();
+                    taken
+                }
+            };
             // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
             // to large.
             buffer.extend_from_slice(&self.small[4..]);
             self.small.clear();
-            let (share, paid) = whole.map_or((Share::default(), 0), |share| (share, length));
-            self.partial = Some(Partial { buffer, length, share, paid, starved_since: None });
+            self.partial = Some(Partial { buffer, length, share });
         }
         self.rest_of_large(stream).await.map(Some)
     }
@@ -186,7 +201,7 @@ impl Frames {
             let is_idle = self.small.is_empty();
             let (since, wait_max) = match is_idle {
                 true => (Instant::now(), self.idle_max),
-                false => (*self.begun.get_or_insert_with(Instant::now), FRAME_TIME_MAX),
+                false => (*self.begun.get_or_insert_with(Instant::now), STALL_MAX),
             };
             match read_some(stream, &mut self.small, room, &mut self.alarm, since, wait_max).await {
                 Ok(0) if is_idle => return Err(Ended::Closed),
@@ -199,43 +214,41 @@ impl Frames {
         length.filter(|length| *length <= self.length_max).ok_or(Ended::Length(first))
     }
 
-    async fn rest_of_small<S: AsyncRead + Unpin>(&mut self, stream: &mut S, length: usize) -> Result<Frame, Ended> {
-        while self.small.len() < 4 + length {
+    /// Reads until the small buffer has the whole frame, or is full.
+    async fn fill_small<S: AsyncRead + Unpin>(&mut self, stream: &mut S, length: usize) -> Result<(), Ended> {
+        while self.small.len() < SMALL_BYTES.min(4 + length) {
             let (room, since) = (SMALL_BYTES - self.small.len(), *self.begun.get_or_insert_with(Instant::now));
-            let read = read_some(stream, &mut self.small, room, &mut self.alarm, since, FRAME_TIME_MAX).await;
+            let read = read_some(stream, &mut self.small, room, &mut self.alarm, since, STALL_MAX).await;
             refuse_short(read, length, self.small.len() - 4)?;
         }
         self.begun = None;
-        Ok(Frame::Small { start: 4, end: 4 + length })
+        Ok(())
     }
 
     async fn rest_of_large<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Frame, Ended> {
-        let since = self.begun.get_or_insert_with(Instant::now);
-        let Partial { buffer, length, share, paid, starved_since } = self.partial.as_mut().expect("a frame has begun");
-        let length = *length;
-        while buffer.len() < length {
-            if *paid <= buffer.len() {
-                let starved = *starved_since.get_or_insert_with(Instant::now);
-                let more = buffer.len().max(FIRST_SHARE_BYTES).min(length - *paid);
-                let admitted = tokio::time::timeout_at(starved + FRAME_TIME_MAX, self.pool.admit(share, more)).await;
-                admitted.map_err(|_elapsed| Ended::Slow { length, received: buffer.len() })?;
-                *paid += more;
-                // Time spent waiting for memory does not count against the peer.
-                *since += starved.elapsed();
-                *starved_since = None;
+        let Partial { buffer, length, .. } = self.partial.as_mut().expect("a frame has begun");
+        let progress = PROGRESS_BYTES * length.div_ceil(1 << 20);
+        let mut wait_max = CONTENDED_STALL_MAX;
+        while buffer.len() < *length {
+            let since = *self.begun.get_or_insert_with(Instant::now);
+            let received = buffer.len();
+            // Asking for the next length too saves a system call, whether or not one has arrived.
+            let read = read_some(stream, buffer, *length + 4 - received, &mut self.alarm, since, wait_max).await;
+            match refuse_short(read, *length, received) {
+                Err(Ended::Slow { .. }) if wait_max < STALL_MAX && self.pool.budget.waiting() == 0 => {
+                    wait_max += CONTENDED_STALL_MAX;
+                }
+                read => read?,
             }
-            if buffer.len() == buffer.capacity() {
-                buffer.reserve_exact(buffer.len().min(length + 4 - buffer.len()));
+            if received / progress < buffer.len() / progress {
+                self.begun = None;
+                wait_max = CONTENDED_STALL_MAX;
             }
-            // The last read also asks for the next length. That saves a system call whether or not one has arrived.
-            let room = *paid - buffer.len() + if *paid == length { 4 } else { 0 };
-            let read = read_some(stream, buffer, room, &mut self.alarm, *since, FRAME_TIME_MAX).await;
-            refuse_short(read, length, buffer.len())?;
         }
+        let Partial { mut buffer, length, share } = self.partial.take().expect("a frame has begun");
         self.small.extend(buffer.drain(length..));
-        let frame = Frame::Large { buffer: std::mem::take(buffer), _share: std::mem::take(share) };
-        (self.begun, self.partial) = (None, None);
-        Ok(frame)
+        self.begun = None;
+        Ok(Frame::Large { buffer, _share: share })
     }
 }
 

@@ -11,6 +11,7 @@
 //! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a
 //!   `stream` and its `socket`.
 //! - Limits on connections: `connection_set`, `connection_rate`, `login_memory`.
+//! - Overload: `memory`, `listings`.
 //! - Dynamic configuration: `preflight`, `dynamic_listeners`.
 //! - Connections to other nodes, and certificates: [`peers`], `dial`, [`tls`].
 //! - Observability: `http`, `metrics`, [`logging`], `audit` with its `tally`.
@@ -34,9 +35,11 @@ mod jaas_file;
 mod kerberos;
 mod key_files;
 mod listener;
+mod listings;
 pub mod logging;
 mod login;
 mod login_memory;
+mod memory;
 mod metrics;
 pub mod options;
 pub mod peers;

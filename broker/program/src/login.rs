@@ -15,6 +15,7 @@ use rustix::net::RecvFlags;
 
 use crate::connection::{Limits, unsent, why};
 use crate::frames::{Frame, Frames};
+use crate::memory::Caller;
 use crate::random::random_bytes;
 use crate::send::send;
 use crate::shell::Shell;
@@ -54,7 +55,7 @@ pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> R
     drop(config);
     // The login's own deadline expires before this idle timeout.
     let limits = Limits { frame_bytes_max, idle_max: 2 * LOGIN_MAX };
-    let mut frames = Frames::new(Arc::clone(&shell.login_pool), frame_bytes_max, limits.idle_max);
+    let mut frames = Frames::new(Arc::clone(&shell.memory.logins), Caller::default(), frame_bytes_max, limits.idle_max);
     let mut client = Client { shell, stream, frames: &mut frames, limits, peer };
     match client.finish(PendingLogin::default(), None).await {
         Ok(session) => Ok(Some(session)),

@@ -51,7 +51,7 @@ fn print_error(error: &anyhow::Error) {
     eprintln!("ottla-broker: {error:#}");
 }
 
-/// Limits the number of malloc arenas to that of the processors.
+/// Limits the number of malloc arenas to that of the processors, and to one for each 256 MiB of a container.
 ///
 /// By default glibc gives each thread its own arena, and every arena retains the memory of the largest request ever
 /// handled on it. glibc reads the variable before `main`, so the program re-executes itself, which takes a millisecond.
@@ -63,8 +63,9 @@ fn share_heaps() {
     {
         let mut arguments = std::env::args_os();
         let name = arguments.next().unwrap_or_else(|| program.clone().into());
-        let _failed =
-            Command::new(program).arg0(name).args(arguments).env(HEAPS, processors().max(2).to_string()).exec();
+        let affordable = ottla_cgroup::memory_limit().map_or(usize::MAX, |bytes| (bytes >> 28) as usize);
+        let heaps = processors().min(affordable).max(2);
+        let _failed = Command::new(program).arg0(name).args(arguments).env(HEAPS, heaps.to_string()).exec();
     }
 }
 

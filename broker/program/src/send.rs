@@ -40,18 +40,28 @@ const ENCRYPTED_BYTES: usize = 64 << 10;
 
 /// Sends a whole reply.
 pub(crate) async fn send(stream: &mut Stream, disks: &Disks, reply: Reply) -> io::Result<()> {
+    send_within(stream, disks, reply, usize::MAX).await
+}
+
+/// Like [`send`], but encrypts at most `unsent_max` bytes of records ahead of the peer.
+pub(crate) async fn send_within(stream: &mut Stream, disks: &Disks, reply: Reply, unsent_max: usize) -> io::Result<()> {
     match stream {
         Stream::Plain(socket) => send_copying(socket.tcp(), disks, &reply, COPIED_BYTES_MAX).await,
-        Stream::Tls(stream) => send_encrypted(stream, disks, &reply).await,
+        Stream::Tls(stream) => send_encrypted(stream, disks, &reply, ENCRYPTED_BYTES.min(unsent_max)).await,
     }
 }
 
-async fn send_encrypted(stream: &mut TlsStream<Socket>, disks: &Disks, reply: &Reply) -> io::Result<()> {
+async fn send_encrypted(
+    stream: &mut TlsStream<Socket>,
+    disks: &Disks,
+    reply: &Reply,
+    piece_max: usize,
+) -> io::Result<()> {
     if reply.splices.is_empty() {
         encrypt(stream, &reply.bytes).await?;
         return in_time(stream.flush()).await;
     }
-    let mut piece = Vec::with_capacity((reply.length() as usize).min(ENCRYPTED_BYTES));
+    let mut piece = Vec::with_capacity((reply.length() as usize).min(piece_max));
     let mut sent = 0;
     for splice in &reply.splices {
         add_bytes(stream, &mut piece, &reply.bytes[sent..splice.at]).await?;
@@ -67,7 +77,7 @@ async fn send_encrypted(stream: &mut TlsStream<Socket>, disks: &Disks, reply: &R
 async fn add_bytes(stream: &mut TlsStream<Socket>, piece: &mut Vec<u8>, mut bytes: &[u8]) -> io::Result<()> {
     while !bytes.is_empty() {
         make_room(stream, piece).await?;
-        let (now, later) = bytes.split_at(bytes.len().min(ENCRYPTED_BYTES - piece.len()));
+        let (now, later) = bytes.split_at(bytes.len().min(piece.capacity() - piece.len()));
         piece.extend_from_slice(now);
         bytes = later;
     }
@@ -84,7 +94,7 @@ async fn add_span(
     let (mut position, end) = (splice.position, splice.position + u64::from(splice.length));
     while position < end {
         make_room(stream, piece).await?;
-        let length = ((end - position) as usize).min(ENCRYPTED_BYTES - piece.len());
+        let length = ((end - position) as usize).min(piece.capacity() - piece.len());
         read_onto(piece, disks, splice, position, length).await?;
         position += length as u64;
     }
@@ -92,8 +102,9 @@ async fn add_span(
 }
 
 async fn make_room(stream: &mut TlsStream<Socket>, piece: &mut Vec<u8>) -> io::Result<()> {
-    if piece.len() == ENCRYPTED_BYTES {
+    if piece.len() == piece.capacity() {
         encrypt(stream, piece).await?;
+        in_time(stream.flush()).await?;
         piece.clear();
     }
     Ok(())
@@ -223,7 +234,7 @@ async fn send_file(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Re
     Ok(())
 }
 
-/// Sends a span that has no file, such as a remote chunk for which the disk had no room.
+/// Sends a span without `sendfile`, because it is in memory or its file system does not tell what is cached.
 async fn send_in_pieces(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Result<()> {
     let end = splice.position + u64::from(splice.length);
     for position in (splice.position..end).step_by(GATHERED_BYTES) {

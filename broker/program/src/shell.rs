@@ -14,7 +14,8 @@ use ottla_vocabulary::{Instant, Now, Timestamp};
 use ottla_waiting::Disks;
 
 use crate::audit::AuditLog;
-use crate::frames::{BUDGET_BYTES, Pool};
+use crate::listings::Listings;
+use crate::memory::Memory;
 use crate::metrics::RequestTimes;
 use crate::request_trace::Tracer;
 use crate::tls::Stores;
@@ -49,11 +50,8 @@ pub(crate) struct Shell {
     pub(crate) node: Arc<Node>,
     pub(crate) disks: Disks,
     pub(crate) clocks: Clocks,
-    pub(crate) pool: Arc<Pool>,
-    /// The same for the listeners between nodes, so that the unfinished frames of clients cannot stall replication.
-    pub(crate) node_pool: Arc<Pool>,
-    /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
-    pub(crate) login_pool: Arc<Pool>,
+    pub(crate) memory: Memory,
+    pub(crate) listings: Listings,
     pub(crate) traffic: Traffic,
     pub(crate) audit: AuditLog,
     pub(crate) tracer: Tracer,
@@ -96,18 +94,14 @@ impl Shell {
         services: Arc<Services>,
     ) -> Arc<Shell> {
         let node = Arc::clone(apis.node());
-        let network = &node.config().network;
-        let largest = u64::from(network.request_bytes_max);
-        let budget = network.queued_request_bytes_max.unwrap_or(BUDGET_BYTES).max(largest + 1024);
-        let (pool, login_pool) = (Pool::new(budget), Pool::new(u64::MAX));
+        let memory = Memory::new(&node.config());
         Arc::new(Shell {
             apis,
             node,
             disks,
             clocks,
-            pool,
-            node_pool: Pool::new(budget),
-            login_pool,
+            memory,
+            listings: Listings::new(),
             traffic: Traffic::default(),
             tracer: Tracer::default(),
             audit,
@@ -128,9 +122,7 @@ pub(crate) async fn free_buffers(shell: Arc<Shell>) {
         ticks.tick().await;
         let handled = shell.node.requests_handled();
         if handled == handled_before {
-            shell.pool.shrink();
-            shell.node_pool.shrink();
-            shell.login_pool.shrink();
+            shell.memory.shrink();
         }
         handled_before = handled;
     }

@@ -15,6 +15,7 @@
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::task::Poll;
 use std::thread::Thread;
 use std::time::Duration;
 
@@ -60,6 +61,18 @@ fn hand_over(act: &mut dyn FnMut()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(act),
         _ => act(),
     }
+}
+
+/// Lets the other ready tasks run first. Unlike tokio's `yield_now`, this leaves the task where another worker can steal it.
+pub(crate) fn step_back() -> impl Future<Output = ()> {
+    let mut has_yielded = false;
+    std::future::poll_fn(move |task| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        task.waker().wake_by_ref();
+        Poll::Pending
+    })
 }
 
 /// The threads of the tokio runtime.

@@ -106,7 +106,7 @@ impl Launch<'_> {
             }
         }
         let properties = self.write_properties(&added)?;
-        let heap = Heap::decide(&self.environment, host::memory_limit())?;
+        let heap = Heap::decide(&self.environment, ottla_cgroup::memory_limit())?;
         let mut java = Command::new(java());
         java.arg(format!("-Djava.io.tmpdir={}", self.scratch.display()));
         let archive = self.home.join(CLASS_ARCHIVE);

@@ -26,6 +26,7 @@ const EXEMPT: &[&str] = &[
     "connect/worker/src/start_list.rs",
     "console/program/src/page.rs",
     "crds/src/bin/",
+    "lib/cgroup/src/lib.rs",
     "lib/core/metrics/src/process.rs",
     "operator/local/src/files.rs",
     "operator/local/src/folder.rs",

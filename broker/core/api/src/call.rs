@@ -9,6 +9,7 @@ mod creations;
 mod decided;
 mod hooks;
 mod inquiry;
+mod metadata_cache;
 mod peer;
 mod referrals;
 mod response;
@@ -34,6 +35,7 @@ pub(crate) use self::context::{Context, OPERATIONS_OMITTED, OwnedContext, View, 
 pub(crate) use self::decided::{ConditionalReply, Decided};
 pub use self::hooks::{FixedLoggers, Hooks, Loggers, Preflight, Reports};
 pub(crate) use self::inquiry::Inquiry;
+pub(crate) use self::metadata_cache::MetadataKey;
 pub use self::peer::{Listener, ListenerRole, Peer, Proof};
 pub(crate) use self::referrals::{Referral, Referrals};
 pub(crate) use self::response::{Encoded, Failure, Head, error_fields};

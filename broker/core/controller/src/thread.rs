@@ -9,6 +9,7 @@ use std::sync::atomic::AtomicBool;
 
 use ottla_commit_log::FileError;
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_peers::network::Address;
 use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers};
 use ottla_quorum::{Event, Quorum, Role};
@@ -101,7 +102,8 @@ impl ControllerThread {
         let tail = Watched::new(ranks::PUBLISHED_STATE, controller.tail(), Offset::ZERO);
         let due = Due::new(controller.next_deadline());
         let controller = Lock::new(ranks::CONTROLLER, Some(controller));
-        let (backlog, is_joining) = (Arc::default(), AtomicBool::new(view.config().quorum.auto_join));
+        let backlog = Backlog::new(view.config().memory_budget(Part::Backlog));
+        let is_joining = AtomicBool::new(view.config().quorum.auto_join);
         let quorum_peers = peers.counted_separately();
         Arc::new(ControllerThread {
             controller,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{DirectoryError, FileError, Files};
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_controller::{ActiveController, ControllerThread, METADATA_DISK, MetadataLogError};
 use ottla_coordinators::Coordinators;
 use ottla_metadata::Metadata;
@@ -342,5 +343,6 @@ fn assemble(
         heartbeat_peers: peers.another(),
         disks,
     });
-    Ok(Arc::new(Node::around(broker, FetchSessions::new(slots, first_session), &peers)))
+    let sessions = FetchSessions::new(slots, broker.view.config().memory_budget(Part::FetchSessions), first_session);
+    Ok(Arc::new(Node::around(broker, sessions, &peers)))
 }

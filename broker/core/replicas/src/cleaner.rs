@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{Checkpoint, Compaction, CompactionError, CompactionLimits, CompactionProgress};
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_vocabulary::{Duration, Now, Timestamp};
 use ottla_waiting::Work;
 
@@ -162,7 +163,7 @@ impl Replicas {
 fn limits(config: &BrokerConfig) -> CompactionLimits {
     let passes = config.log.cleaner_threads.max(1);
     CompactionLimits {
-        map_bytes: config.log.cleaner_dedupe_bytes / u64::from(passes),
+        map_bytes: config.memory_budget(Part::Compaction) / u64::from(passes),
         load_factor: config.log.cleaner_load_factor,
         buffer_bytes: (config.log.cleaner_io_bytes / passes / 2) as usize,
     }

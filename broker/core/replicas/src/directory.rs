@@ -58,10 +58,10 @@ pub struct Directory {
 }
 
 impl Directory {
-    pub(crate) fn new(place: usize, found: FoundDirectory) -> Directory {
+    pub(crate) fn new(place: usize, found: FoundDirectory, backlog_bytes: u64) -> Directory {
         let FoundDirectory { path, keeps_partitions, opened } = found;
         let (files, health) = match opened {
-            Ok(files) => (Some(files), DirectoryHealth::new(&path)),
+            Ok(files) => (Some(files), DirectoryHealth::new(&path, backlog_bytes)),
             Err(why) => (None, DirectoryHealth::unopened(&path, why)),
         };
         Directory {

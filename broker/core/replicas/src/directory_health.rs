@@ -31,13 +31,13 @@ pub(crate) struct DirectoryHealth {
 }
 
 impl DirectoryHealth {
-    pub(crate) fn new(path: &Path) -> DirectoryHealth {
+    pub(crate) fn new(path: &Path, backlog_bytes: u64) -> DirectoryHealth {
         DirectoryHealth {
             path: path.to_owned(),
             failure: OnceLock::new(),
             failed: Watched::new(ranks::PUBLISHED_STATE, (), Offset::ZERO),
-            backlog: Arc::default(),
-            fetched_backlog: Arc::default(),
+            backlog: Backlog::new(backlog_bytes),
+            fetched_backlog: Backlog::new(backlog_bytes),
             refusals: RefusalLog::default(),
         }
     }
@@ -46,7 +46,7 @@ impl DirectoryHealth {
     pub(crate) fn unopened(path: &Path, why: String) -> DirectoryHealth {
         let directory = path.display();
         tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {why}");
-        DirectoryHealth { failure: OnceLock::from(why), ..DirectoryHealth::new(path) }
+        DirectoryHealth { failure: OnceLock::from(why), ..DirectoryHealth::new(path, 0) }
     }
 
     /// Returns why the directory has failed, if it has.
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_transient_and_a_failed_sync_is_permanent() {
-        let health = DirectoryHealth::new(Path::new("/data"));
+        let health = DirectoryHealth::new(Path::new("/data"), 0);
         let error = |act, fault| FileError { act, path: PathBuf::from("/data/a-0/0.log"), fault };
         health.on_refusal(&error(FileOperation::Write, FileFault::Full));
         health.on_refusal(&error(FileOperation::Read, FileFault::Io("broken".to_owned())));

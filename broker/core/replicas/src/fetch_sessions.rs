@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use ottla_config::memory::FETCHED_PARTITION_BYTES;
 use ottla_vocabulary::{Instant, Map, NodeId, Offset, Principal, TopicId};
 use ottla_waiting::{Lock, ranks};
 use ottla_wire::ErrorCode;
@@ -18,11 +19,6 @@ use crate::fetch_session::Session;
 pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
 use crate::partition::{PartitionRequest, Place, TopicKey};
 use crate::replicas::Replicas;
-
-/// The limit for the partitions of all sessions together. Kafka's `max.incremental.fetch.session.cache.slots` limits
-/// only their number, so a client could keep its largest request in each of a thousand slots. Beyond this limit clients
-/// are served without a session.
-const PLACES_MAX: usize = 500_000;
 
 /// A cache gets a shard for each of these many slots. Smaller shards would refuse sessions while others have room.
 const SHARD_SLOTS_MIN: usize = 125;
@@ -185,12 +181,15 @@ struct Slot {
 impl FetchSessions {
     /// Creates an empty cache. `first_id` is random, so that a session from before a restart is not mistaken for a new
     /// one.
-    pub fn new(slots_max: usize, first_id: i32) -> FetchSessions {
+    ///
+    /// Kafka limits only the slots, so a client could keep its largest request in each. Beyond `bytes_max`, clients are served
+    /// without a session.
+    pub fn new(slots_max: usize, bytes_max: u64, first_id: i32) -> FetchSessions {
         let (count, places) = (1 << (slots_max / SHARD_SLOTS_MIN).clamp(1, SHARDS_MAX).ilog2(), Arc::default());
         let table = |index: usize| Table {
             slots: Map::default(),
             slots_max: (slots_max + index) / count,
-            places_max: PLACES_MAX,
+            places_max: (bytes_max / FETCHED_PARTITION_BYTES) as usize,
             places: Arc::clone(&places),
             next_id: (first_id.max(1) as usize / count * count + index) as i32,
             id_step: count as i32,

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use ottla_commit_log::{FileError, Files};
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
@@ -123,8 +124,11 @@ impl Replicas {
             }
         }
         let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
-        let directories =
-            directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
+        let backlog_bytes = view.config().memory_budget(Part::Backlog);
+        let directories = directories
+            .into_iter()
+            .enumerate()
+            .map(|(place, found)| Arc::new(Directory::new(place, found, backlog_bytes)));
         let throttles = Throttles::default();
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);

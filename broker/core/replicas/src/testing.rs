@@ -32,7 +32,7 @@ pub fn lone_partition(
     let described = Described { replicas, isr, leader, leader_epoch: LeaderEpoch(0), ..Described::default() };
     let path = folder.join("directory");
     let opened = Ok(LogDirectory::open(files, &path).expect("the test's folder is usable"));
-    let directory = Arc::new(Directory::new(0, FoundDirectory { path, keeps_partitions: true, opened }));
+    let directory = Arc::new(Directory::new(0, FoundDirectory { path, keeps_partitions: true, opened }, u64::MAX));
     let followers = Followers::new(node, described, now.instant);
     let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers, None));
     partition.open(log);

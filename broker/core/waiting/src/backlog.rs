@@ -8,16 +8,15 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The limit for one disk. It equals the default limit for all request frames together.
-const BACKLOG_BYTES_MAX: u64 = 256 << 20;
 /// Requests up to this size are always accepted. Their number is bounded, because a connection has one request at a
 /// time.
 const SMALL_BYTES_MAX: usize = 64 << 10;
 
 /// The number of bytes queued for one disk.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Backlog {
     bytes: AtomicU64,
+    bytes_max: u64,
 }
 
 /// A copy of queued bytes, which counts against the backlog until it is dropped.
@@ -28,6 +27,11 @@ pub struct Waiting {
 }
 
 impl Backlog {
+    /// Creates an empty backlog with this limit.
+    pub fn new(bytes_max: u64) -> Arc<Backlog> {
+        Arc::new(Backlog { bytes: AtomicU64::new(0), bytes_max })
+    }
+
     /// Copies a request that must wait. A small one is never refused, so a few large ones cannot shut out heartbeats, votes and fetches.
     pub fn hold_request(self: &Arc<Backlog>, frame: &[u8]) -> Option<Waiting> {
         if SMALL_BYTES_MAX < frame.len() {
@@ -41,7 +45,7 @@ impl Backlog {
     pub fn hold(self: &Arc<Backlog>, bytes: &[u8]) -> Option<Waiting> {
         let length = bytes.len() as u64;
         let before = self.bytes.fetch_add(length, Ordering::Relaxed);
-        if 0 < before && BACKLOG_BYTES_MAX < before + length {
+        if 0 < before && self.bytes_max < before + length {
             self.bytes.fetch_sub(length, Ordering::Relaxed);
             return None;
         }
@@ -67,9 +71,11 @@ impl Drop for Waiting {
 mod tests {
     use super::*;
 
+    const BACKLOG_BYTES_MAX: u64 = 256 << 20;
+
     #[test]
     fn queued_bytes_are_bounded_and_released() {
-        let backlog = Arc::new(Backlog::default());
+        let backlog = Backlog::new(BACKLOG_BYTES_MAX);
         let batch = vec![0; 100 << 20];
         let waiting: Vec<_> = (0..3).filter_map(|_| backlog.hold(&batch)).collect();
         assert_eq!(waiting.len(), 2);
@@ -81,7 +87,7 @@ mod tests {
 
     #[test]
     fn a_full_backlog_still_takes_small_requests() {
-        let backlog = Arc::new(Backlog { bytes: AtomicU64::new(BACKLOG_BYTES_MAX) });
+        let backlog = Arc::new(Backlog { bytes: AtomicU64::new(BACKLOG_BYTES_MAX), bytes_max: BACKLOG_BYTES_MAX });
         let frame = vec![0; SMALL_BYTES_MAX + 1];
         assert!(backlog.hold_request(&frame).is_none());
         assert!(backlog.hold_request(&frame[1..]).is_some());

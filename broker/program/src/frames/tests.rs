@@ -4,8 +4,10 @@ use tokio::io::AsyncWriteExt;
 
 use super::*;
 
+const BUDGET_BYTES: usize = 256 << 20;
+
 fn frames(length_max: usize) -> Frames {
-    Frames::new(Pool::new(BUDGET_BYTES), length_max, Duration::from_secs(600))
+    Frames::new(Pool::new(BUDGET_BYTES), Caller::default(), length_max, Duration::from_secs(600))
 }
 
 async fn read_all(mut input: &[u8], length_max: usize) -> (Vec<Vec<u8>>, Ended) {
@@ -77,14 +79,57 @@ async fn a_silent_connection_ends_as_idle() {
     assert!(matches!(frames(100).next(&mut far).await, Err(Ended::Idle)));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_claimed_length_takes_no_memory() {
-    let pool = Pool::new(BUDGET_BYTES);
-    assert!(pool.take(100 << 20).capacity() <= pool::FIRST_BYTES_MAX);
+    let (mut near, mut far) = tokio::io::duplex(64);
+    near.write_all(&claim(100 << 20)).await.unwrap();
+    let mut frames = frames(100 << 20);
+    timeout(STALL_MAX / 2, frames.next(&mut far)).await.unwrap_err();
+    assert!(frames.partial.is_none() && frames.pool.budget.used() == 0);
+}
+
+/// Sends a frame of 900 kB at this rate, after its first bytes. Returns the outcome, and the seconds until then.
+async fn trickle(pool: &Arc<Pool>, bytes_per_second: usize) -> (Result<(), Ended>, u64) {
+    let (bytes, _) = encode(&[900_000]);
+    let (mut near, mut far) = tokio::io::duplex(1 << 20);
+    tokio::spawn(async move {
+        near.write_all(&bytes[..SMALL_BYTES]).await?;
+        for piece in bytes[SMALL_BYTES..].chunks(bytes_per_second) {
+            near.write_all(piece).await?;
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        io::Result::Ok(())
+    });
+    let start = Instant::now();
+    let outcome = frames_of(pool).next(&mut far).await.map(drop);
+    (outcome, start.elapsed().as_secs())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_link_is_served_even_while_others_wait_for_its_memory() {
+    let pool = Pool::new(0);
+    let outcomes = tokio::join!(biased; trickle(&pool, 10_000), trickle(&pool, 10_000));
+    assert!(matches!(outcomes, ((Ok(()), 89), (Err(Ended::Starved { .. }), 30))), "{outcomes:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_frame_without_progress_is_given_up_sooner_while_others_wait() {
+    let pool = Pool::new(0);
+    assert!(matches!(trickle(&pool, 1).await, (Err(Ended::Slow { .. }), 30)));
+    let outcomes = tokio::join!(biased; trickle(&pool, 1), trickle(&pool, 900_000));
+    assert!(matches!(outcomes, ((Err(Ended::Slow { .. }), 10), (Ok(()), 10))), "{outcomes:?}");
+}
+
+#[test]
+fn a_reused_buffer_counts_with_its_capacity() {
+    let pool = Pool::new(4 << 20);
+    pool.give(Vec::with_capacity(1 << 20));
+    let (buffer, _share) = pool.take_spare(Caller::default(), 300_000).unwrap();
+    assert_eq!([buffer.capacity(), pool.budget.used()], [1 << 20; 2]);
 }
 
 fn frames_of(pool: &Arc<Pool>) -> Frames {
-    Frames::new(Arc::clone(pool), 100 << 20, Duration::from_secs(600))
+    Frames::new(Arc::clone(pool), Caller::default(), 100 << 20, Duration::from_secs(600))
 }
 
 fn claim(length: u32) -> [u8; 4] {
@@ -105,11 +150,11 @@ async fn lengths_that_are_claimed_and_not_sent_keep_nobody_waiting() {
         let (bytes, _) = encode(&[3 << 20]);
         let mut frames = frames_of(&pool);
         let mut input = bytes.as_slice();
-        let frame = tokio::time::timeout(Duration::from_secs(1), frames.next(&mut input)).await;
+        let frame = timeout(Duration::from_secs(1), frames.next(&mut input)).await;
         assert!(matches!(frame, Ok(Ok(_))), "{frame:?}");
     };
     tokio::join!(silent, honest);
-    assert_eq!(pool.available(), 4 << 10, "all is given back");
+    assert_eq!(pool.budget.used(), 0, "all is given back");
 }
 
 #[tokio::test(start_paused = true)]
@@ -132,20 +177,21 @@ async fn partly_received_frames_do_not_deadlock() {
         }
     };
     tokio::join!(whole(0), whole(1), whole(2));
-    assert_eq!((pool.available(), pool.overdraft.available_permits()), (4 << 10, 1));
+    assert_eq!(pool.budget.used(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn time_spent_waiting_for_memory_does_not_count_against_the_peer() {
     let pool = Pool::new(0);
-    let overdraft = pool.overdraft.try_acquire().unwrap();
+    let overdraft = pool.budget.reserve(Caller::default(), 1 << 20).await;
     let (mut near, mut far) = tokio::io::duplex(8192);
     let send = async {
-        near.write_all(&claim(4096)).await.unwrap();
-        tokio::time::sleep(FRAME_TIME_MAX * 2 / 3).await;
+        near.write_all(&claim(42_048)).await.unwrap();
+        near.write_all(&[0; 2048]).await.unwrap();
+        tokio::time::sleep(STALL_MAX * 2 / 3).await;
         drop(overdraft);
-        tokio::time::sleep(FRAME_TIME_MAX * 2 / 3).await;
-        near.write_all(&[0; 4096]).await.unwrap();
+        tokio::time::sleep(STALL_MAX * 2 / 3).await;
+        near.write_all(&vec![0; 40_000]).await.unwrap();
     };
     let mut frames = frames_of(&pool);
     let (frame, ()) = tokio::join!(frames.next(&mut far), send);
@@ -158,9 +204,9 @@ async fn every_large_frame_counts_while_it_is_in_work() {
     let (bytes, _) = encode(&[100_000, 3]);
     let (mut frames, mut input) = (frames_of(&pool), bytes.as_slice());
     let frame = frames.next(&mut input).await.unwrap();
-    assert_eq!(pool.available(), (4 << 10) - 98);
+    assert_eq!(pool.budget.used(), 100_004);
     frames.done(frame);
-    assert_eq!(pool.available(), 4 << 10);
+    assert_eq!(pool.budget.used(), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -171,7 +217,7 @@ async fn a_cancelled_read_continues_its_frame() {
         let (mut frames, mut found) = (frames_of(&Pool::new(budget)), Vec::new());
         for piece in bytes.chunks(1001).flat_map(|piece| [&piece[..1], &piece[1..]]) {
             near.write_all(piece).await.unwrap();
-            while let Ok(frame) = tokio::time::timeout(Duration::from_millis(1), frames.next(&mut far)).await {
+            while let Ok(frame) = timeout(Duration::from_millis(1), frames.next(&mut far)).await {
                 let frame = frame.unwrap();
                 found.push(frames.bytes(&frame).to_vec());
                 frames.done(frame);
@@ -184,8 +230,8 @@ async fn a_cancelled_read_continues_its_frame() {
 #[test]
 fn claimed_lengths_reserve_at_most_half_of_the_budget() {
     let pool = Pool::new(4 << 20);
-    let shares: Vec<Share> = std::iter::from_fn(|| pool.admit_whole(1 << 20)).collect();
-    assert_eq!((shares.len(), pool.available()), (2, 2 << 10));
+    let shares: Vec<_> = std::iter::from_fn(|| pool.take_spare(Caller::default(), 1 << 20)).collect();
+    assert_eq!((shares.len(), pool.budget.used()), (2, 2 << 20));
 }
 
 #[tokio::test]
@@ -196,7 +242,7 @@ async fn an_early_frame_takes_no_scarce_memory() {
     let first = frames.read(&mut input, true).await.unwrap().unwrap();
     frames.done(first);
     assert!(frames.read(&mut input, true).await.unwrap().is_none());
-    assert_eq!((pool.available(), pool.overdraft.available_permits()), (4 << 10, 1));
+    assert_eq!(pool.budget.used(), 0);
     let second = frames.next(&mut input).await.unwrap();
     assert!(frames.bytes(&second) == bodies[1]);
 }

@@ -6,9 +6,10 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
-use std::task::Poll;
 
 use tokio::sync::Semaphore;
+
+use crate::threads::step_back;
 
 /// The turns of the handshakes on one listener. A storm there does not keep nodes from connecting to another.
 #[derive(Debug)]
@@ -23,14 +24,10 @@ impl Turns {
     /// Runs a handshake whose hello has arrived, and takes a turn for its first step.
     pub(crate) async fn run<T>(&self, handshake: impl Future<Output = T>) -> T {
         let mut turn = Some(self.0.acquire().await);
-        let (mut handshake, mut has_yielded) = (pin!(handshake), false);
+        // The other handshakes that are ready then find the turn taken.
+        step_back().await;
+        let mut handshake = pin!(handshake);
         poll_fn(|task| {
-            // The other ready tasks run first, and the handshakes among them find the turn taken. Unlike tokio's
-            // `yield_now`, this leaves the task where another worker can steal it.
-            if !std::mem::replace(&mut has_yielded, true) {
-                task.waker().wake_by_ref();
-                return Poll::Pending;
-            }
             let _turn = turn.take();
             handshake.as_mut().poll(task)
         })

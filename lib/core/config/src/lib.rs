@@ -51,6 +51,7 @@ pub mod lag;
 pub mod layers;
 pub mod log4j;
 pub mod log_levels;
+pub mod memory;
 pub mod node_name;
 pub mod ottla;
 pub mod principal_rules;

@@ -11,6 +11,7 @@ use crate::endpoint::HostPort;
 use crate::error::ConfigError;
 use crate::lag::{self, LagConfig};
 use crate::log_levels::LogLevels;
+use crate::memory;
 use crate::properties::Properties;
 use crate::schema_validation::{self, SchemaConfig};
 use crate::traces::{self, TraceConfig};
@@ -36,6 +37,8 @@ pub struct OttlaConfig {
     pub reserved_principals: Vec<Principal>,
     /// `ottla.max.connection.creation.rate.per.ip`: new connections per second from one address.
     pub connection_rate_per_ip_max: Option<NonZeroU32>,
+    /// `ottla.memory.limit.bytes`, or else the limit of the container, which the shell fills in.
+    pub memory_limit: Option<u64>,
     /// `ottla.move.rate.min`: the lowest bytes per second to which the broker slows moves; `None` for the default.
     pub move_rate_min: Option<NonZeroU64>,
     /// `ottla.emptied.log.dirs`: the brokers and log directories that new replicas avoid.
@@ -178,6 +181,12 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "The maximum number of connections per second from one address to the client listeners. Further connections are closed.",
     ),
     (
+        memory::LIMIT,
+        "33554432 or more",
+        "the limit of the cgroup",
+        "The memory from which the node derives its [budgets](../../run/memory.md).",
+    ),
+    (
         METRICS_ALLOW_LIST,
         "regular expressions, separated by commas",
         "empty",
@@ -272,6 +281,12 @@ impl OttlaConfig {
             match text.trim().parse() {
                 Ok(rate) => config.move_rate_min = Some(rate),
                 Err(_) => refuse(MOVE_RATE_MIN, text),
+            }
+        }
+        if let Some(text) = file.get(memory::LIMIT) {
+            match text.trim().parse() {
+                Ok(bytes @ memory::LIMIT_BYTES_MIN..) => config.memory_limit = Some(bytes),
+                _ => refuse(memory::LIMIT, text),
             }
         }
         if let Some(text) = properties.get(emptied::KEY) {

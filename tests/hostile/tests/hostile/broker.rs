@@ -93,6 +93,10 @@ impl Connection {
         }
     }
 
+    pub(crate) fn encrypted(&mut self) -> impl Read + Write {
+        rustls::Stream::new(self.tls.as_mut().unwrap(), &mut self.socket)
+    }
+
     /// Waits until the broker closes the connection.
     pub(crate) fn wait_for_close(mut self) {
         if let Err(error) = self.socket.read_to_end(&mut Vec::new()) {
@@ -102,7 +106,15 @@ impl Connection {
 }
 
 fn exchange(stream: &mut (impl Read + Write), frame: &[u8]) -> io::Result<Vec<u8>> {
-    stream.write_all(&[&(frame.len() as u32).to_be_bytes(), frame].concat())?;
+    stream.write_all(&with_length(frame))?;
+    receive(stream)
+}
+
+pub(crate) fn with_length(frame: &[u8]) -> Vec<u8> {
+    [&(frame.len() as u32).to_be_bytes(), frame].concat()
+}
+
+pub(crate) fn receive(stream: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
     let mut answer = vec![0; u32::from_be_bytes(length) as usize];

@@ -11,5 +11,6 @@ mod frames;
 mod fuzz;
 mod half_open;
 mod limits;
+mod overload;
 mod scanners;
 mod wrong_ways;

@@ -42,6 +42,11 @@ pub struct Splice {
 }
 
 impl Reply {
+    /// Returns the memory that the reply holds.
+    pub fn memory(&self) -> usize {
+        self.bytes.capacity() + self.splices.capacity() * size_of::<Splice>()
+    }
+
     /// Returns the total length of the reply.
     pub fn length(&self) -> u64 {
         self.bytes.len() as u64 + self.splices.iter().map(|splice| u64::from(splice.length)).sum::<u64>()

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_node::Node;
 use ottla_stand_ins::StandIns;
@@ -17,6 +18,7 @@ use super::answer::{Answer, Answered, now};
 use super::context::{Context, OwnedContext, View};
 use super::creations::{CreationFailures, InFlight};
 use super::hooks::Hooks;
+use super::metadata_cache::MetadataCache;
 use super::peer::{ListenerRole, Peer};
 use super::response::{Encoded, Failure};
 use super::routing::{self, Leaders};
@@ -28,6 +30,7 @@ pub struct Apis {
     pub(crate) hooks: Hooks,
     /// The requests that may have to be handled again once the policy has ruled.
     pub(crate) undecided: Arc<Backlog>,
+    pub(crate) metadata_cache: MetadataCache,
     /// The topics that are being created automatically.
     pub(crate) creating: Arc<InFlight>,
     /// The internal topics of streams groups that could not be created.
@@ -76,9 +79,10 @@ impl Apis {
     /// Creates the APIs of a node.
     pub fn new(node: Arc<Node>, hooks: Hooks) -> Arc<Apis> {
         Arc::new(Apis {
+            undecided: Backlog::new(node.config().memory_budget(Part::Backlog)),
             node,
             hooks,
-            undecided: Arc::default(),
+            metadata_cache: MetadataCache::new(),
             creating: Arc::default(),
             creation_failures: CreationFailures::default(),
             zone_traffic: ZoneTraffic::default(),

@@ -16,11 +16,17 @@ use ottla_wire::metadata_response::{MetadataResponseBroker, MetadataResponsePart
 use ottla_wire::{Array, Budget, ErrorCode, MetadataRequest, MetadataResponse};
 
 use crate::call::routing::Leaders;
-use crate::call::{Answered, Apis, Context, OPERATIONS_OMITTED, Operation, Resource, Submit, now, topics};
+use crate::call::{Answered, Apis, Context, MetadataKey, OPERATIONS_OMITTED, Operation, Resource, Submit, now, topics};
 use crate::handlers::auto_create;
 
 /// The maximum number of topics that one request creates. The client's retry creates the rest.
 const CREATED_MAX: usize = 1000;
+
+/// A response with fewer partitions is cheap to build, and would only displace large ones from the cache.
+const CACHED_PARTITIONS_MIN: usize = 200;
+
+/// A topic that the client may see, or the entry with its error.
+type Found<'a> = Result<&'a Topic, Box<MetadataResponseTopic<'a>>>;
 
 /// The topics to create.
 type Missing = Vec<CreatableTopic<'static>>;
@@ -35,7 +41,7 @@ pub(crate) fn handle<'a>(
     let (version, leaders) = (context.version(), &apis.leaders(context));
     let with_operations = request.include_topic_authorized_operations;
     let mut missing = Vec::new();
-    let mut answered: Vec<MetadataResponseTopic<'a>> = Vec::new();
+    let mut found: Vec<Found<'a>> = Vec::new();
     let asked = match &request.topics {
         // Version 0 has no null, so an empty list means all topics.
         Some(asked) if version == 0 && asked.is_empty() => None,
@@ -45,13 +51,13 @@ pub(crate) fn handle<'a>(
         None => {
             let all = context.view.image.topics.sorted();
             let all = all.into_iter().filter(|topic| may_see(context, topic.name.as_str()));
-            answered.extend(all.map(|topic| describe(context, leaders, topic, with_operations)));
+            found.extend(all.map(|topic| Ok(topic.as_ref())));
         }
         Some(asked) => {
             // Kafka removes duplicates too.
             for topic in topics::once(asked.collect(budget)?, by_topic, budget)? {
                 budget.charge::<MetadataResponseTopic<'_>>(1)?;
-                answered.push(look_up(context, leaders, request, topic, &mut missing));
+                found.push(look_up(context, request, topic, &mut missing));
             }
         }
     }
@@ -63,18 +69,50 @@ pub(crate) fn handle<'a>(
         port: broker.port,
         rack: broker.rack.map(Cow::Borrowed),
     });
-    let answer = MetadataResponse {
-        throttle_time_ms: context.head.throttle(),
-        brokers: brokers.collect(),
-        cluster_id: Some(Cow::Borrowed(context.view.cluster_id)),
-        controller_id: any_live_broker(context).0,
-        topics: answered.into(),
-        cluster_authorized_operations: cluster_operations,
-        error_code: ErrorCode::None.code(),
+    let key = if with_operations || 0 < context.head.throttle_ms {
+        None
+    } else {
+        cache_key(context, leaders, &found, cluster_operations)
     };
-    let encoded = context.head.encode(&answer)?;
+    let entry =
+        |one: Found<'a>| one.map_or_else(|failed| *failed, |topic| describe(context, leaders, topic, with_operations));
+    let build = || {
+        context.head.encode(&MetadataResponse {
+            throttle_time_ms: context.head.throttle(),
+            brokers: brokers.collect(),
+            cluster_id: Some(Cow::Borrowed(context.view.cluster_id)),
+            controller_id: any_live_broker(context).0,
+            topics: found.into_iter().map(entry).collect(),
+            cluster_authorized_operations: cluster_operations,
+            error_code: ErrorCode::None.code(),
+        })
+    };
+    let encoded = match key {
+        Some(key) => apis.metadata_cache.get(context.head, key, build)?,
+        None => build()?,
+    };
     auto_create::create_for_client(apis, context, missing, submit)?;
     Ok(now(encoded))
+}
+
+/// Returns `None` for a response that is small or has errors.
+fn cache_key(
+    context: &Context<'_>,
+    leaders: &Leaders<'_>,
+    found: &[Found<'_>],
+    cluster_operations: i32,
+) -> Option<MetadataKey> {
+    if found.iter().flatten().map(|topic| topic.partitions.len()).sum::<usize>() < CACHED_PARTITIONS_MIN {
+        return None;
+    }
+    Some(MetadataKey {
+        image_end: context.view.image.end,
+        listener: context.peer.listener.name.clone(),
+        zone: leaders.zone.map(str::to_owned),
+        silent_leaders: leaders.silent.clone(),
+        cluster_operations,
+        topics: found.iter().map(|one| one.as_ref().ok().map(|topic| topic.id)).collect::<Option<_>>()?,
+    })
 }
 
 /// Returns the broker to advertise as the controller. Any broker will do, because all forward requests (KIP-590). Kafka
@@ -98,20 +136,19 @@ pub(crate) fn may_see(context: &Context<'_>, name: &str) -> bool {
     context.allows_quietly(Operation::Describe, Resource::Topic(name))
 }
 
-/// Describes one requested topic, or returns its error.
+/// Finds one requested topic.
 fn look_up<'a>(
     context: &Context<'a>,
-    leaders: &Leaders<'_>,
     request: &MetadataRequest<'_>,
     topic: MetadataRequestTopic<'a>,
     missing: &mut Missing,
-) -> MetadataResponseTopic<'a> {
+) -> Found<'a> {
     let (version, with_operations) = (context.version(), request.include_topic_authorized_operations);
-    match (topic.name, topic.topic_id) {
+    let entry = match (topic.name, topic.topic_id) {
         (Some(_), id) if !id.is_zero() && version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
         (None, id) if version < 12 => failed(version, ErrorCode::InvalidRequest, None, TopicId(id)),
         (Some(name), id) if id.is_zero() => match topics::of_name(context, Operation::Describe, &name) {
-            Ok(topic) => describe(context, leaders, topic, with_operations),
+            Ok(topic) => return Ok(topic),
             Err(ErrorCode::UnknownTopicOrPartition) => {
                 let code = on_missing(context, request, &name, missing);
                 let operations =
@@ -122,11 +159,12 @@ fn look_up<'a>(
             Err(code) => failed(version, code, Some(name), TopicId::default()),
         },
         (_, id) => match topics::of_id(context, Operation::Describe, TopicId(id)) {
-            Ok(topic) => describe(context, leaders, topic, with_operations),
+            Ok(topic) => return Ok(topic),
             // A client that may not describe the topic must not learn its name.
             Err(code) => failed(version, code, None, TopicId(id)),
         },
-    }
+    };
+    Err(Box::new(entry))
 }
 
 /// Returns the error for a missing topic, and adds the topic to `missing` if it should be created.

@@ -5,14 +5,17 @@ use std::sync::Arc;
 use ottla_api::{Listener, ListenerRole};
 use ottla_vocabulary::Principal;
 use ottla_wire::create_acls_request::AclCreation;
+use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_acls_request::DeleteAclsFilter;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
+use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
-    DescribeAclsResponse, ErrorCode, FetchRequest, FetchResponse,
+    CreateAclsRequest, CreateAclsResponse, CreatePartitionsRequest, DeleteAclsRequest, DeleteAclsResponse,
+    DescribeAclsRequest, DescribeAclsResponse, ErrorCode, FetchRequest, FetchResponse, Message, MetadataRequest,
+    MetadataResponse,
 };
 
-use crate::world::{Came, World, batch, read, values};
+use crate::world::{Came, World, batch, read, reply, values};
 
 const AUTHORIZED: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
                           super.users=User:admin;User:node-1";
@@ -158,4 +161,31 @@ fn a_consumer_reads_only_what_it_may() {
         let Came::Reply(bytes) = world.fetch("flights", 0, (0, -1), 0) else { panic!("it is answered at once") };
         assert_eq!(values(&bytes), expected, "{name}");
     }
+}
+
+#[test]
+fn a_large_metadata_response_is_reused_only_for_the_same_rights_and_metadata() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), AUTHORIZED);
+    speak_as(&mut world, "admin");
+    assert_eq!([world.create("flights", 200), world.create("secret", 1)], [0, 0]);
+    create(&mut world, vec![creation("User:alice", READ, "flights", ALLOW)]);
+    let mut correlation_id = 0;
+    let mut topics = |world: &mut World, user, version| {
+        speak_as(world, user);
+        correlation_id += 1;
+        let request = MetadataRequest { topics: None, ..Default::default() };
+        let frame = request_frame(&request, version, correlation_id, None).unwrap().into_bytes();
+        let bytes = reply(world.send_frame(&frame[4..]));
+        assert_eq!(bytes[4..8], correlation_id.to_be_bytes());
+        let response = MetadataResponse::from_bytes(&bytes[9..], version).unwrap();
+        Vec::from_iter(response.topics.iter().map(|topic| topic.partitions.len()))
+    };
+    for version in [12, 12, 9] {
+        assert_eq!(topics(&mut world, "alice", version), [200]);
+        assert_eq!(topics(&mut world, "admin", version), [200, 1]);
+    }
+    let grown = CreatePartitionsTopic { name: "secret".into(), count: 2, assignments: None };
+    world.ask(&CreatePartitionsRequest { topics: vec![grown].into(), ..Default::default() }, 3);
+    assert_eq!(topics(&mut world, "admin", 12), [200, 2]);
 }

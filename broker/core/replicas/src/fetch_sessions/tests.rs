@@ -32,7 +32,7 @@ fn asked(partition: i32) -> PartitionRequest {
 }
 
 fn sessions(slots_max: usize) -> Arc<FetchSessions> {
-    Arc::new(FetchSessions::new(slots_max, 7))
+    Arc::new(FetchSessions::new(slots_max, 1 << 30, 7))
 }
 
 /// Creates a session with this many partitions. Returns its id, or 0 if the client gets no session.
@@ -150,7 +150,7 @@ fn overlong_topic_names_are_charged_by_their_size() {
 
 #[test]
 fn the_shards_together_hold_exactly_the_configured_number_of_sessions() {
-    let sessions = Arc::new(FetchSessions::new(1003, i32::MAX - 100));
+    let sessions = Arc::new(FetchSessions::new(1003, 1 << 30, i32::MAX - 100));
     let ids: Vec<i32> = (0..1100).map(|_| open(&sessions, at(0), 2)).filter(|id| *id != 0).collect();
     assert_eq!((ids.len(), sessions.metrics()), (1003, (1003, 2006, 0)));
     for id in ids {

@@ -154,6 +154,7 @@ impl BrokerConfig {
         changed.listeners.advertised_controller.clone_from(&self.listeners.advertised_controller);
         // The map may have been reloaded since the layers were read.
         changed.ottla.client_zones.addresses.clone_from(&self.ottla.client_zones.addresses);
+        changed.ottla.memory_limit = self.ottla.memory_limit;
         sasl::check_providers(&changed)?;
         Ok((changed, warnings))
     }

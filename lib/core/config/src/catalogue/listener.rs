@@ -66,7 +66,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The number of threads per listener that read requests and write responses."),
     long("queued.max.request.bytes", "-1").by("connections").doc(
         "The maximum size of all large requests in flight, for clients and for other nodes separately. Beyond it, \
-         reading further large requests waits. Zero or less means 256 MiB.",
+         reading further large requests waits. Zero or less means a share of the memory limit, up to 256 MiB.",
     ),
     int("queued.max.requests", "500")
         .at_least(1)
@@ -84,8 +84,8 @@ pub(super) const BROKER: &[Key] = &[
         .by("listeners")
         .doc("How many connections may wait to be accepted; 4096 if unset. The system may have a lower limit."),
     int("socket.receive.buffer.bytes", "102400").high().by("listeners").doc(
-        "The size of the receive buffer of accepted sockets. If unset or −1, the operating system sizes it \
-             automatically.",
+        "The size of the receive buffer of accepted sockets. With −1, the operating system sizes it. If unset, it \
+         does so within a share of the memory limit.",
     ),
     int("socket.request.max.bytes", "104857600")
         .at_least(1)
@@ -93,7 +93,7 @@ pub(super) const BROKER: &[Key] = &[
         .by("connections")
         .doc("The maximum size of a request. A larger request closes the connection."),
     int("socket.send.buffer.bytes", "102400").high().by("listeners").doc(
-        "The size of the send buffer of accepted sockets. If unset or −1, the operating system sizes it \
-             automatically.",
+        "The size of the send buffer of accepted sockets. With −1, the operating system sizes it. If unset, it does \
+         so within a share of the memory limit.",
     ),
 ];

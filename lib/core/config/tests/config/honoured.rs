@@ -11,7 +11,8 @@ use ottla_config::key::Support;
 #[test]
 fn every_honoured_key_with_a_field_is_read() {
     let broker = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../broker");
-    let mut sources = String::new();
+    // The broker reads its budgets through this module.
+    let mut sources = String::from_iter(include_str!("../../src/memory.rs").lines().map(without_comment));
     for folder in [
         "core/api",
         "core/commit-log",

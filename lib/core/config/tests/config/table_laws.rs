@@ -224,6 +224,28 @@ fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
 }
 
 #[test]
+fn budgets_follow_the_memory_limit_unless_they_are_set() {
+    use ottla_config::memory::Part::{Compaction, Requests, SendBuffers};
+    let mebibytes =
+        |config: &BrokerConfig| [Requests, Compaction, SendBuffers].map(|part| config.memory_budget(part) >> 20);
+    let mut config = load("").expect("a good file").0;
+    assert_eq!(mebibytes(&config), [256, 128, 64]);
+    config.ottla.memory_limit = Some(256 << 20);
+    let dynamic = [("log.cleaner.dedupe.buffer.size", "134217728")].into_iter().collect();
+    assert_eq!(mebibytes(&config), [32, 16, 16]);
+    assert_eq!(mebibytes(&config.with_dynamic(dynamic, Properties::default()).expect("good layers").0), [32, 128, 16]);
+    let file = "ottla.memory.limit.bytes=134217728\nqueued.max.request.bytes=209715200\nsocket.send.buffer.bytes=-1";
+    assert_eq!(mebibytes(&load(file).expect("a good file").0), [200, 8, u64::MAX >> 20]);
+    for wrong in ["256", "256Mi", "-1"] {
+        let error = load(&format!("ottla.memory.limit.bytes={wrong}")).expect_err("no size").to_string();
+        assert!(
+            ["ottla.memory.limit.bytes", wrong, "33554432 or more"].iter().all(|part| error.contains(part)),
+            "{error}"
+        );
+    }
+}
+
+#[test]
 fn a_dynamic_value_wins_over_the_file_and_over_other_units_of_the_same_setting() {
     let (config, _) = load("log.retention.hours=24\nmessage.max.bytes=5000").expect("a good file");
     assert_eq!(config.topic_defaults.retention_ms, 24 * 3_600_000);

@@ -16,9 +16,9 @@ const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(4);
 pub struct NetworkConfig {
     /// `socket.request.max.bytes`.
     pub request_bytes_max: u32,
-    /// `socket.send.buffer.bytes`; unset or −1 leaves it to the system.
+    /// `socket.send.buffer.bytes`; `None` if it is unset or −1.
     pub send_buffer_bytes: Option<u32>,
-    /// `socket.receive.buffer.bytes`; unset or −1 leaves it to the system.
+    /// `socket.receive.buffer.bytes`; `None` if it is unset or −1.
     pub receive_buffer_bytes: Option<u32>,
     /// `socket.listen.backlog.size`.
     pub listen_backlog: u32,

@@ -1,0 +1,53 @@
+//! Tells the shell which requests cost far more than their size, before they are handled.
+
+use ottla_config::memory::FETCHED_PARTITION_BYTES;
+use ottla_wire::{ApiKey, FetchRequest, Message, Reader, RequestHeader};
+
+use crate::handlers::fetch::replica_id;
+
+/// The APIs that list parts of the metadata image. None of them waits for a disk, so one can wait for another.
+const LISTINGS: [ApiKey; 6] = [
+    ApiKey::Metadata,
+    ApiKey::DescribeAcls,
+    ApiKey::DescribeClientQuotas,
+    ApiKey::DescribeConfigs,
+    ApiKey::DescribeTopicPartitions,
+    ApiKey::DescribeUserScramCredentials,
+];
+
+/// A smaller fetch has a few dozen partitions, and is not worth decoding twice.
+const SMALL_FETCH_BYTES: usize = 1024;
+
+/// The cost of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cost {
+    /// Nothing is known beyond its size.
+    Usual,
+    /// Its work and its response grow with the cluster.
+    Listing,
+    /// A consumer's fetch, which holds about this many bytes until it is answered.
+    Fetch(usize),
+}
+
+impl Cost {
+    /// Returns the cost of a frame. A malformed one is left to its handler.
+    pub fn of(frame: &[u8]) -> Cost {
+        let is = |api: ApiKey| frame.starts_with(&api.key().to_be_bytes());
+        if is(ApiKey::Fetch) && SMALL_FETCH_BYTES < frame.len() {
+            consumed_partitions(frame)
+                .map_or(Cost::Usual, |count| Cost::Fetch(count * FETCHED_PARTITION_BYTES as usize))
+        } else if LISTINGS.into_iter().any(is) {
+            Cost::Listing
+        } else {
+            Cost::Usual
+        }
+    }
+}
+
+/// Returns `None` for a follower, which may share a listener with clients and must not wait for them.
+fn consumed_partitions(frame: &[u8]) -> Option<usize> {
+    let mut reader = Reader::new(frame);
+    let version = RequestHeader::read_frame(&mut reader).ok()?.1.request_api_version;
+    let request = FetchRequest::read(&mut reader, version).ok()?;
+    (replica_id(version, &request) < 0).then(|| request.topics.iter().map(|topic| topic.partitions.len()).sum())
+}

@@ -1,0 +1,305 @@
+//! A number of bytes that callers share. When it runs short, the heaviest caller and the largest requests wait first.
+//!
+//! A reservation must leave room in proportion to its own size and to all that its caller holds. So lighter callers and smaller
+//! requests always find some (the dynamic thresholds of a switch's packet buffer). One reservation at a time may overdraw
+//! the budget, so that even the largest gets its turn.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use ottla_vocabulary::Principal;
+use parking_lot::Mutex;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+/// A request that has waited this long lets newer ones pass. Under lasting overload, a plain queue would admit each
+/// request just before its client gives up.
+const STALE_AFTER: Duration = Duration::from_secs(10);
+
+/// A caller that holds nothing gets this much even if the responses of others have exceeded the budget.
+pub(crate) const GUARANTEED_BYTES: usize = 32 << 10;
+
+/// The hash of a principal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Caller(u64);
+
+impl Caller {
+    pub(crate) fn of(principal: &Principal) -> Caller {
+        static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+        Caller(HASHER.hash_one(principal))
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Budget(Mutex<State>);
+
+/// A caller and an order of magnitude. Each has its own queue, so that nothing waits behind a heavier request.
+type Class = (Caller, u32);
+/// The arrival of a waiter, and a number that breaks ties.
+type Ticket = (Instant, u64);
+
+#[derive(Debug, Default)]
+struct State {
+    total: usize,
+    /// The sum of `held`, which excludes the overdraft.
+    used: usize,
+    held: BTreeMap<Caller, usize>,
+    overdraft: Option<usize>,
+    queues: BTreeMap<Class, BTreeMap<Ticket, Waiter>>,
+    tickets: u64,
+}
+
+#[derive(Debug)]
+struct Waiter {
+    bytes: usize,
+    grant: oneshot::Sender<Share>,
+}
+
+/// Reserved bytes. Dropping the share releases them.
+#[derive(Debug)]
+pub(crate) struct Share {
+    budget: Arc<Budget>,
+    caller: Caller,
+    bytes: usize,
+    is_overdraft: bool,
+}
+
+/// Removes a cancelled waiter from its queue.
+struct Queued<'a>(&'a Arc<Budget>, Class, Ticket);
+
+impl Budget {
+    pub(crate) fn new(total: usize) -> Arc<Budget> {
+        Arc::new(Budget(Mutex::new(State { total, ..State::default() })))
+    }
+
+    /// Reserves bytes if half of the budget then remains.
+    pub(crate) fn reserve_spare(self: &Arc<Self>, caller: Caller, bytes: usize) -> Option<Share> {
+        let mut state = self.0.lock();
+        (state.used + bytes <= state.total / 2).then(|| self.take(&mut state, caller, bytes, false))
+    }
+
+    /// Counts bytes that are already allocated.
+    pub(crate) fn charge(self: &Arc<Self>, caller: Caller, bytes: usize) -> Share {
+        self.take(&mut self.0.lock(), caller, bytes, false)
+    }
+
+    /// Waits until the bytes can be reserved.
+    pub(crate) async fn reserve(self: &Arc<Self>, caller: Caller, bytes: usize) -> Share {
+        let class = (caller, bytes.max(1).ilog2() / 2);
+        let (grant, granted) = oneshot::channel();
+        let ticket = self.change(|state| {
+            state.tickets += 1;
+            let ticket = (Instant::now(), state.tickets);
+            state.queues.entry(class).or_default().insert(ticket, Waiter { bytes, grant });
+            ticket
+        });
+        let _queued = Queued(self, class, ticket);
+        granted.await.expect("a waiter stays in its queue until it has its share")
+    }
+
+    /// Returns the reserved bytes.
+    pub(crate) fn used(&self) -> usize {
+        let state = self.0.lock();
+        state.used + state.overdraft.unwrap_or(0)
+    }
+
+    /// Returns the number of waiters.
+    pub(crate) fn waiting(&self) -> usize {
+        self.0.lock().queues.values().map(BTreeMap::len).sum()
+    }
+
+    fn take(self: &Arc<Self>, state: &mut State, caller: Caller, bytes: usize, is_overdraft: bool) -> Share {
+        let share = Share { budget: Arc::clone(self), caller, bytes, is_overdraft };
+        state.add(&share);
+        share
+    }
+
+    /// Changes the state, and then serves the waiters that fit.
+    fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut State) -> T) -> T {
+        let mut state = self.0.lock();
+        let result = change(&mut state);
+        let mut grants = Vec::new();
+        while let Some((class, ticket, is_overdraft)) = state.next_waiter() {
+            let waiter = state.dequeue(class, ticket).expect("it was just found");
+            grants.push((waiter.grant, self.take(&mut state, class.0, waiter.bytes, is_overdraft)));
+        }
+        // If a waiter has just been cancelled, dropping its share takes the lock.
+        drop(state);
+        for (grant, share) in grants {
+            drop(grant.send(share));
+        }
+        result
+    }
+}
+
+impl State {
+    fn held_by(&self, caller: Caller) -> usize {
+        self.held.get(&caller).copied().unwrap_or(0)
+    }
+
+    fn fits(&self, caller: Caller, bytes: usize) -> bool {
+        let for_other_callers = (self.held_by(caller) + bytes) / 4;
+        let for_smaller_requests = (2 * bytes).min(self.total / 16);
+        self.used + bytes + for_other_callers + for_smaller_requests <= self.total
+            || (bytes <= GUARANTEED_BYTES && self.held_by(caller) == 0)
+    }
+
+    /// Returns the waiter to serve, and whether it needs the overdraft.
+    fn next_waiter(&self) -> Option<(Class, Ticket, bool)> {
+        if self.queues.is_empty() {
+            return None;
+        }
+        let now = Instant::now();
+        let fresh = (now.checked_sub(STALE_AFTER).unwrap_or(now), 0);
+        let fitting = self.queues.iter().filter_map(|(class, queue)| {
+            let (ticket, waiter) = queue.range(fresh..).next().or(queue.last_key_value())?;
+            self.fits(class.0, waiter.bytes).then_some((*class, *ticket, false))
+        });
+        let oldest = self.queues.iter().take_while(|_| self.overdraft.is_none());
+        let oldest = oldest.filter_map(|(class, queue)| {
+            let (ticket, waiter) = queue.first_key_value()?;
+            // Any other request fits once its caller has released enough.
+            (self.total / 16 < waiter.bytes || self.held_by(class.0) == 0).then_some((*class, *ticket, true))
+        });
+        fitting.chain(oldest).min_by_key(|&(class, ticket, is_overdraft)| (is_overdraft, self.held_by(class.0), ticket))
+    }
+
+    fn dequeue(&mut self, class: Class, ticket: Ticket) -> Option<Waiter> {
+        let queue = self.queues.get_mut(&class)?;
+        let waiter = queue.remove(&ticket);
+        if queue.is_empty() {
+            self.queues.remove(&class);
+        }
+        waiter
+    }
+
+    fn add(&mut self, share: &Share) {
+        if share.is_overdraft {
+            self.overdraft = Some(share.bytes);
+            return;
+        }
+        self.used += share.bytes;
+        *self.held.entry(share.caller).or_default() += share.bytes;
+    }
+
+    fn remove(&mut self, share: &Share) {
+        if share.is_overdraft {
+            self.overdraft = None;
+            return;
+        }
+        self.used -= share.bytes;
+        match self.held_by(share.caller) - share.bytes {
+            0 => self.held.remove(&share.caller),
+            rest => self.held.insert(share.caller, rest),
+        };
+    }
+}
+
+impl Share {
+    /// Replaces an estimate by the real size, without waiting.
+    pub(crate) fn resize(&mut self, bytes: usize) {
+        Arc::clone(&self.budget).change(|state| {
+            state.remove(self);
+            self.bytes = bytes;
+            state.add(self);
+        });
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.budget.change(|state| state.remove(self));
+    }
+}
+
+impl Drop for Queued<'_> {
+    fn drop(&mut self) {
+        self.0.change(|state| state.dequeue(self.1, self.2));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::{Pin, pin};
+    use std::task::{Context, Poll, Waker};
+
+    use super::*;
+
+    const MIB: usize = 1 << 20;
+
+    fn poll(reservation: Pin<&mut impl Future<Output = Share>>) -> Option<Share> {
+        match reservation.poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(share) => Some(share),
+            Poll::Pending => None,
+        }
+    }
+
+    /// Takes all that a caller can get.
+    fn fill(budget: &Arc<Budget>, caller: u64, bytes: usize) -> Vec<Share> {
+        std::iter::from_fn(|| poll(pin!(budget.reserve(Caller(caller), bytes)))).collect()
+    }
+
+    #[test]
+    fn a_heavy_caller_leaves_room_for_its_smaller_requests_and_for_other_callers() {
+        let budget = Budget::new(32 * MIB);
+        let shares =
+            [(1, MIB), (1, 10_000), (2, MIB), (3, 100_000)].map(|(caller, bytes)| fill(&budget, caller, bytes));
+        assert!(shares.iter().all(|some| 2 < some.len()));
+        assert!((30 * MIB..=33 * MIB).contains(&budget.used()));
+        drop(shares);
+        let state = budget.0.lock();
+        assert!(state.used == 0 && state.overdraft.is_none() && state.held.is_empty() && state.queues.is_empty());
+    }
+
+    #[test]
+    fn requests_beyond_the_budget_run_one_at_a_time_and_the_lightest_caller_goes_first() {
+        let budget = Budget::new(MIB);
+        let _held = budget.charge(Caller(1), 1000);
+        let mut first = fill(&budget, 1, 5 * MIB);
+        let mut heavy = pin!(budget.reserve(Caller(1), 5 * MIB));
+        let mut light = pin!(budget.reserve(Caller(2), 5 * MIB));
+        first[0].resize(2 * MIB);
+        assert!(poll(heavy.as_mut()).is_none() && poll(light.as_mut()).is_none());
+        assert_eq!([budget.used(), budget.waiting()], [2 * MIB + 1000, 2]);
+        drop(first);
+        assert!(poll(heavy.as_mut()).is_none());
+        drop(poll(light).unwrap());
+        assert!(poll(heavy).is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stale_waiter_lets_fresh_ones_pass_in_their_order() {
+        let budget = Budget::new(32 * MIB);
+        let mut held = fill(&budget, 1, MIB);
+        let mut waiters = [(); 3].map(|()| Box::pin(budget.reserve(Caller(1), MIB)));
+        for waiter in &mut waiters {
+            tokio::time::advance(STALE_AFTER * 2 / 3).await;
+            assert!(poll(waiter.as_mut()).is_none());
+        }
+        for next in [1, 2, 0] {
+            held.remove(0);
+            held.push(poll(waiters[next].as_mut()).unwrap());
+        }
+    }
+
+    #[test]
+    fn a_caller_that_holds_nothing_is_served_beyond_the_budget() {
+        let budget = Budget::new(MIB);
+        let _held = (budget.charge(Caller(1), 2 * MIB), fill(&budget, 1, MIB));
+        assert_eq!([1, 2].map(|caller| fill(&budget, caller, GUARANTEED_BYTES).len()), [0, 1]);
+    }
+
+    #[test]
+    fn a_waiter_that_is_cancelled_after_its_grant_releases_it() {
+        let budget = Budget::new(0);
+        let held = fill(&budget, 1, MIB);
+        let mut waiter = Box::pin(budget.reserve(Caller(1), MIB));
+        assert!(poll(waiter.as_mut()).is_none());
+        drop(held);
+        assert_eq!(budget.used(), MIB);
+        drop(waiter);
+        assert_eq!(budget.used(), 0);
+    }
+}

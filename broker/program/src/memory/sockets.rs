@@ -1,0 +1,153 @@
+//! Bounds the kernel's buffers of clients' sockets. Linux grows each to megabytes, and charges them to the container.
+//!
+//! A connection that moves much data leases a fraction of the remaining budget, for as long as a large
+//! message is in progress. So a few connections keep large buffers, and many converge on equal ones. No connection waits for a lease.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use socket2::SockRef;
+use tokio::net::TcpStream;
+
+/// Smaller messages take no lease. Clients have only a few of them in flight.
+const LARGE_BYTES: usize = 32 << 10;
+/// The largest lease. With default settings, clients have about this much in flight.
+const LEASE_BYTES_MAX: usize = 4 << 20;
+/// The buffer with which Linux starts. The peer already knows that window.
+const RECEIVE_BYTES_MIN: usize = 128 << 10;
+/// One TLS record.
+const UNSENT_BYTES_MIN: usize = 16 << 10;
+
+/// The budget for one direction of all sockets.
+#[derive(Debug)]
+pub(crate) struct Leases {
+    total: usize,
+    used: AtomicUsize,
+}
+
+impl Leases {
+    pub(crate) fn new(total: usize) -> Leases {
+        Leases { total, used: AtomicUsize::new(0) }
+    }
+
+    pub(crate) fn used(&self) -> usize {
+        self.used.load(Ordering::Relaxed)
+    }
+}
+
+#[derive(Debug)]
+struct Lease<'a> {
+    leases: &'a Leases,
+    /// The limit that the socket has. It is left alone while this is the largest lease.
+    limit: usize,
+    /// The limit, or 0 while the lease is released.
+    bytes: usize,
+}
+
+impl Lease<'_> {
+    /// Takes or renews the lease, and returns whether its limit has changed. It ignores small changes, because shrinking a
+    /// receive buffer drops the packets in flight.
+    fn renew(&mut self, bytes_min: usize, bytes_max: usize) -> bool {
+        let others = self.leases.used() - self.bytes;
+        let fair = (self.leases.total.saturating_sub(others) / 8).clamp(bytes_min, bytes_max);
+        let has_changed = !(self.limit / 2..self.limit * 2).contains(&fair);
+        if has_changed {
+            self.limit = fair;
+        }
+        self.hold(self.limit);
+        has_changed
+    }
+
+    fn hold(&mut self, bytes: usize) {
+        if bytes != self.bytes {
+            self.leases.used.fetch_add(bytes.wrapping_sub(self.bytes), Ordering::Relaxed);
+            self.bytes = bytes;
+        }
+    }
+}
+
+impl Drop for Lease<'_> {
+    fn drop(&mut self) {
+        self.hold(0);
+    }
+}
+
+/// The leases of one connection.
+#[derive(Debug)]
+pub(crate) struct SocketBuffers<'a> {
+    receive: Lease<'a>,
+    send: Lease<'a>,
+}
+
+impl<'a> SocketBuffers<'a> {
+    pub(crate) fn new(receive: &'a Leases, send: &'a Leases) -> SocketBuffers<'a> {
+        let lease = |leases| Lease { leases, limit: LEASE_BYTES_MAX, bytes: 0 };
+        SocketBuffers { receive: lease(receive), send: lease(send) }
+    }
+
+    /// Sizes the receive buffer after a request. If memory is short, the next one will wait there.
+    pub(crate) fn on_request(&mut self, socket: &TcpStream, length: usize, is_memory_short: bool) {
+        // The client has presumably read its last response.
+        self.send.hold(0);
+        // Linux doubles the value, to allow for its own overhead.
+        if LARGE_BYTES <= length
+            && self.receive.renew(RECEIVE_BYTES_MIN, if is_memory_short { RECEIVE_BYTES_MIN } else { LEASE_BYTES_MAX })
+            && let Err(error) = SockRef::from(socket).set_recv_buffer_size(self.receive.limit / 2)
+        {
+            tracing::debug!("set SO_RCVBUF: {error}");
+        }
+    }
+
+    /// Releases the receive buffer's lease, because the connection is read again.
+    pub(crate) fn on_all_answered(&mut self) {
+        self.receive.hold(0);
+    }
+
+    /// Limits the unsent bytes before a response, and returns that limit. Bytes in flight do not count, so distant consumers
+    /// keep their speed.
+    pub(crate) fn on_response(&mut self, socket: &TcpStream, length: usize) -> usize {
+        if LARGE_BYTES <= length
+            && self.send.renew(UNSENT_BYTES_MIN, LEASE_BYTES_MAX)
+            && let Err(error) = SockRef::from(socket).set_tcp_notsent_lowat(self.send.limit as u32)
+        {
+            tracing::debug!("set TCP_NOTSENT_LOWAT: {error}");
+        }
+        self.send.limit
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_few_sockets_stay_untouched_and_many_share_the_budget() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let options = || {
+            (SockRef::from(&socket).recv_buffer_size().unwrap(), SockRef::from(&socket).tcp_notsent_lowat().unwrap())
+        };
+        let untouched = options();
+        let receive = Leases::new(64 << 20);
+        let send = Leases::new(64 << 20);
+        let mut all = Vec::from_iter((0..100).map(|_| SocketBuffers::new(&receive, &send)));
+        let exchange = |some: &mut [SocketBuffers<'_>]| {
+            for one in some {
+                one.on_request(&socket, 1 << 20, false);
+                one.on_response(&socket, 1 << 20);
+            }
+        };
+        for one in &mut all {
+            one.on_request(&socket, 1 << 20, false);
+            one.on_all_answered();
+        }
+        exchange(&mut all[..8]);
+        assert_eq!(options(), untouched);
+        exchange(&mut all[8..]);
+        assert_eq!(options(), (RECEIVE_BYTES_MIN, UNSENT_BYTES_MIN as u32));
+        assert!(send.used() <= (64 << 20) + 100 * UNSENT_BYTES_MIN);
+        (0..20).for_each(|_| exchange(&mut all));
+        assert!(all.iter().all(|one| (150_000..2_500_000).contains(&one.send.limit)) && receive.used() <= 64 << 20);
+        drop(all);
+        assert_eq!([receive.used(), send.used()], [0, 0]);
+    }
+}
