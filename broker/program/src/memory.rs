@@ -33,7 +33,7 @@ impl Memory {
             node_requests: Pool::new(bytes(Part::NodeRequests)),
             logins: Pool::new(usize::MAX),
             responses: Budget::new(bytes(Part::Responses)),
-            receive_buffers: Leases::new(bytes(Part::ReceiveBuffers)),
+            receive_buffers: Leases::new(bytes(Part::Stalled) / 2),
             send_buffers: Leases::new(bytes(Part::SendBuffers)),
         }
     }

@@ -165,7 +165,7 @@ impl Open {
         controller::render_quorum(page, &measures, node.controller.quorum_traffic());
         self.render_requests(page, &measures, runtime);
         self.render_connections(page);
-        memory::render(page, &node.config(), &self.shell.memory);
+        memory::render(page, node.view(), &self.shell.memory);
         services::render(page, &self.shell.services);
         quotas::render(page, &node.usage, now);
         telemetry::render(page, node.telemetry(), now);

@@ -10,7 +10,7 @@ use ottla_config::BrokerConfig;
 use ottla_controller::{CommitPoint, ControllerThread};
 use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareGroups, ShareStates, Transactions};
 use ottla_metadata::Image;
-use ottla_peers::{Identity, Peers};
+use ottla_peers::{ClusterView, Identity, Peers};
 use ottla_queues::Queues;
 use ottla_replicas::Replicas;
 use ottla_replicas::fetch_sessions::FetchSessions;
@@ -95,6 +95,11 @@ impl Node {
     /// Returns this node's identity.
     pub fn identity(&self) -> &Identity {
         &self.broker.view.identity
+    }
+
+    /// Returns the node's view of the cluster.
+    pub fn view(&self) -> &ClusterView {
+        &self.broker.view
     }
 
     /// Returns the current configuration.

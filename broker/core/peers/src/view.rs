@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use ottla_config::BrokerConfig;
+use ottla_config::memory::{PARTS, Part};
 use ottla_metadata::Image;
 use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, Uuid};
-use ottla_waiting::{Lock, Watched, ranks};
+use ottla_waiting::{Lock, Usage, Watched, ranks};
 
 use crate::network::Address;
 
@@ -32,6 +33,7 @@ pub struct ClusterView {
     epoch: Watched<Option<BrokerEpoch>>,
     /// A lease whose end the image has reached, and a later one.
     leases: Lock<[Option<Lease>; 2]>,
+    usages: [Arc<Usage>; PARTS.len()],
 }
 
 /// An image that reaches `end` counts as current before `expiry`.
@@ -46,6 +48,11 @@ impl ClusterView {
     /// Returns the current configuration.
     pub fn config(&self) -> Arc<BrokerConfig> {
         self.config.load_full()
+    }
+
+    /// Returns the counter of a part of this node's memory.
+    pub fn usage(&self, part: Part) -> &Arc<Usage> {
+        &self.usages[part as usize]
     }
 
     /// Returns the published metadata. It is committed, and the local partitions already reflect it.
@@ -107,6 +114,7 @@ impl ClusterView {
             image: ArcSwap::default(),
             epoch,
             leases,
+            usages: Default::default(),
         }
     }
 

@@ -27,9 +27,9 @@ pub struct Waiting {
 }
 
 impl Backlog {
-    /// Creates an empty backlog with this limit.
+    /// Creates an empty backlog with this limit, up to 256 MiB.
     pub fn new(bytes_max: u64) -> Arc<Backlog> {
-        Arc::new(Backlog { bytes: AtomicU64::new(0), bytes_max })
+        Arc::new(Backlog { bytes: AtomicU64::new(0), bytes_max: bytes_max.min(256 << 20) })
     }
 
     /// Copies a request that must wait. A small one is never refused, so a few large ones cannot shut out heartbeats, votes and fetches.

@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`backlog`], [`Entropy`], [`WallClock`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -35,6 +35,7 @@ pub mod runtime;
 mod shelves;
 pub mod simulation;
 mod team;
+mod usage;
 mod vacancies;
 mod wall_clock;
 pub mod watched;
@@ -48,5 +49,6 @@ pub use lock::{Lock, Rank};
 pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
 pub use shelves::Shelves;
 pub use team::Team;
+pub use usage::{Charge, Usage};
 pub use wall_clock::WallClock;
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

@@ -6,49 +6,93 @@ use crate::BrokerConfig;
 pub const LIMIT: &str = "ottla.memory.limit.bytes";
 /// The lowest limit. A smaller number is more likely a mistaken unit.
 pub const LIMIT_BYTES_MIN: u64 = 32 << 20;
+/// The memory of one partition in a fetch that waits, or in its session.
+pub const FETCHED_PARTITION_BYTES: u64 = 700;
 
 /// A use of memory that has a budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
+    /// The fixed cost of clients' connections.
+    Connections,
+    /// The buffers of connections that are held back, or whose clients read slowly.
+    Stalled,
+    /// The unsent bytes in clients' sockets.
+    SendBuffers,
     /// The large requests of clients, while they are received and first handled.
     Requests,
     /// The same on the listeners between nodes.
     NodeRequests,
     /// Clients' waiting fetches, and their large responses until those are sent.
     Responses,
-    /// The receive buffers of the sockets on which clients send large requests.
-    ReceiveBuffers,
-    /// The unsent bytes in clients' sockets.
-    SendBuffers,
-    /// The requests that wait for one disk, for the controller, or for a policy service.
+    /// The requests that wait for a disk, for the controller, or for a policy service.
     Backlog,
+    /// The responses that followers fetch.
+    Replication,
     /// The partitions of fetch sessions.
     FetchSessions,
     /// The key maps of compaction.
     Compaction,
+    /// The windows and output of decompression.
+    Decompression,
+    /// Groups, their members and their offsets.
+    Groups,
+    /// The state of idempotent producers in partitions.
+    Producers,
+    /// Transactional ids.
+    Transactions,
+    /// The state of share groups.
+    Queues,
+    /// The meters of quotas, and the metrics that clients push.
+    Meters,
+    /// The buffers and caches of tiered storage and diskless topics.
+    Store,
+    /// The replicas of this node, and the metadata of all partitions.
+    Partitions,
 }
 
-/// The memory of one partition in a fetch that waits, or in its session.
-pub const FETCHED_PARTITION_BYTES: u64 = 700;
+/// Every part, with its label in metrics and its percentage of the limit. The rest is for the program itself.
+pub const PARTS: [(Part, &str, u64); 18] = [
+    (Part::Connections, "connections", 10),
+    (Part::Stalled, "stalled", 14),
+    (Part::SendBuffers, "send_buffers", 3),
+    (Part::Requests, "requests", 8),
+    (Part::NodeRequests, "node_requests", 1),
+    (Part::Responses, "responses", 5),
+    (Part::Backlog, "backlog", 3),
+    (Part::Replication, "replication", 3),
+    (Part::FetchSessions, "fetch_sessions", 4),
+    (Part::Compaction, "compaction", 2),
+    (Part::Decompression, "decompression", 3),
+    (Part::Groups, "groups", 6),
+    (Part::Producers, "producers", 3),
+    (Part::Transactions, "transactions", 2),
+    (Part::Queues, "queues", 1),
+    (Part::Meters, "meters", 1),
+    (Part::Store, "store", 6),
+    (Part::Partitions, "partitions", 20),
+];
+
+impl Part {
+    /// Returns the part's share of a limit.
+    pub fn share_of(self, limit: u64) -> u64 {
+        limit / 100 * PARTS[self as usize].2
+    }
+}
 
 impl BrokerConfig {
     /// Returns the budget of a part in bytes, or `u64::MAX` if it has none. Kafka's key for a part overrides its share.
     pub fn memory_budget(&self, part: Part) -> u64 {
-        let share = |divisor: u64| self.ottla.memory_limit.map_or(u64::MAX, |limit| limit / divisor);
-        let requests = |divisor| self.network.queued_request_bytes_max.unwrap_or(share(divisor).min(256 << 20));
-        let is_set = |key| self.values.is_set(key);
+        let share = self.ottla.memory_limit.map_or(u64::MAX, |limit| part.share_of(limit));
+        let requests = self.network.queued_request_bytes_max;
         match part {
-            Part::Requests => requests(8),
-            Part::NodeRequests => requests(16),
-            Part::Responses => share(8),
-            Part::ReceiveBuffers if is_set("socket.receive.buffer.bytes") => u64::MAX,
-            Part::ReceiveBuffers => share(16),
-            Part::SendBuffers if is_set("socket.send.buffer.bytes") => u64::MAX,
-            Part::SendBuffers => share(16).min(64 << 20),
-            Part::Backlog => share(8).max(requests(8)).min(256 << 20),
-            Part::FetchSessions => share(8).min(500_000 * FETCHED_PARTITION_BYTES),
-            Part::Compaction if is_set("log.cleaner.dedupe.buffer.size") => self.log.cleaner_dedupe_bytes,
-            Part::Compaction => share(16).min(self.log.cleaner_dedupe_bytes),
+            Part::Requests | Part::NodeRequests => requests.unwrap_or(share.min(256 << 20)),
+            Part::SendBuffers if self.values.is_set("socket.send.buffer.bytes") => u64::MAX,
+            Part::SendBuffers => share.min(64 << 20),
+            Part::Backlog => share.max(requests.unwrap_or(0)),
+            Part::FetchSessions => share.min(500_000 * FETCHED_PARTITION_BYTES),
+            Part::Compaction if self.values.is_set("log.cleaner.dedupe.buffer.size") => self.log.cleaner_dedupe_bytes,
+            Part::Compaction => share.min(self.log.cleaner_dedupe_bytes),
+            _ => share,
         }
     }
 }

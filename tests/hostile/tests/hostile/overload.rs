@@ -69,7 +69,7 @@ impl Stage {
         println!("the process grew by {growth} MiB");
         assert!(growth < LIMIT_MEBIBYTES);
         self.modest = self.broker.log_in("alice");
-        for part in ["requests", "responses", "receive_buffers", "send_buffers"] {
+        for part in ["requests", "responses", "stalled", "send_buffers"] {
             self.wait_for("reserved_bytes", part, |bytes| bytes == 0);
         }
         self.broker.assert_no_panic();

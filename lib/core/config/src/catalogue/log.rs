@@ -41,7 +41,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("How often the cleaner looks for logs to compact; at most once a second."),
     long("log.cleaner.dedupe.buffer.size", "134217728").cluster_wide().by("compaction").doc(
         "The total memory for the key maps of all compaction passes, at about 19 bytes per key. If unset, it is \
-         at most a sixteenth of the memory limit.",
+         at most a share of the memory limit.",
     ),
     long("log.cleaner.delete.retention.ms", "86400000").at_least(0).cluster_wide().by("compaction").doc(
         "How long tombstones and transaction markers stay in a compacted topic, unless the topic overrides \

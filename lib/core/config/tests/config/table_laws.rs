@@ -224,6 +224,13 @@ fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
 }
 
 #[test]
+fn the_shares_of_memory_are_in_order_and_leave_room_for_the_program() {
+    use ottla_config::memory::PARTS;
+    assert!(PARTS.iter().enumerate().all(|(place, (part, ..))| *part as usize == place));
+    assert!(PARTS.iter().map(|(part, ..)| part.share_of(100)).sum::<u64>() <= 95);
+}
+
+#[test]
 fn budgets_follow_the_memory_limit_unless_they_are_set() {
     use ottla_config::memory::Part::{Compaction, Requests, SendBuffers};
     let mebibytes =
@@ -232,10 +239,10 @@ fn budgets_follow_the_memory_limit_unless_they_are_set() {
     assert_eq!(mebibytes(&config), [256, 128, 64]);
     config.ottla.memory_limit = Some(256 << 20);
     let dynamic = [("log.cleaner.dedupe.buffer.size", "134217728")].into_iter().collect();
-    assert_eq!(mebibytes(&config), [32, 16, 16]);
-    assert_eq!(mebibytes(&config.with_dynamic(dynamic, Properties::default()).expect("good layers").0), [32, 128, 16]);
+    assert_eq!(mebibytes(&config), [20, 5, 7]);
+    assert_eq!(mebibytes(&config.with_dynamic(dynamic, Properties::default()).expect("good layers").0), [20, 128, 7]);
     let file = "ottla.memory.limit.bytes=134217728\nqueued.max.request.bytes=209715200\nsocket.send.buffer.bytes=-1";
-    assert_eq!(mebibytes(&load(file).expect("a good file").0), [200, 8, u64::MAX >> 20]);
+    assert_eq!(mebibytes(&load(file).expect("a good file").0), [200, 2, u64::MAX >> 20]);
     for wrong in ["256", "256Mi", "-1"] {
         let error = load(&format!("ottla.memory.limit.bytes={wrong}")).expect_err("no size").to_string();
         assert!(
