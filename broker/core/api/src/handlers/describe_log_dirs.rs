@@ -1,16 +1,19 @@
 //! DescribeLogDirs: lists the replicas in this broker's log directories, with their sizes. Our tagged field
-//! `IncludeLoad` adds their load, and the rate that the broker allows for moves.
+//! `IncludeLoad` adds their load, the rate that the broker allows for moves, and its use of memory.
 //!
 //! Needs Describe on the cluster. Without it the client gets an empty list.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use ottla_config::memory::PARTS;
+use ottla_node::Node;
 use ottla_replicas::load::{Load, WINDOWS};
 use ottla_replicas::metrics::DirectoryMetrics;
 use ottla_vocabulary::{Duration, PartitionIndex, TopicName};
 use ottla_wire::describe_log_dirs_response::{
-    DescribeLogDirsLoad, DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+    DescribeLogDirsLoad, DescribeLogDirsMemoryPart, DescribeLogDirsPartition, DescribeLogDirsResult,
+    DescribeLogDirsTopic,
 };
 use ottla_wire::{Array, Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
@@ -40,17 +43,37 @@ pub(crate) fn handle<'a>(
         }
     }
     let node = Arc::clone(&apis.node);
-    let move_rate = request.include_load.then(|| node.replicas.move_metrics().rate);
-    let measured = async move { (node.replicas.describe_directories(asked.as_ref()).await, move_rate) };
+    let figures = request.include_load.then(|| broker_figures(&node));
+    let measured = async move { (node.replicas.describe_directories(asked.as_ref()).await, figures) };
     Ok(apis.answer_later(context, measured, answer))
 }
 
-/// Encodes the response. `move_rate` is given if the request asked for the load.
+/// Returns a response that has only our fields about the whole broker.
+fn broker_figures(node: &Node) -> DescribeLogDirsResponse<'static> {
+    let config = node.config();
+    let parts = PARTS.into_iter().map(|(part, name, _)| DescribeLogDirsMemoryPart {
+        name: name.into(),
+        reserved_bytes: signed(node.view().usage(part).bytes()),
+        budget_bytes: i64::try_from(config.memory_budget(part)).unwrap_or(-1),
+        refusals: signed(node.view().usage(part).refusals()),
+    });
+    DescribeLogDirsResponse {
+        move_rate: signed(node.replicas.move_metrics().rate),
+        memory_limit: config.ottla.memory_limit.map_or(0, signed),
+        memory_parts: parts.collect(),
+        ..DescribeLogDirsResponse::default()
+    }
+}
+
+fn signed(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}
+
+/// Encodes the response. `figures` are given if the request asked for the load.
 fn answer(
     context: &Context<'_>,
-    (directories, move_rate): (Vec<DirectoryMetrics>, Option<u64>),
+    (directories, figures): (Vec<DirectoryMetrics>, Option<DescribeLogDirsResponse<'static>>),
 ) -> Result<Encoded, Failure> {
-    let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
     let results = directories.into_iter().map(|directory| {
         let topics = directory.logs.into_iter().map(|(name, logs)| {
             let partitions = logs.into_iter().map(|log| DescribeLogDirsPartition {
@@ -58,7 +81,7 @@ fn answer(
                 partition_size: signed(log.bytes),
                 offset_lag: log.copy_lag.unwrap_or(0),
                 is_future_key: log.copy_lag.is_some(),
-                loads: log.loads.filter(|_| move_rate.is_some()).map(encode_loads).unwrap_or_default(),
+                loads: log.loads.filter(|_| figures.is_some()).map(encode_loads).unwrap_or_default(),
             });
             DescribeLogDirsTopic { name: name.as_str().to_owned().into(), partitions: partitions.collect() }
         });
@@ -77,7 +100,7 @@ fn answer(
         throttle_time_ms,
         error_code,
         results: results.collect(),
-        move_rate: move_rate.map_or(-1, signed),
+        ..figures.unwrap_or_default()
     })
 }
 

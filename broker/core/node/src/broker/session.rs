@@ -263,6 +263,7 @@ impl Broker {
             want_shut_down: Stage::PendingControlledShutdown <= self.stage(),
             offline_log_dirs: offline.into(),
             disk_used_percent: self.replicas.used_percent().and_then(|used| i8::try_from(used).ok()).unwrap_or(-1),
+            memory_limit: self.view.config().ottla.memory_limit.unwrap_or(0).cast_signed(),
         }
     }
 

@@ -27,6 +27,8 @@ pub struct BrokerHeartbeatRequest<'a> {
     pub cordoned_log_dirs: Option<Array<'a, Uuid>>,
     /// Versions 0+, tag 10000 in 0+, default -1.
     pub disk_used_percent: i8,
+    /// Versions 0+, tag 10001 in 0+.
+    pub memory_limit: i64,
 }
 
 impl Default for BrokerHeartbeatRequest<'_> {
@@ -40,6 +42,7 @@ impl Default for BrokerHeartbeatRequest<'_> {
             offline_log_dirs: Array::default(),
             cordoned_log_dirs: None,
             disk_used_percent: -1,
+            memory_limit: 0,
         }
     }
 }
@@ -55,12 +58,14 @@ impl<'a> Element<'a> for BrokerHeartbeatRequest<'a> {
             offline_log_dirs: Array::default(),
             cordoned_log_dirs: None,
             disk_used_percent: -1,
+            memory_limit: 0,
         };
         reader.tags(|tag, reader| {
             match tag {
                 0 if form.version >= 1 => value.offline_log_dirs = reader.array(form)?,
                 1 if form.version >= 2 => value.cordoned_log_dirs = reader.nullable_array(form)?,
                 10000 => value.disk_used_percent = reader.int8()?,
+                10001 => value.memory_limit = reader.int64()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -90,6 +95,12 @@ impl<'a> Element<'a> for BrokerHeartbeatRequest<'a> {
         if self.disk_used_percent != -1 {
             tags.field(10000, |writer| {
                 writer.int8(self.disk_used_percent);
+                Ok(())
+            })?;
+        }
+        if self.memory_limit != 0 {
+            tags.field(10001, |writer| {
+                writer.int64(self.memory_limit);
                 Ok(())
             })?;
         }

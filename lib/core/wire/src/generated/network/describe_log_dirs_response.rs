@@ -19,11 +19,22 @@ pub struct DescribeLogDirsResponse<'a> {
     pub results: Array<'a, DescribeLogDirsResult<'a>>,
     /// Versions 2+, tag 10000 in 2+, default -1, ignorable.
     pub move_rate: i64,
+    /// Versions 2+, tag 10001 in 2+, ignorable.
+    pub memory_limit: i64,
+    /// Versions 2+, tag 10002 in 2+, ignorable.
+    pub memory_parts: Array<'a, DescribeLogDirsMemoryPart<'a>>,
 }
 
 impl Default for DescribeLogDirsResponse<'_> {
     fn default() -> Self {
-        Self { throttle_time_ms: 0, error_code: 0, results: Array::default(), move_rate: -1 }
+        Self {
+            throttle_time_ms: 0,
+            error_code: 0,
+            results: Array::default(),
+            move_rate: -1,
+            memory_limit: 0,
+            memory_parts: Array::default(),
+        }
     }
 }
 
@@ -34,11 +45,15 @@ impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
             error_code: if form.version >= 3 { reader.int16()? } else { 0 },
             results: reader.array(form)?,
             move_rate: -1,
+            memory_limit: 0,
+            memory_parts: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
                 match tag {
                     10000 => value.move_rate = reader.int64()?,
+                    10001 => value.memory_limit = reader.int64()?,
+                    10002 => value.memory_parts = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -60,6 +75,15 @@ impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
                     writer.int64(self.move_rate);
                     Ok(())
                 })?;
+            }
+            if self.memory_limit != 0 {
+                tags.field(10001, |writer| {
+                    writer.int64(self.memory_limit);
+                    Ok(())
+                })?;
+            }
+            if !self.memory_parts.is_empty() {
+                tags.field(10002, |writer| writer.array(&self.memory_parts, form))?;
             }
         }
         Ok(())
@@ -291,5 +315,40 @@ impl<'a> Element<'a> for DescribeLogDirsLoad {
 
     fn width(_form: Form) -> Width {
         Width::BeforeTags(4 + 8 + 8 + 8)
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct DescribeLogDirsMemoryPart<'a> {
+    /// Versions 2+.
+    pub name: Cow<'a, str>,
+    /// Versions 2+.
+    pub reserved_bytes: i64,
+    /// Versions 2+.
+    pub budget_bytes: i64,
+    /// Versions 2+.
+    pub refusals: i64,
+}
+
+impl<'a> Element<'a> for DescribeLogDirsMemoryPart<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            name: reader.string(form)?,
+            reserved_bytes: reader.int64()?,
+            budget_bytes: reader.int64()?,
+            refusals: reader.int64()?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.string(&self.name, form)?;
+        writer.int64(self.reserved_bytes);
+        writer.int64(self.budget_bytes);
+        writer.int64(self.refusals);
+        writer.unsigned_varint(0);
+        Ok(())
     }
 }
