@@ -3,12 +3,14 @@
 //! The coordinator of a group handles its requests, each as a future that completes when the reply is committed. The
 //! protocol logic is in the crate `groups`.
 
+mod ledger;
 mod transactional;
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_controller::METADATA_DISK;
 use ottla_groups::meters::Meters;
 use ottla_groups::progress::GroupProgress;
@@ -17,14 +19,17 @@ use ottla_metadata::Image;
 use ottla_peers::ClusterView;
 use ottla_replicas::partition::Partition;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
+use ottla_transactions::record::{read_owner, write_owner};
+use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, Principal, TopicName, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Entropy, WallClock, Work, all, before};
 use ottla_wire::ErrorCode;
 
+use self::ledger::{Claim, Ledger};
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Hosted, Limits};
 use crate::journal::{Encoded, Journal, NewRecord, To};
 use crate::load::{Entry, Kind, Replayed};
+use crate::pool::Pool;
 
 /// The topic in which the state of groups is kept.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -35,7 +40,17 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// size.
 const CONSUMER_BATCH_BYTES_MAX: usize = 32 << 20;
 
-type GroupShard = Shard<To<Reply>>;
+const OWNER_HEADER: &[u8] = ottla_transactions::Record::OWNER_HEADER;
+
+type Answer = Result<Reply, ErrorCode>;
+type GroupShard = Shard<To<Answer>>;
+
+/// The groups of one partition, and their memory.
+#[derive(Debug)]
+struct HostedShard {
+    shard: GroupShard,
+    ledger: Ledger,
+}
 
 /// The parts of the node that its group coordinators share.
 #[derive(Debug)]
@@ -44,12 +59,23 @@ pub(crate) struct Shared {
     pub(crate) view: Arc<ClusterView>,
     pub(crate) meters: Arc<Meters>,
     pub(crate) wall_clock: Arc<WallClock>,
+    pool: Arc<Pool>,
+    /// Has a weak reference while lag is measured.
+    lag_trackers: Arc<()>,
+}
+
+impl Shared {
+    pub(crate) fn new(settings: Settings, view: Arc<ClusterView>, wall_clock: Arc<WallClock>) -> Shared {
+        let pool = Arc::new(Pool::new(&view, Part::Groups, 100));
+        Shared { settings, view, meters: Arc::default(), wall_clock, pool, lag_trackers: Arc::new(()) }
+    }
 }
 
 /// The coordinators of this node, by partition of `__consumer_offsets`.
 #[derive(Debug)]
 pub struct GroupCoordinators {
-    host: Host<GroupShard>,
+    host: Host<HostedShard>,
+    lag_trackers: Arc<()>,
     disks: Disks,
     entropy: Arc<Entropy>,
     meters: Arc<Meters>,
@@ -58,9 +84,15 @@ pub struct GroupCoordinators {
 impl GroupCoordinators {
     /// Creates an empty set of coordinators. `load_bytes` is `offsets.load.buffer.size`.
     pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> GroupCoordinators {
-        let limits = Limits { load_bytes, commit_timeout: shared.settings.commit_timeout };
+        let limits = Limits::new(
+            &shared.view.config(),
+            Part::Groups,
+            ("offsets.load.buffer.size", load_bytes),
+            shared.settings.commit_timeout,
+        );
         GroupCoordinators {
             meters: Arc::clone(&shared.meters),
+            lag_trackers: Arc::clone(&shared.lag_trackers),
             host: Host::new(shared, limits, disks.clone()),
             disks,
             entropy,
@@ -72,6 +104,11 @@ impl GroupCoordinators {
         &self.meters
     }
 
+    /// Includes the measuring of lag in the memory of groups, until the result is dropped.
+    pub fn charge_for_lag(&self) -> Weak<()> {
+        Arc::downgrade(&self.lag_trackers)
+    }
+
     /// Returns how far the groups that are coordinated here have read, each with its partition of `__consumer_offsets`.
     /// Leaves out the coordinators that are loading or do not answer in time.
     pub async fn progress(&self, timeout: Duration) -> Vec<(PartitionIndex, GroupProgress)> {
@@ -79,7 +116,7 @@ impl GroupCoordinators {
             let (index, disk) = (coordinator.partition.index(), coordinator.partition.disk());
             // Not inline: copying many offsets would delay the connections of this thread.
             let copied = self.disks.run_cancellable(disk, Work::Serve, move || {
-                coordinator.step(|shard, journal| {
+                coordinator.step(|HostedShard { shard, .. }, journal| {
                     observe(shard, journal);
                     shard.progress()
                 })
@@ -108,12 +145,17 @@ impl GroupCoordinators {
     }
 
     /// Sends a request to the coordinator of a partition of `__consumer_offsets`. `partition` is `None` while that
-    /// topic does not exist.
+    /// topic does not exist. A group that the request creates is charged to `client`.
     ///
     /// # Errors
     /// Kafka's error code if the partition has no coordinator here, is still loading, or the reply is not committed in
     /// time.
-    pub async fn handle(&self, partition: Option<PartitionIndex>, mut request: Request) -> Result<Reply, ErrorCode> {
+    pub async fn handle(
+        &self,
+        partition: Option<PartitionIndex>,
+        mut request: Request,
+        client: Option<Principal>,
+    ) -> Result<Reply, ErrorCode> {
         match &mut request {
             Request::Join(join) => join.unique = hyphenated(self.entropy.uuid()),
             Request::ConsumerHeartbeat(heartbeat) if heartbeat.member.as_str().is_empty() => {
@@ -122,7 +164,7 @@ impl GroupCoordinators {
             _ => {}
         }
         let coordinator = partition.and_then(|index| self.host.at(index)).ok_or(ErrorCode::NotCoordinator)?;
-        coordinator.ask(request).await
+        coordinator.ask(request, client).await
     }
 
     /// Returns the topics that match the regular expression of a subscription. Matching may take a few tenths of a
@@ -142,7 +184,7 @@ impl GroupCoordinators {
     ) -> Vec<Result<Reply, ErrorCode>> {
         let submit = |(partition, request)| {
             let this = Arc::clone(self);
-            Box::pin(async move { this.handle(partition, request).await }) as BoxFuture<Result<Reply, ErrorCode>>
+            Box::pin(async move { this.handle(partition, request, None).await }) as BoxFuture<Result<Reply, ErrorCode>>
         };
         some_at_a_time(questions.map(submit)).await
     }
@@ -150,24 +192,19 @@ impl GroupCoordinators {
     /// Sends a request to every coordinator on this node.
     pub async fn handle_all(&self, request: Request) -> Vec<Result<Reply, ErrorCode>> {
         let all_here = self.host.every().into_iter();
-        let asked = all_here.map(|one| Box::pin(one.ask(request.clone())) as BoxFuture<Result<Reply, ErrorCode>>);
+        let asked = all_here.map(|one| Box::pin(one.ask(request.clone(), None)) as BoxFuture<Result<Reply, ErrorCode>>);
         all(asked.collect()).await
     }
 }
 
-impl Coordinator<GroupShard> {
+impl Coordinator<HostedShard> {
     /// Submits a request to the shard, and completes when the reply is committed.
-    async fn ask(self: Arc<Self>, request: Request) -> Result<Reply, ErrorCode> {
+    async fn ask(self: Arc<Self>, request: Request, client: Option<Principal>) -> Result<Reply, ErrorCode> {
         // An exactly-once application that resumed at an outdated offset would write its output twice.
         if matches!(request, Request::OffsetFetch { require_stable: true, .. }) && !self.is_only_replica() {
             self.confirm_leadership().await?;
         }
-        self.submit(|shard, journal, to| {
-            observe(shard, journal);
-            let actions = shard.on_request(journal.now, request, to);
-            execute(shard, journal, actions);
-        })
-        .await
+        self.submit(|hosted, journal, to| hosted.handle(journal, request, client, to)).await?
     }
 
     /// Returns whether no other broker can have taken over the partition.
@@ -188,38 +225,50 @@ impl Coordinator<GroupShard> {
     }
 }
 
-impl Hosted for GroupShard {
+impl Hosted for HostedShard {
     type Context = Shared;
 
-    fn empty(shared: &Shared) -> GroupShard {
+    fn empty(shared: &Shared) -> HostedShard {
         let mut shard = Shard::new(shared.settings.clone());
         shard.report_to(Arc::clone(&shared.meters));
-        shard
+        HostedShard { shard, ledger: Ledger::new(&shared.pool) }
+    }
+
+    fn measure(&mut self) -> usize {
+        self.ledger.prune(&self.shard);
+        self.shard.group_ids().map(|group| self.shard.bytes_of(group)).sum()
     }
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
         match entry {
-            Entry::Record { offset, producer, key, value, .. } => {
+            Entry::Record { offset, producer, key, value, headers } => {
                 let record = Record::from_bytes(key, value)?;
                 let is_unknown = matches!(record, Record::Unknown { .. });
+                if let Some(group) = record.group().filter(|_| self.ledger.is_limited())
+                    && let Some(owner) = headers.last(OWNER_HEADER).and_then(|header| read_owner(header.value?))
+                {
+                    self.ledger.set_owner(group, &owner);
+                }
                 match producer {
-                    Some(producer) => self.replay_pending(producer, record),
-                    None => self.replay(offset, &record)?,
+                    Some(producer) => self.shard.replay_pending(producer, record),
+                    None => self.shard.replay(offset, &record)?,
                 }
                 return Ok(if is_unknown { Kind::Unknown } else { Kind::Known });
             }
-            Entry::Marker { producer, commits } => self.replay_marker(producer, commits),
+            Entry::Marker { producer, commits } => self.shard.replay_marker(producer, commits),
         }
         Ok(Kind::Known)
     }
 
     fn start(&mut self, journal: &Journal<'_, Self>) {
-        observe(self, journal);
-        self.on_loaded(journal.now);
+        observe(&mut self.shard, journal);
+        self.shard.on_loaded(journal.now);
+        self.observe_lag(journal);
+        self.count(journal);
     }
 
     fn due(&self) -> Option<Instant> {
-        self.next_due()
+        self.shard.next_due().into_iter().chain(self.ledger.due).min()
     }
 
     fn tick(&mut self, journal: &Journal<'_, Self>) {
@@ -229,22 +278,28 @@ impl Hosted for GroupShard {
         let described =
             image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| topic.partition(coordinator.partition.index()));
         let is_elected = described.is_some_and(|described| coordinator.partition.led_since() <= described.leader_epoch);
-        self.set_image_current(is_elected && view.is_registered(&image));
-        observe(self, journal);
-        self.set_wall_trusted(journal.coordinator.context.wall_clock.is_trusted(journal.now));
-        let actions = self.on_time(journal.now);
-        execute(self, journal, actions);
+        self.shard.set_image_current(is_elected && view.is_registered(&image));
+        observe(&mut self.shard, journal);
+        self.shard.set_wall_trusted(journal.coordinator.context.wall_clock.is_trusted(journal.now));
+        let now = journal.now.instant;
+        let is_count_due = self.shard.is_count_due(now) || self.ledger.due.is_some_and(|due| due <= now);
+        let actions = self.shard.on_time(journal.now);
+        self.execute(journal, actions, None);
+        self.observe_lag(journal);
+        if is_count_due {
+            self.count(journal);
+        }
     }
 
     fn forget_topics(&mut self, journal: &Journal<'_, Self>, topics: &[TopicName]) {
-        observe(self, journal);
-        let actions = self.on_topics_deleted(topics);
-        execute(self, journal, actions);
+        observe(&mut self.shard, journal);
+        let actions = self.shard.on_topics_deleted(topics);
+        self.execute(journal, actions, None);
     }
 }
 
 /// Gives the shard the current metadata and configuration.
-fn observe(shard: &mut GroupShard, journal: &Journal<'_, GroupShard>) {
+fn observe(shard: &mut GroupShard, journal: &Journal<'_, HostedShard>) {
     let shared = &journal.coordinator.context;
     shard.observe(&shared.view.image(), &shared.view.config().consumer_groups);
     shard.set_share_config(&shared.view.config().share_groups);
@@ -252,40 +307,95 @@ fn observe(shard: &mut GroupShard, journal: &Journal<'_, GroupShard>) {
     shard.set_record_bytes_max(journal.batch_bytes_max());
 }
 
-/// Carries out the shard's actions and their follow-up actions, in order.
-fn execute(shard: &mut GroupShard, journal: &Journal<'_, GroupShard>, actions: Vec<Action<To<Reply>>>) {
-    let mut actions = VecDeque::from(actions);
-    while let Some(action) = actions.pop_front() {
-        match action {
-            Action::Reply { to, reply } => journal.reply(to, reply),
-            Action::Append { records, then } => {
-                let more = match append(journal, &records) {
-                    Ok(offset) => shard.on_appended(journal.now, offset, &records, then),
-                    Err(code) => shard.on_append_failed(journal.now, code, then),
-                };
-                // The follow-up actions of an append come before the actions queued after it.
-                for action in more.into_iter().rev() {
-                    actions.push_front(action);
+impl HostedShard {
+    /// Handles a request, unless there is no memory for it.
+    fn handle(&mut self, journal: &Journal<'_, Self>, request: Request, client: Option<Principal>, to: To<Answer>) {
+        observe(&mut self.shard, journal);
+        self.observe_lag(journal);
+        let need = self.ledger.is_limited().then(|| self.shard.need_of(&request)).flatten();
+        let claim = need.map(|(group, need)| Claim {
+            group: group.clone(),
+            client,
+            need,
+            bytes: self.shard.growth_by_request(&request),
+        });
+        match self.reserve(journal, claim.as_ref().filter(|claim| 0 < claim.bytes), &[], false) {
+            Ok(()) => {
+                let actions = self.shard.on_request(journal.now, request, to);
+                self.execute(journal, actions, claim.as_ref());
+            }
+            Err(code) => journal.reply(to, Err(code)),
+        }
+        self.ledger.settle(&self.shard, claim.as_ref());
+    }
+
+    /// Carries out the shard's actions and their follow-up actions, in order.
+    fn execute(&mut self, journal: &Journal<'_, Self>, actions: Vec<Action<To<Answer>>>, claim: Option<&Claim>) {
+        let mut actions = VecDeque::from(actions);
+        while let Some(action) = actions.pop_front() {
+            match action {
+                Action::Reply { to, reply } => journal.reply(to, Ok(reply)),
+                Action::Append { records, then } => {
+                    let reserved = self.reserve(journal, claim, &records, false);
+                    let more = match reserved.and_then(|()| self.append(journal, &records)) {
+                        Ok(offset) => self.shard.on_appended(journal.now, offset, &records, then),
+                        Err(code) => self.shard.on_append_failed(journal.now, code, then),
+                    };
+                    // The follow-up actions of an append come before the actions queued after it.
+                    for action in more.into_iter().rev() {
+                        actions.push_front(action);
+                    }
                 }
             }
         }
     }
-}
 
-fn append(journal: &Journal<'_, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
-    let encoded = records.iter().map(encode);
-    if records
-        .iter()
-        .any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. } | Record::Streams { .. }))
-    {
-        journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
-    } else {
-        journal.append(encoded)
+    fn reserve(
+        &mut self,
+        journal: &Journal<'_, Self>,
+        claim: Option<&Claim>,
+        records: &[Record],
+        is_transactional: bool,
+    ) -> Result<(), ErrorCode> {
+        let Some(claim) = claim else { return Ok(()) };
+        let bytes = self.shard.growth_by_records(&claim.group, records, is_transactional);
+        self.ledger.reserve(&self.shard, claim, bytes, journal.now.instant)
     }
-}
 
-fn encode(record: &Record) -> Encoded {
-    record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None })
+    fn append(&self, journal: &Journal<'_, Self>, records: &[Record]) -> Result<Offset, ErrorCode> {
+        let encoded = self.encode(records);
+        if records
+            .iter()
+            .any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. } | Record::Streams { .. }))
+        {
+            journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
+        } else {
+            journal.append(encoded)
+        }
+    }
+
+    /// Encodes a batch. Only a group's first value names the owner: a later batch that replaces it names the owner again.
+    fn encode(&self, records: &[Record]) -> impl Iterator<Item = Encoded> {
+        let mut named = None;
+        records.iter().map(move |record| {
+            let (key, value) = record.to_bytes()?;
+            let group = record.group().filter(|group| value.is_some() && named.replace(*group) != Some(*group));
+            let owner = group.and_then(|group| self.ledger.owner(group)).and_then(write_owner);
+            Ok(NewRecord { key, value, header: owner.map(|owner| (OWNER_HEADER, owner)) })
+        })
+    }
+
+    /// Counts the groups again if the measuring of lag has been turned on or off.
+    fn observe_lag(&mut self, journal: &Journal<'_, Self>) {
+        if self.shard.set_lag_measured(0 < Arc::weak_count(&journal.coordinator.context.lag_trackers)) {
+            self.ledger.on_estimates_changed();
+            self.count(journal);
+        }
+    }
+
+    fn count(&mut self, journal: &Journal<'_, Self>) {
+        self.ledger.count(&self.shard, &journal.coordinator.partition, journal.now.instant);
+    }
 }
 
 /// Formats an id like Java's `UUID.toString`, as used in the suffix of member ids.

@@ -1,13 +1,13 @@
 //! The coordinators of one internal topic on this node, by partition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_replicas::partition::Partition;
-use ottla_vocabulary::PartitionIndex;
+use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_waiting::{BoxFuture, Disks, Lock, all, ranks};
 
-use crate::hosted::{Coordinator, Hosted, Limits};
+use crate::hosted::{Coordinator, Hosted, LargeLoads, Limits};
 
 /// The maximum number of concurrent operations for one request, which may name very many groups or transactions.
 const CONCURRENCY_MAX: usize = 100;
@@ -18,12 +18,14 @@ pub(crate) struct Host<S: Hosted> {
     context: Arc<S::Context>,
     limits: Limits,
     disks: Disks,
+    large_loads: Arc<LargeLoads>,
     table: Lock<BTreeMap<PartitionIndex, Arc<Coordinator<S>>>>,
 }
 
 impl<S: Hosted> Host<S> {
     pub(crate) fn new(context: S::Context, limits: Limits, disks: Disks) -> Host<S> {
-        Host { context: Arc::new(context), limits, disks, table: Lock::new(ranks::TABLE, BTreeMap::new()) }
+        let large_loads = Arc::new(LargeLoads::new(ranks::PUBLISHED_STATE, BTreeSet::new(), Offset::ZERO));
+        Host { context: Arc::new(context), limits, disks, large_loads, table: Lock::new(ranks::TABLE, BTreeMap::new()) }
     }
 
     /// Starts the coordinator of a partition that this node leads. A new leader epoch changes nothing unless another
@@ -37,7 +39,7 @@ impl<S: Hosted> Host<S> {
         let (context, disks) = (Arc::clone(&self.context), self.disks.clone());
         let coordinator = Arc::new(Coordinator::new(context, self.limits, Arc::clone(partition), led_since, disks));
         self.table.with(|table| table.insert(index, Arc::clone(&coordinator)));
-        self.disks.runtime().spawn(Box::pin(coordinator.run()));
+        self.disks.runtime().spawn(Box::pin(coordinator.run(Arc::clone(&self.large_loads))));
     }
 
     /// Stops the coordinator of a partition, and fails the requests that wait for it.

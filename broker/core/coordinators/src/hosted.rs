@@ -8,9 +8,11 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use futures_channel::oneshot;
+use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
-use ottla_waiting::{Disks, Due, Lock, MaybeReady, Watched, Woken, Work, before, ranks};
+use ottla_waiting::{Disk, Disks, Due, Lock, MaybeReady, Watched, Woken, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::journal::{Answered, Journal, To, coordinator_code};
@@ -34,6 +36,9 @@ pub(crate) trait Hosted: Debug + Send + Sized + 'static {
     /// Applies an entry of the partition during loading.
     fn load(&mut self, entry: Entry<'_>) -> Replayed;
 
+    /// Returns the shard's memory during loading, and frees what deleted state has left behind.
+    fn measure(&mut self) -> usize;
+
     /// Starts the shard after the last entry.
     fn start(&mut self, journal: &Journal<'_, Self>);
 
@@ -54,6 +59,27 @@ pub(crate) struct Limits {
     pub(crate) load_bytes: u32,
     /// How long a reply waits for its records to be committed.
     pub(crate) commit_timeout: Duration,
+    /// The memory above which a load waits for its turn. Replay passes through every earlier state of a shard, and the
+    /// peaks of several shards need not fit at once.
+    large_bytes: usize,
+}
+
+/// The disks from which a large shard is being loaded. Each has its own turn, because a disk may hang.
+pub(crate) type LargeLoads = Watched<BTreeSet<Disk>>;
+
+impl Limits {
+    /// Derives the limits from a part's budget, and from the key and value of the load buffer's size. A disk runs four
+    /// loads at once, so their buffers take an eighth of the budget, and their small shards a quarter.
+    pub(crate) fn new(
+        config: &BrokerConfig,
+        part: Part,
+        (key, bytes): (&str, u32),
+        commit_timeout: Duration,
+    ) -> Limits {
+        let budget = config.memory_budget(part);
+        let load_bytes = if config.values.is_set(key) { bytes } else { (budget / 32).min(bytes.into()) as u32 };
+        Limits { load_bytes, commit_timeout, large_bytes: (budget / 16) as usize }
+    }
 }
 
 /// A coordinator of one partition.
@@ -115,11 +141,21 @@ impl<S: Hosted> Coordinator<S> {
     }
 
     /// Loads the shard and then runs its timers, until the coordinator resigns.
-    pub(crate) async fn run(self: Arc<Self>) {
+    pub(crate) async fn run(self: Arc<Self>, large_loads: Arc<LargeLoads>) {
         loop {
             self.partition.opened().await;
-            let this = Arc::clone(&self);
-            self.disks.later(self.partition.disk(), Work::Load, move || this.read()).await;
+            let disk = self.partition.disk();
+            let read = |bytes_max| {
+                let this = Arc::clone(&self);
+                self.disks.later(disk, Work::Load, move || this.read(bytes_max))
+            };
+            if !read(self.limits.large_bytes).await {
+                large_loads.until(Offset::ZERO, |busy: &mut BTreeSet<Disk>, _| busy.insert(disk).then_some(())).await;
+                if !self.has_resigned() {
+                    read(usize::MAX).await;
+                }
+                drop(large_loads.update_and_wake(|busy| busy.remove(&disk)));
+            }
             match self.load_state() {
                 LoadState::Complete => break,
                 LoadState::Resigned => return,
@@ -141,11 +177,26 @@ impl<S: Hosted> Coordinator<S> {
         self.load_state() == LoadState::Resigned
     }
 
-    /// Loads the partition. May block on the disk, but holds no lock meanwhile.
-    fn read(self: &Arc<Self>) {
+    /// Loads the partition, or returns false once the shard exceeds `bytes_max`. May block on the disk, but holds no lock
+    /// meanwhile.
+    fn read(self: &Arc<Self>, bytes_max: usize) -> bool {
         let mut shard = S::empty(&self.context);
         let name = &self.partition.name;
-        let load_state = match load(&self.partition, self.limits.load_bytes, |entry| shard.load(entry)) {
+        let mut bytes = 0;
+        let mut unmeasured_bytes = 0;
+        let loaded = load(&self.partition, self.limits.load_bytes, |entry| {
+            if let Entry::Record { key, value, .. } = entry {
+                unmeasured_bytes += key.len() + value.map_or(0, <[u8]>::len);
+            }
+            // State takes up to about 16 times the size of its records, so it at most doubles in between.
+            if bytes.max(self.limits.large_bytes) / 16 < unmeasured_bytes {
+                bytes = shard.measure();
+                unmeasured_bytes = 0;
+            }
+            if bytes_max < bytes { Err("the shard is large".into()) } else { shard.load(entry) }
+        });
+        let load_state = match loaded {
+            Err(_) if bytes_max < bytes => return false,
             Ok(loaded) => {
                 tracing::debug!(partition = %name, records = loaded.records, "loaded the coordinator");
                 if 0 < loaded.unknown {
@@ -167,6 +218,7 @@ impl<S: Hosted> Coordinator<S> {
             }
         });
         drop(woken);
+        true
     }
 
     /// Starts a shard that was loaded, unless the coordinator has resigned meanwhile.

@@ -149,13 +149,15 @@ fn build_batch(
     options: BatchOptions,
     now: Now,
     records: impl Iterator<Item = Encoded>,
-    bytes_max: usize,
+    mut bytes_max: usize,
 ) -> Result<Vec<u8>, ErrorCode> {
     let (mut builder, mut left) = (BatchBuilder::new(options), bytes_max);
     for record in records {
         let NewRecord { key, value, header } = record.map_err(|_| ErrorCode::InvalidRequest)?;
         let length = key.len() + value.as_deref().unwrap_or_default().len();
         left = left.checked_sub(length).ok_or(ErrorCode::MessageTooLarge)?;
+        // The owner must not make a batch too large. Its lengths take up to 4 bytes.
+        bytes_max = bytes_max.saturating_add(header.as_ref().map_or(0, |(key, value)| key.len() + value.len() + 4));
         let header = header.as_ref().map(|(key, value)| Header { key, value: Some(value) });
         builder.push(now.wall, Some(&key), value.as_deref(), header.as_slice());
     }

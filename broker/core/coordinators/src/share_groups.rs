@@ -14,7 +14,7 @@ use ottla_groups::share::request::{Answer, Job, JobKind, Outcome, Request};
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_share_state::{Request as StateRequest, ShareKey, ShareState};
-use ottla_vocabulary::{GroupId, Instant, Offset};
+use ottla_vocabulary::{GroupId, Instant, Offset, Principal};
 use ottla_waiting::{BoxFuture, Disks, before};
 use ottla_wire::ErrorCode;
 
@@ -39,11 +39,16 @@ impl ShareGroups {
     ///
     /// # Errors
     /// Kafka's code and message, if the group is not coordinated here or the request is refused.
-    pub async fn handle(self: Arc<Self>, group: GroupId, request: Request) -> Result<Answer, Refusal> {
+    pub async fn handle(
+        self: Arc<Self>,
+        group: GroupId,
+        request: Request,
+        client: Option<Principal>,
+    ) -> Result<Answer, Refusal> {
         let ((to, answer), runtime) = (oneshot::channel(), Arc::clone(self.disks.runtime()));
         // A task of its own, because the group waits for the job even if the client disconnects.
         runtime.spawn(Box::pin(async move {
-            match self.ask(&group, request).await {
+            match self.ask(&group, request, client).await {
                 Ok(Answer::Heartbeat(accepted, Some(job))) => {
                     drop(to.send(Ok(Answer::Heartbeat(accepted, None))));
                     let _repeated_by_a_heartbeat = self.run(&group, job).await;
@@ -65,7 +70,7 @@ impl ShareGroups {
             let this = Arc::clone(&self);
             Box::pin(async move {
                 let Ok(Reply::IsShareGroup) = reply else { return reply };
-                Ok(Reply::Delete(match this.handle(group, Request::Delete).await {
+                Ok(Reply::Delete(match this.handle(group, Request::Delete, None).await {
                     Ok(Answer::Done(outcome)) => first_error(&outcome).unwrap_or(ErrorCode::None),
                     Ok(_) => ErrorCode::UnknownServerError,
                     Err(refusal) => refusal.code,
@@ -75,10 +80,10 @@ impl ShareGroups {
         some_at_a_time(groups.into_iter().zip(replies).map(complete)).await
     }
 
-    async fn ask(&self, group: &GroupId, request: Request) -> Result<Answer, Refusal> {
+    async fn ask(&self, group: &GroupId, request: Request, client: Option<Principal>) -> Result<Answer, Refusal> {
         let partition = locate(&self.view.image(), OFFSETS_TOPIC, group.as_str()).map(|(index, _)| index);
         let request = ottla_groups::Request::Share { group: group.clone(), request: Box::new(request) };
-        match self.groups.handle(partition, request).await? {
+        match self.groups.handle(partition, request, client).await? {
             Reply::Share(answer) => answer,
             _ => Err(ErrorCode::UnknownServerError.into()),
         }
@@ -95,7 +100,7 @@ impl ShareGroups {
         if let Some(code) = first_error(&outcome) {
             tracing::warn!(%group, job = ?job.kind, "cannot change the group's state in __share_group_state: {}", code.name());
         }
-        self.ask(group, Request::Finish(job, outcome)).await
+        self.ask(group, Request::Finish(job, outcome), None).await
     }
 
     /// Sends the requests of a job to the share coordinators.

@@ -12,6 +12,7 @@ mod remote;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
@@ -24,6 +25,7 @@ use ottla_wire::ErrorCode;
 
 use self::remote::Lane;
 use self::shard::{Context, HostedShard};
+use crate::Pool;
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::Limits;
 
@@ -36,6 +38,9 @@ const BACKOFF_MAX: Duration = Duration::from_millis(500);
 
 /// The number of connection pools. A message carries only one group, so several groups need several connections.
 const LANES: i32 = 4;
+
+/// The share of the states in the budget of queues. The leaders of partitions use the rest.
+const STATES_PERCENT: u64 = 30;
 
 /// The part of a node that stores the state of share partitions, here or on another node. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -70,8 +75,10 @@ struct Gauges {
 impl ShareStates {
     pub(crate) fn new(view: Arc<ClusterView>, replicas: Arc<Replicas>, peers: &Peers, disks: Disks) -> Self {
         let (config, gauges) = (view.config().share_state, Arc::<Gauges>::default());
-        let limits = Limits { load_bytes: config.load_buffer_bytes, commit_timeout: config.write_timeout };
-        let context = Context { config, view: Arc::clone(&view), replicas, gauges: Arc::clone(&gauges) };
+        let buffer = ("share.coordinator.load.buffer.size", config.load_buffer_bytes);
+        let limits = Limits::new(&view.config(), Part::Queues, buffer, config.write_timeout);
+        let pool = Pool::new(&view, Part::Queues, STATES_PERCENT);
+        let context = Context { config, pool, view: Arc::clone(&view), replicas, gauges: Arc::clone(&gauges) };
         let coordinators = Host::new(context, limits, disks.clone());
         let lanes = (0..LANES).map(|_| Lane::new(peers.another(), disks.clone(), config.write_timeout)).collect();
         ShareStates { shared: Arc::new(Shared { view, disks, coordinators, lanes, gauges }) }

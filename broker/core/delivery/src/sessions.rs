@@ -20,6 +20,10 @@ pub const CLOSE: i32 = -1;
 const PARTITIONS_MAX: usize = 20_000;
 const ALL_PARTITIONS_MAX: usize = 1_000_000;
 
+/// The memory of a session without its names, and that of one of its partitions while a fetch waits.
+const SESSION_BYTES: usize = 1024;
+const PARTITION_BYTES: usize = 256;
+
 /// A partition as a share session names it.
 pub type Place = (TopicId, PartitionIndex);
 
@@ -40,6 +44,9 @@ pub struct Member {
 pub struct Sessions {
     sessions: BTreeMap<Member, Session>,
     partitions: usize,
+    /// The memory of all sessions without their partitions.
+    fixed_bytes: usize,
+    bytes_max: Option<usize>,
     requests: u64,
     /// The members whose sessions have made room for another user's, until their locks are released.
     evicted: Vec<Member>,
@@ -52,6 +59,7 @@ struct Session {
     /// The epoch that the next request must have.
     epoch: i32,
     places: BTreeSet<Place>,
+    fixed_bytes: usize,
     fetches: usize,
     latest_fetch: u64,
 }
@@ -68,10 +76,15 @@ pub struct Turn {
 }
 
 impl Sessions {
+    /// Creates an empty set of sessions with a memory budget.
+    pub fn new(bytes_max: usize) -> Sessions {
+        Sessions { bytes_max: Some(bytes_max), ..Sessions::default() }
+    }
+
     /// Opens a session without partitions, in place of the member's previous one. Call [`Sessions::update`] next.
     ///
     /// # Errors
-    /// When there are `sessions_max` sessions of other members, and the user has its share of them.
+    /// When there are `sessions_max` sessions of other members or memory is short, and the user has its share.
     pub fn open(
         &mut self,
         member: &Member,
@@ -83,9 +96,20 @@ impl Sessions {
         if sessions_max <= self.sessions.len() {
             self.evict(user, 1, |_| 1)?;
         }
+        let fixed_bytes = SESSION_BYTES + 2 * (member.group.len() + member.id.len());
+        self.make_room(user, fixed_bytes)?;
+        self.fixed_bytes += fixed_bytes;
         self.sessions.insert(
             member.clone(),
-            Session { connection, user: user.clone(), epoch: 1, places: BTreeSet::new(), fetches: 0, latest_fetch: 0 },
+            Session {
+                connection,
+                user: user.clone(),
+                epoch: 1,
+                places: BTreeSet::new(),
+                fixed_bytes,
+                fetches: 0,
+                latest_fetch: 0,
+            },
         );
         Ok(())
     }
@@ -120,6 +144,7 @@ impl Sessions {
             let user = self.sessions[member].user.clone();
             self.evict(&user, added.len(), |session| session.places.len())?;
         }
+        self.make_room(&self.sessions[member].user.clone(), added.len() * PARTITION_BYTES)?;
         let session = self.sessions.get_mut(member).expect("only the sessions of other users are evicted");
         self.partitions -= session.places.len();
         session.places.extend(&added);
@@ -154,18 +179,35 @@ impl Sessions {
 
     /// Ends a session.
     pub fn close(&mut self, member: &Member) {
-        self.partitions -= self.sessions.remove(member).map_or(0, |session| session.places.len());
+        if let Some(session) = self.sessions.remove(member) {
+            self.partitions -= session.places.len();
+            self.fixed_bytes -= session.fixed_bytes;
+        }
     }
 
     /// Ends the sessions that were opened over a connection, and returns their members.
     pub fn on_closed(&mut self, connection: &Connection) -> Vec<Member> {
-        let ended = self.sessions.extract_if(.., |_, session| session.connection == *connection);
-        ended.inspect(|(_, session)| self.partitions -= session.places.len()).map(|(member, _)| member).collect()
+        let ended = self.sessions.iter().filter(|(_, session)| session.connection == *connection);
+        let ended: Vec<Member> = ended.map(|(member, _)| member.clone()).collect();
+        ended.iter().for_each(|member| self.close(member));
+        ended
     }
 
     /// Returns the number of sessions, and the number of their partitions.
     pub fn counts(&self) -> (usize, usize) {
         (self.sessions.len(), self.partitions)
+    }
+
+    /// Returns an estimate of the memory.
+    pub fn bytes(&self) -> usize {
+        self.fixed_bytes + self.partitions * PARTITION_BYTES
+    }
+
+    fn make_room(&mut self, user: &Principal, bytes: usize) -> Result<(), ErrorCode> {
+        while self.bytes_max.is_some_and(|max| max < self.bytes() + bytes) {
+            self.evict(user, bytes, |session| session.fixed_bytes + session.places.len() * PARTITION_BYTES)?;
+        }
+        Ok(())
     }
 
     /// Ends a session of the user that has the most of a resource, if that is more than `user` would have with `wanted`
@@ -187,6 +229,20 @@ impl Sessions {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sessions_stay_within_their_memory() {
+        let mut sessions = Sessions::new(10_000);
+        let connection: Connection = (([127, 0, 0, 1], 1).into(), String::new());
+        let mut open = |user: &str, id: usize| {
+            let member = Member { group: user.into(), id: id.to_string().into() };
+            sessions.open(&member, &Principal::new("User", user), connection.clone(), 100).is_ok()
+        };
+        assert_eq!((0..100).filter(|id| open("eve", *id)).count(), 9);
+        assert!(open("ann", 0));
+        assert_eq!(sessions.on_closed(&connection).len(), 9);
+        assert_eq!(sessions.bytes(), 0);
+    }
 
     #[test]
     fn a_user_that_fills_all_sessions_with_partitions_makes_room_for_another() {

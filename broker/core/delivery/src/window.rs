@@ -75,6 +75,11 @@ impl Window {
         Window { runs: vec![all], revision: Revision(0), saved: Revision(0) }
     }
 
+    /// Returns the memory of its runs.
+    pub fn bytes(&self) -> usize {
+        self.runs.capacity() * size_of::<Run>()
+    }
+
     /// Returns the first offset whose delivery is not complete.
     pub fn start(&self) -> Offset {
         Offset(self.runs[0].offsets.start)

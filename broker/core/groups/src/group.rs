@@ -6,6 +6,7 @@ use ottla_vocabulary::{Duration, GroupId, MemberId, Timestamp};
 use ottla_wire::ErrorCode;
 
 use crate::consumer;
+use crate::heap::trim;
 use crate::member::Member;
 use crate::record::Generation;
 use crate::request::{Identity, Protocol};
@@ -144,6 +145,8 @@ impl<To> Group<To> {
             self.instances.remove(instance);
         }
         self.unsynced.remove(id);
+        trim(&mut self.members);
+        trim(&mut self.instances);
         if self.leader.as_ref() == Some(id) {
             self.leader = self.members.keys().next().cloned();
         }
@@ -153,6 +156,7 @@ impl<To> Group<To> {
     /// Removes a pending member id, and returns whether it was pending.
     pub(crate) fn forget_pending(&mut self, id: &MemberId, timers: &mut Timers) -> bool {
         let timer = self.pending.remove(id);
+        trim(&mut self.pending);
         if let Some(timer) = timer {
             timers.cancel(timer);
         }

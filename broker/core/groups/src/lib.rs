@@ -17,14 +17,16 @@
 //!
 //! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), [`consumer`],
 //! [`assignor`], [`pattern`], `offsets` (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`],
-//! [`meters`], [`progress`].
+//! [`memory`], [`meters`], [`progress`].
 
 pub mod assignor;
 mod classic;
 pub mod consumer;
 pub mod describe;
 pub mod group;
+mod heap;
 mod member;
+pub mod memory;
 pub mod meters;
 mod offsets;
 pub mod pattern;

@@ -95,6 +95,7 @@ impl<To> Member<To> {
     /// Updates the protocols and timeouts from a later join.
     pub(crate) fn update(&mut self, join: &Join) {
         self.protocols.clone_from(&join.protocols);
+        self.protocols.shrink_to_fit();
         self.bytes = join.bytes();
         self.session_timeout = join.session_timeout;
         self.rebalance_timeout = join.rebalance_timeout;

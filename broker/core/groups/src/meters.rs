@@ -146,6 +146,11 @@ impl<To> Shard<To> {
         self.reporter.meters = Some(meters);
     }
 
+    /// Returns whether the groups may have changed, and it is time to count them again.
+    pub fn is_count_due(&self, now: Instant) -> bool {
+        self.reporter.due.is_some_and(|due| due <= now)
+    }
+
     pub(crate) fn count_groups(&mut self) {
         let mut counts = [0; GAUGES];
         self.groups.values().for_each(|group| counts[group.state as usize] += 1);

@@ -83,6 +83,7 @@ impl<To> Shard<To> {
             let last = topics.last_mut().expect("it was just added");
             last.commits.insert(*index, (committed.offset, committed.at));
         }
+        topics.shrink_to_fit();
         GroupProgress { id: id.clone(), members, topics }
     }
 }

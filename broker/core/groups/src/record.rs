@@ -110,6 +110,18 @@ pub struct GenerationMember {
 }
 
 impl Record {
+    /// Returns the group, unless the type is unknown.
+    pub fn group(&self) -> Option<&GroupId> {
+        match self {
+            Record::Offset { group, .. }
+            | Record::Group { group, .. }
+            | Record::Consumer { group, .. }
+            | Record::Share { group, .. }
+            | Record::Streams { group, .. } => Some(group),
+            Record::Unknown { .. } => None,
+        }
+    }
+
     /// Serializes the key and the value. A tombstone has no value.
     ///
     /// # Errors

@@ -26,8 +26,8 @@ use crate::share::{self, ShareGroup};
 use crate::streams::{self, StreamsGroup};
 use crate::timers::{Timer, Timers};
 
-/// Committed offsets of one group.
-pub(crate) type Offsets = BTreeMap<(TopicName, PartitionIndex), Committed>;
+/// Committed offsets of one group. They are boxed, because even a map with one entry allocates room for 11.
+pub(crate) type Offsets = BTreeMap<(TopicName, PartitionIndex), Box<Committed>>;
 
 /// An action for the caller to carry out. Actions must be carried out in order.
 #[derive(Debug)]
@@ -110,6 +110,7 @@ pub struct Shard<To> {
     pub(crate) timers: Timers,
     pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
+    pub(crate) is_lag_measured: bool,
     is_wall_trusted: bool,
     /// False until the metadata has caught up with the loaded offsets. Until then, a missing topic may still exist.
     is_image_current: bool,
@@ -130,6 +131,7 @@ impl<To> Shard<To> {
             timers: Timers::default(),
             reporter: Reporter::default(),
             actions: Vec::new(),
+            is_lag_measured: false,
             is_wall_trusted: true,
             is_image_current: true,
         }
@@ -320,7 +322,7 @@ impl<To> Shard<To> {
 
     /// Fires the timers that are due.
     pub fn on_time(&mut self, now: Now) -> Vec<Action<To>> {
-        if self.reporter.due.is_some_and(|due| due <= now.instant) {
+        if self.is_count_due(now.instant) {
             self.count_groups();
         }
         let set = self.timers.cutoff();
@@ -388,7 +390,7 @@ impl<To> Shard<To> {
                 group: group.clone(),
                 topic: topic.clone(),
                 partition: *partition,
-                committed: Some(committed.clone()),
+                committed: Some(Committed::clone(committed)),
             })
         });
         let groups = self.groups.values().filter_map(|group| {
@@ -410,7 +412,7 @@ impl<To> Shard<To> {
     }
 
     /// Returns whether there is a group of any type with this name. Committed offsets alone count as a classic group.
-    pub(crate) fn has_group(&self, id: &GroupId) -> bool {
+    pub fn has_group(&self, id: &GroupId) -> bool {
         self.has_typed_group(id) || self.offsets.contains_key(id) || self.pending.has_group(id)
     }
 

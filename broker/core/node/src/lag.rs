@@ -36,6 +36,7 @@ impl Node {
     /// Measures lag until the future is dropped, and publishes the report of each round.
     pub async fn measure_lag(&self, config: LagConfig, mut publish: impl FnMut(Report)) {
         let peers = Arc::new(self.broker.heartbeat_peers.another());
+        let _charged = self.groups.charge_for_lag();
         let (interval, mut tracker) = (config.interval, Box::new(Tracker::new(config.clone())));
         loop {
             let (next_round, groups) = (self.broker.disks.sleep(interval), self.progress(&config).await);

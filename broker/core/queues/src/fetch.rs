@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use ottla_commit_log::{ReadLimits, Span};
 use ottla_config::broker::delivery::DeliveryRules;
+use ottla_coordinators::Need;
 use ottla_delivery::sessions::{Member, Place, Turn};
 use ottla_delivery::{Acquired, Batch, Demand};
 use ottla_replicas::partition::{Isolation, Outline};
-use ottla_vocabulary::{Duration, Instant, Offset};
+use ottla_vocabulary::{Duration, Instant, Offset, Principal};
 use ottla_waiting::{Disk, Inbox, MaybeReady, Ticket, before};
 use ottla_wire::ErrorCode;
 
@@ -23,11 +24,16 @@ const READ_MAX: Duration = Duration::from_secs(5);
 const FRUITLESS_MAX: u32 = 8;
 const PAUSE: Duration = Duration::from_millis(1);
 
+/// The records in flight on a partition while its user is short of memory. Each may need its own run.
+const SHORT_LOCKS_MAX: u8 = 16;
+
 /// The parameters of a ShareFetch.
 #[derive(Clone, Debug)]
 pub struct Fetch {
     /// The member.
     pub member: Member,
+    /// The principal that new queues are charged to.
+    pub user: Principal,
     /// The partitions that it may read.
     pub turn: Turn,
     /// How many records it wants.
@@ -74,11 +80,11 @@ struct Fetching<'a> {
 
 impl Queues {
     /// Acquires records. `is_allowed` is asked before each attempt, because rights can end while the fetch waits.
-    pub async fn fetch(self: &Arc<Self>, fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched {
+    pub async fn fetch(self: &Arc<Self>, mut fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched {
         let (mut sources, mut fetched) = (Vec::new(), Fetched::new());
         self.verify(&fetch.member.group, &fetch.turn.added).await;
         for place in &fetch.turn.places {
-            match self.open(&fetch.member.group, *place) {
+            match self.open(&fetch.member.group, *place, &fetch.user) {
                 Ok(queue) => sources.push(Source { queue, tickets: None }),
                 Err(code) => drop(fetched.insert(*place, Err(code))),
             }
@@ -86,7 +92,13 @@ impl Queues {
         if fetch.demand.records_max <= 0 || fetch.bytes_max == 0 {
             return fetched;
         }
-        let (rules, read_deadline) = (self.rules(&fetch.member.group), fetch.deadline.max(self.now()) + READ_MAX);
+        let mut rules = self.rules(&fetch.member.group);
+        let is_short = |source: &Source| source.queue.state.read(|state| !self.pool.allows(&state.lease, Need::Upkeep));
+        if self.pool.is_limited() && sources.iter().any(is_short) {
+            rules.locks_max = rules.locks_max.min(SHORT_LOCKS_MAX.into());
+            fetch.demand.is_strict = true;
+        }
+        let read_deadline = fetch.deadline.max(self.now()) + READ_MAX;
         let inbox = Arc::default();
         Fetching { queues: self, fetch, rules, read_deadline, sources, inbox, fetched }.run(is_allowed).await
     }

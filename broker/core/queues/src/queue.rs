@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ottla_config::broker::delivery::DeliveryRules;
+use ottla_coordinators::Lease;
 use ottla_delivery::sessions::Place;
 use ottla_delivery::{Revision, Window};
 use ottla_replicas::partition::{Isolation, Partition, Readable};
@@ -27,6 +28,8 @@ pub(crate) struct Queue {
 
 pub(crate) struct State {
     pub(crate) window: Window,
+    /// The memory of the queue, which is charged to the user that opened it.
+    pub(crate) lease: Lease,
     /// Whether the window has the saved state. Nothing is delivered before.
     pub(crate) is_loaded: bool,
     pub(crate) used_at: Instant,
@@ -39,11 +42,17 @@ impl Queue {
         group: Arc<str>,
         place: Place,
         partition: Arc<Partition>,
+        lease: Lease,
         now: Instant,
     ) -> Result<Queue, ErrorCode> {
         let Readable { epoch, led_since, .. } = partition.readable(Isolation::ReadUncommitted)?;
-        let state =
-            State { window: Window::starting_at(Offset::ZERO), is_loaded: false, used_at: now, is_archiving: false };
+        let state = State {
+            window: Window::starting_at(Offset::ZERO),
+            lease,
+            is_loaded: false,
+            used_at: now,
+            is_archiving: false,
+        };
         let state = Watched::new(ranks::PUBLISHED_STATE, state, Offset::ZERO);
         let saved = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
         Ok(Queue { group, place, partition, epoch, led_since, state, saved, work: Inbox::default() })
@@ -65,8 +74,12 @@ impl Queue {
     }
 
     /// Estimates the memory of an empty queue and its task.
+    pub(crate) fn empty_bytes(group: &str) -> usize {
+        4096 + 4 * group.len()
+    }
+
     pub(crate) fn bytes(&self) -> usize {
-        4096 + 4 * self.group.len()
+        Queue::empty_bytes(&self.group)
     }
 
     pub(crate) fn check(&self) -> Result<(), ErrorCode> {
@@ -77,9 +90,11 @@ impl Queue {
     pub(crate) fn change<T>(&self, rules: &DeliveryRules, act: impl FnOnce(&mut Window) -> T) -> T {
         let duties = |window: &Window| (window.revision(), window.next_expiry());
         let available = |window: &Window| window.wanted(1, rules).map_or(i64::MAX, |wanted| wanted.start);
-        let (done, has_work, has_records) = self.state.update(|State { window, .. }| {
+        let (done, has_work, has_records) = self.state.update(|State { window, lease, .. }| {
             let before = (duties(window), available(window));
-            (act(window), duties(window) != before.0, available(window) < before.1)
+            let done = act(window);
+            lease.resize(self.bytes() + window.bytes());
+            (done, duties(window) != before.0, available(window) < before.1)
         });
         if has_work {
             self.work.put(0);

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use ottla_config::broker::delivery::DeliveryRules;
+use ottla_config::memory::Part;
 use ottla_controller::ControllerThread;
-use ottla_coordinators::ShareStates;
+use ottla_coordinators::{Need, Pool, ShareStates};
 use ottla_delivery::Acknowledgements;
 use ottla_delivery::sessions::{Connection, Member, Place, Sessions};
 use ottla_metadata::decide::Refusal;
@@ -15,8 +16,8 @@ use ottla_metadata::image::{Resource, ResourceType};
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_replicas::partition::Isolation;
-use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::{BoxFuture, Disks, Lock, all, before, ranks};
+use ottla_vocabulary::{Duration, Instant, Principal};
+use ottla_waiting::{BoxFuture, Charge, Disks, Lock, all, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::queue::Queue;
@@ -29,6 +30,10 @@ const VERIFY_MAX: Duration = Duration::from_secs(3);
 
 /// The memory of the queues that wait for their state. Until then, nothing shows that their groups exist.
 const LOADING_BYTES_MAX: usize = 64 << 20;
+
+/// The shares of queues and of sessions in their budget. The share coordinators use the rest.
+const QUEUES_PERCENT: u64 = 50;
+const SESSIONS_PERCENT: u64 = 20;
 
 /// The level of `share.version` that brought dead letters (KIP-1191).
 const DEAD_LETTERS: i16 = 2;
@@ -46,6 +51,8 @@ pub struct Queues {
     pub(crate) disks: Disks,
     /// The sessions of the members.
     pub sessions: Lock<Sessions>,
+    sessions_charge: Lock<Charge>,
+    pub(crate) pool: Pool,
     groups: Lock<BTreeMap<Arc<str>, Group>>,
     pub(crate) counts: Lock<QueueMetrics>,
     pub(crate) loading_bytes: AtomicUsize,
@@ -88,7 +95,10 @@ impl Queues {
         peers: Peers,
         disks: Disks,
     ) -> Queues {
-        let sessions = Lock::new(ranks::TABLE, Sessions::default());
+        let sessions_bytes = view.config().memory_budget(Part::Queues) / 100 * SESSIONS_PERCENT;
+        let sessions = Lock::new(ranks::TABLE, Sessions::new(sessions_bytes as usize));
+        let sessions_charge = Lock::new(ranks::PUBLISHED_STATE, view.usage(Part::Queues).charge(0));
+        let pool = Pool::new(&view, Part::Queues, QUEUES_PERCENT);
         let groups = Lock::new(ranks::TABLE, BTreeMap::new());
         let counts = Lock::new(ranks::TABLE, QueueMetrics::default());
         Queues {
@@ -99,6 +109,8 @@ impl Queues {
             peers,
             disks,
             sessions,
+            sessions_charge,
+            pool,
             groups,
             counts,
             loading_bytes: AtomicUsize::new(0),
@@ -145,22 +157,31 @@ impl Queues {
 
     /// Ends a member's session, and releases its locks.
     pub fn close(&self, member: &Member) {
-        self.sessions.with(|sessions| sessions.close(member));
+        self.change_sessions(|sessions| sessions.close(member));
         self.release(member);
     }
 
     /// Ends the sessions of a closed connection, and releases their locks.
     pub fn on_closed(&self, connection: &Connection) {
-        for member in self.sessions.with(|sessions| sessions.on_closed(connection)) {
+        for member in self.change_sessions(|sessions| sessions.on_closed(connection)) {
             self.release(&member);
         }
     }
 
     /// Releases the locks of the members whose sessions have made room for those of other users.
     pub fn release_evicted(&self) {
-        for member in self.sessions.with(Sessions::take_evicted) {
+        for member in self.change_sessions(Sessions::take_evicted) {
             self.release(&member);
         }
+    }
+
+    /// Changes the sessions, and counts their memory.
+    fn change_sessions<T>(&self, change: impl FnOnce(&mut Sessions) -> T) -> T {
+        self.sessions.with(|sessions| {
+            let changed = change(sessions);
+            self.sessions_charge.with(|charge| charge.resize(sessions.bytes() as u64));
+            changed
+        })
     }
 
     fn release(&self, member: &Member) {
@@ -201,7 +222,12 @@ impl Queues {
     }
 
     /// Returns a queue, and starts loading it if there is no usable one.
-    pub(crate) fn open(self: &Arc<Self>, group: &Arc<str>, place: Place) -> Result<Arc<Queue>, ErrorCode> {
+    pub(crate) fn open(
+        self: &Arc<Self>,
+        group: &Arc<str>,
+        place: Place,
+        user: &Principal,
+    ) -> Result<Arc<Queue>, ErrorCode> {
         let (partition, now) = (self.replicas.get(place.0, place.1)?, self.now());
         let (queue, is_new) = self.groups.with(|groups| {
             if let Some(known) = groups.get(group).and_then(|queues| queues.get(&place)) {
@@ -210,8 +236,10 @@ impl Queues {
                     Err(code) => known.close(code),
                 }
             }
-            let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, now)?);
-            if LOADING_BYTES_MAX <= self.loading_bytes.load(Ordering::Relaxed) {
+            let mut lease = self.pool.lease(Some(user));
+            let fits = self.pool.grow(&mut lease, Queue::empty_bytes(group), Need::Growth, now);
+            let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, lease, now)?);
+            if !fits || LOADING_BYTES_MAX <= self.loading_bytes.load(Ordering::Relaxed) {
                 return Err(ErrorCode::UnknownTopicOrPartition); // clients retry it
             }
             self.loading_bytes.fetch_add(queue.bytes(), Ordering::Relaxed);

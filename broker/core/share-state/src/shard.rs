@@ -33,6 +33,8 @@ pub struct Shard {
     settings: Settings,
     entries: BTreeMap<ShareKey, Entry>,
     bytes: usize,
+    /// The memory of the batches of all entries. The leaders of the partitions bound it.
+    batch_bytes: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,12 +48,22 @@ struct Entry {
 impl Shard {
     /// Creates an empty shard.
     pub fn new(settings: Settings) -> Shard {
-        Shard { settings, entries: BTreeMap::new(), bytes: 0 }
+        Shard { settings, entries: BTreeMap::new(), bytes: 0, batch_bytes: 0 }
     }
 
     /// Returns the number of share partitions.
     pub fn count(&self) -> usize {
         self.entries.len()
+    }
+
+    /// Returns an estimate of the memory.
+    pub fn bytes(&self) -> usize {
+        self.bytes + self.batch_bytes
+    }
+
+    /// Changes [`Settings::bytes_max`].
+    pub fn set_bytes_max(&mut self, bytes: usize) {
+        self.settings.bytes_max = bytes;
     }
 
     /// Decides a request. `log_epoch` is the leader epoch of the key's partition, if the cluster has that partition.
@@ -239,6 +251,8 @@ impl Machine for Shard {
     type Refusal = core::convert::Infallible;
 
     fn replay(&mut self, offset: Offset, Record { key, change }: &Record) -> Result<(), Self::Refusal> {
+        let batch_bytes = |entry: &Entry| size_of_val(entry.current.state.batches.as_slice());
+        self.batch_bytes -= self.entries.get(key).map_or(0, batch_bytes);
         match change {
             Change::Snapshot(snapshot) => {
                 let entry = Entry { current: snapshot.clone(), snapshot_offset: offset, updates: 0 };
@@ -250,6 +264,7 @@ impl Machine for Shard {
             Change::Update { state, .. } => self.entries.get_mut(key).into_iter().for_each(|entry| entry.update(state)),
             Change::Tombstone => self.bytes -= self.entries.remove(key).map_or(0, |_| bytes_of(key)),
         }
+        self.batch_bytes += self.entries.get(key).map_or(0, batch_bytes);
         Ok(())
     }
 }

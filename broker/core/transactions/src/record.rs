@@ -40,20 +40,30 @@ pub enum RecordError {
     State(i8),
 }
 
+/// Returns the value of the header [`Record::OWNER_HEADER`] for a principal, unless it is too long.
+pub fn write_owner(owner: &Principal) -> Option<Vec<u8>> {
+    Some(owner.to_string().into_bytes()).filter(|bytes| bytes.len() <= OWNER_BYTES_MAX)
+}
+
+/// Parses the value of the header [`Record::OWNER_HEADER`].
+pub fn read_owner(header: &[u8]) -> Option<Principal> {
+    let (kind, name) = std::str::from_utf8(header).ok()?.split_once(':')?;
+    Some(Principal::new(kind, name))
+}
+
 impl Record {
     /// The key of the record header that holds the owner. Kafka's value has no field for it, and Kafka ignores headers.
     pub const OWNER_HEADER: &[u8] = b"owner";
 
     /// Returns the value of the header [`Record::OWNER_HEADER`], if the record has one.
     pub fn owner_header(&self) -> Option<Vec<u8>> {
-        self.owner.as_ref().map(|owner| owner.to_string().into_bytes()).filter(|bytes| bytes.len() <= OWNER_BYTES_MAX)
+        self.owner.as_ref().and_then(write_owner)
     }
 
     /// Sets the owner from the value of the header [`Record::OWNER_HEADER`]. A malformed value is ignored.
     #[must_use]
     pub fn with_owner_header(self, header: Option<&[u8]>) -> Record {
-        let owner = header.and_then(|bytes| std::str::from_utf8(bytes).ok()?.split_once(':'));
-        Record { owner: owner.map(|(kind, name)| Principal::new(kind, name)), ..self }
+        Record { owner: header.and_then(read_owner), ..self }
     }
 
     /// Returns the key and the value, in the format for the cluster's `transaction.version`.

@@ -50,6 +50,9 @@ pub trait Host<To> {
 
     /// Writes markers as soon as everything that was appended so far is committed, and then calls [`Shard::on_markers_written`].
     fn write_markers(&mut self, ending: Ending);
+
+    /// Reports that there was no memory for a client's new id.
+    fn on_refused(&mut self, _client: Option<&Principal>) {}
 }
 
 /// A transaction whose markers must be written.
@@ -71,6 +74,7 @@ pub struct Ending {
 #[derive(Debug)]
 pub struct Shard<To> {
     settings: Settings,
+    id_bytes_max: usize,
     table: Table,
     waiting: BTreeMap<TransactionalId, Vec<Waiting<To>>>,
     /// A lower bound of the deadlines of waiting requests. It is not updated when a request completes, which saves the
@@ -96,6 +100,7 @@ impl<To> Shard<To> {
     pub fn new(settings: Settings) -> Shard<To> {
         Shard {
             settings,
+            id_bytes_max: settings.bytes_max,
             table: Table::default(),
             waiting: BTreeMap::new(),
             waiting_due: None,
@@ -117,6 +122,11 @@ impl<To> Shard<To> {
     /// Returns the state.
     pub fn table(&self) -> &Table {
         &self.table
+    }
+
+    /// Lowers the memory for ids below [`Settings::bytes_max`].
+    pub fn set_id_bytes_max(&mut self, bytes: usize) {
+        self.id_bytes_max = bytes.min(self.settings.bytes_max);
     }
 
     /// Sets whether the wall clock can be trusted. Idle ids do not expire while it cannot.
@@ -257,11 +267,15 @@ impl<To> Shard<To> {
             let fits = growth == 0 || self.table.partition_bytes() + growth <= self.settings.bytes_max;
             return if fits { Ok(()) } else { Err(ErrorCode::CoordinatorNotAvailable) };
         }
-        let excess = (self.table.id_bytes() + bytes_of_id(id)).saturating_sub(self.settings.bytes_max);
+        // A table that was loaded beyond its limit stops growing, but does not have to shrink.
+        let excess = (self.table.id_bytes() + bytes_of_id(id)).saturating_sub(self.id_bytes_max).min(bytes_of_id(id));
         if excess == 0 {
             return Ok(());
         }
         let displaced = self.decide_displaced(id, client, excess, host.now());
+        if displaced.is_none() {
+            host.on_refused(client);
+        }
         self.forget(host, displaced.ok_or(ErrorCode::CoordinatorNotAvailable)?)
     }
 

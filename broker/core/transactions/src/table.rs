@@ -65,7 +65,7 @@ impl Table {
     }
 
     /// Returns the memory of the ids.
-    pub(crate) fn id_bytes(&self) -> usize {
+    pub fn id_bytes(&self) -> usize {
         self.id_bytes
     }
 
@@ -101,7 +101,7 @@ impl Table {
     }
 
     /// Returns the owner of an id.
-    pub(crate) fn owner(&self, id: &TransactionalId) -> Option<&Principal> {
+    pub fn owner(&self, id: &TransactionalId) -> Option<&Principal> {
         self.by_id.get(id)?.1.as_deref()
     }
 
@@ -152,7 +152,7 @@ pub(crate) fn bytes_of_id(id: &TransactionalId) -> usize {
 }
 
 /// Estimates the memory of the partitions of a transaction.
-pub(crate) fn bytes_of_partitions(transaction: &Transaction) -> usize {
+pub fn bytes_of_partitions(transaction: &Transaction) -> usize {
     let count = transaction.partitions.len();
     count.min(1) * PARTITION_SET_BYTES + count * PARTITION_BYTES
 }

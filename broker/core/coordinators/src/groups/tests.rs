@@ -1,5 +1,7 @@
 //! Coordinators on a real disk, with logs that are corrupt, closed, or led by another broker.
 
+mod memory;
+
 use std::path::Path;
 
 use ottla_commit_log::NewBatch;
@@ -37,16 +39,20 @@ impl Drop for World {
 
 impl World {
     fn new(folder: &Path) -> World {
+        World::with_settings(folder, "")
+    }
+
+    fn with_settings(folder: &Path, settings: &str) -> World {
         let runtime = Simulated::new(1);
         let disks = Disks::new(Arc::new(runtime.clone()));
         let text = "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\
                     controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:9093\n";
-        let (config, _) = BrokerConfig::load(&Properties::parse(text).unwrap()).unwrap();
+        let (config, _) = BrokerConfig::load(&Properties::parse(&format!("{text}{settings}")).unwrap()).unwrap();
         let name = TopicPartition::new(TopicName::new("__consumer_offsets").unwrap(), PartitionIndex(0));
         let partition = testing::lone_partition(Arc::new(Disk::new(64)), folder, &config, name, runtime.now());
         let identity = ottla_peers::Identity { cluster_id: String::new(), node_id: config.node_id };
         let view = Arc::new(ClusterView::new(identity, Uuid::ZERO, config));
-        let shared = Shared { settings: Settings::default(), view, meters: Arc::default(), wall_clock: Arc::default() };
+        let shared = Shared::new(Settings::default(), view, Arc::default());
         let coordinators =
             Arc::new(GroupCoordinators::new(shared, LOAD_BYTES, disks.clone(), Arc::new(Entropy::new(1))));
         World { runtime, disks, partition, coordinators }
@@ -59,7 +65,7 @@ impl World {
 
     fn ask(&self, request: Request) -> Option<Result<Reply, ErrorCode>> {
         let coordinator = self.coordinators.host.at(PartitionIndex(0)).unwrap();
-        let asked = self.runtime.start(coordinator.ask(request));
+        let asked = self.runtime.start(coordinator.ask(request, None));
         self.runtime.run();
         asked.take()
     }
@@ -133,7 +139,7 @@ fn a_resigned_coordinator_refuses_late_requests() {
     assert_eq!(world.names(), Ok(vec!["simple".to_owned()]));
     let late = world.coordinators.host.at(PartitionIndex(0)).unwrap();
     world.coordinators.resign(PartitionIndex(0));
-    let told = world.runtime.start(late.ask(Request::List));
+    let told = world.runtime.start(late.ask(Request::List, None));
     world.runtime.run();
     assert_eq!(told.take(), Some(Err(ErrorCode::NotCoordinator)));
 }
@@ -229,11 +235,11 @@ fn requests_wait_briefly_for_a_load_and_then_must_retry() {
     world.runtime.hang(DiskId(1), Work::Load, true);
     world.lead();
     let coordinator = world.coordinators.host.at(PartitionIndex(0)).unwrap();
-    let impatient = world.runtime.start(Arc::clone(&coordinator).ask(Request::List));
+    let impatient = world.runtime.start(Arc::clone(&coordinator).ask(Request::List, None));
     world.pass(Duration::from_secs(1));
     assert_eq!(impatient.take(), Some(Err(ErrorCode::CoordinatorLoadInProgress)));
     assert_eq!(world.runtime.queued(DiskId(1), Work::Load), 1, "the load takes none of the threads for requests");
-    let patient = world.runtime.start(coordinator.ask(Request::List));
+    let patient = world.runtime.start(coordinator.ask(Request::List, None));
     world.coordinators.on_topics_deleted(&[TopicName::new("t").unwrap()]);
     world.runtime.hang(DiskId(1), Work::Load, false);
     world.runtime.run();

@@ -6,10 +6,10 @@ use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
 use ottla_replicas::partition::{Admission, Marker, Partition};
 use ottla_transactions::{Outcome, Producer};
-use ottla_vocabulary::PartitionIndex;
+use ottla_vocabulary::{PartitionIndex, Principal};
 use ottla_wire::ErrorCode;
 
-use super::{GroupCoordinators, encode};
+use super::{Claim, GroupCoordinators};
 
 impl GroupCoordinators {
     /// Returns a partition of `__consumer_offsets` whose groups are coordinated here.
@@ -24,17 +24,27 @@ impl GroupCoordinators {
         producer: Producer,
         admission: Admission,
         commit: OffsetCommit,
+        client: Principal,
     ) -> Result<Reply, ErrorCode> {
         let coordinator = self.host.at(index).ok_or(ErrorCode::NotCoordinator)?;
-        let committed = coordinator.submit(move |shard, journal, to| {
-            let decision = shard.decide_commit(journal.now, commit);
+        let committed = coordinator.submit(move |hosted, journal, to| {
+            hosted.observe_lag(journal);
+            let claim = hosted.ledger.is_limited().then(|| Claim {
+                group: commit.who.group.clone(),
+                client: Some(client),
+                need: hosted.shard.need_of_commit(&commit),
+                bytes: 0,
+            });
+            let decision = hosted.shard.decide_commit(journal.now, commit);
             if !decision.records.is_empty() {
-                let records = decision.records.iter().map(encode);
-                if let Err(code) = journal.append_in_transaction(records, producer, admission) {
+                let reserved = hosted.reserve(journal, claim.as_ref(), &decision.records, true);
+                let append = |()| journal.append_in_transaction(hosted.encode(&decision.records), producer, admission);
+                if let Err(code) = reserved.and_then(append) {
+                    hosted.ledger.settle(&hosted.shard, claim.as_ref());
                     return journal.reply(to, Err(code));
                 }
             }
-            decision.records.into_iter().for_each(|record| shard.replay_pending(producer.id, record));
+            decision.records.into_iter().for_each(|record| hosted.shard.replay_pending(producer.id, record));
             journal.reply(to, Ok(Reply::OffsetCommit(decision.reply)));
         });
         committed.await?
@@ -43,10 +53,10 @@ impl GroupCoordinators {
     /// Writes a marker to a partition of `__consumer_offsets`. The errors are those of any other partition.
     pub(crate) async fn write_marker(&self, index: PartitionIndex, marker: Marker) -> Result<(), ErrorCode> {
         let coordinator = self.host.at(index).ok_or(ErrorCode::NotLeaderOrFollower)?;
-        let written = coordinator.submit(move |shard, journal, to| {
+        let written = coordinator.submit(move |hosted, journal, to| {
             let appended = journal.append_marker(marker);
             if appended.is_ok() {
-                shard.replay_marker(marker.producer.id, marker.outcome == Outcome::Commit);
+                hosted.shard.replay_marker(marker.producer.id, marker.outcome == Outcome::Commit);
             }
             journal.reply(to, appended);
         });

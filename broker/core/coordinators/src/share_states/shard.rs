@@ -9,14 +9,16 @@ use ottla_replicas::Replicas;
 use ottla_replicated::Machine;
 use ottla_share_state::{Record, Reply, Request, Settings, Shard, ShareKey};
 use ottla_vocabulary::{Instant, Offset, TopicName};
+use ottla_waiting::Charge;
 use ottla_wire::ErrorCode;
 
 use super::{Gauges, SHARE_STATE_TOPIC};
+use crate::Pool;
 use crate::hosted::Hosted;
 use crate::journal::{Journal, NewRecord};
 use crate::load::{Entry, Kind, Replayed};
 
-/// The memory for the share partitions of a cluster, divided among the partitions of `__share_group_state`. It holds
+/// The most memory for the share partitions of a cluster, divided among the partitions of `__share_group_state`. It holds
 /// about a million.
 const BYTES_MAX: usize = 256 << 20;
 
@@ -27,6 +29,7 @@ const BATCH_RECORDS_MAX: usize = 16;
 #[derive(Debug)]
 pub(super) struct Context {
     pub(super) config: ShareStateConfig,
+    pub(super) pool: Pool,
     pub(super) view: Arc<ClusterView>,
     pub(super) replicas: Arc<Replicas>,
     pub(super) gauges: Arc<Gauges>,
@@ -46,13 +49,23 @@ pub(super) struct HostedShard {
     gauges: Arc<Gauges>,
     /// This shard's part of the gauge of share partitions.
     counted: usize,
+    charge: Charge,
 }
 
 impl HostedShard {
     pub(super) fn handle(&mut self, journal: &Journal<'_, Self>, key: &ShareKey, request: &Request) -> Reply {
         let image = journal.coordinator.context.view.image();
         let log_epoch = image.topics.partition(key.topic_id, key.partition).map(|partition| partition.leader_epoch);
+        let Context { pool, config, .. } = &*journal.coordinator.context;
+        if let Request::Initialize { .. } = request
+            && let Some(bytes) = pool.share_bytes(&journal.coordinator.partition)
+        {
+            self.shard.set_bytes_max((bytes as usize).min(BYTES_MAX / config.partitions as usize));
+        }
         let decision = self.shard.decide(journal.now.wall, key, log_epoch, request);
+        if decision.reply.as_ref().is_err_and(|refusal| refusal.code == ErrorCode::PolicyViolation) {
+            pool.on_refused(None, journal.now.instant);
+        }
         self.append(journal, &decision.records)?;
         decision.reply
     }
@@ -73,6 +86,7 @@ impl HostedShard {
     }
 
     fn count(&mut self, count: usize) {
+        self.charge.resize(self.shard.bytes() as u64);
         let before = std::mem::replace(&mut self.counted, count);
         self.gauges.share_partitions.fetch_add(count.wrapping_sub(before), Ordering::Relaxed);
     }
@@ -118,7 +132,7 @@ impl Drop for HostedShard {
 impl Hosted for HostedShard {
     type Context = Context;
 
-    fn empty(Context { config, gauges, .. }: &Context) -> HostedShard {
+    fn empty(Context { config, gauges, pool, .. }: &Context) -> HostedShard {
         let bytes_max = BYTES_MAX / config.partitions as usize;
         HostedShard {
             shard: Shard::new(Settings { updates_per_snapshot: config.updates_per_snapshot, bytes_max }),
@@ -129,7 +143,12 @@ impl Hosted for HostedShard {
             pruned: Offset::ZERO,
             gauges: Arc::clone(gauges),
             counted: 0,
+            charge: pool.charge(),
         }
+    }
+
+    fn measure(&mut self) -> usize {
+        self.shard.bytes()
     }
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {

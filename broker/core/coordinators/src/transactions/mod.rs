@@ -16,6 +16,7 @@ mod markers;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
@@ -32,7 +33,7 @@ use self::markers::MarkerRequest;
 use self::shard::{Context, HostedShard, Step};
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Limits};
-use crate::{GroupCoordinators, ProducerIds};
+use crate::{GroupCoordinators, Pool, ProducerIds};
 
 /// The topic in which the state of transactions is kept.
 pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
@@ -53,6 +54,8 @@ struct Shared {
     enlistments: Arc<Batcher<Enlistment>>,
     markers: Arc<Batcher<MarkerRequest>>,
     gauges: Arc<Gauges>,
+    /// The memory for the partitions of open transactions. The ids get as much again.
+    pool: Pool,
 }
 
 /// Totals over the coordinators of this node, which can be read while their locks are held for I/O.
@@ -96,7 +99,8 @@ impl Transactions {
         disks: Disks,
     ) -> Transactions {
         let (config, gauges) = (view.config(), Arc::<Gauges>::default());
-        let limits = Limits { load_bytes: config.transactions.load_buffer_bytes, commit_timeout: COMMIT_TIMEOUT };
+        let buffer = ("transaction.state.log.load.buffer.size", config.transactions.load_buffer_bytes);
+        let limits = Limits::new(&config, Part::Transactions, buffer, COMMIT_TIMEOUT);
         let shared = Arc::new_cyclic(|this| Shared {
             coordinators: Host::new(
                 Context::new(Weak::clone(this), &config, Arc::clone(&gauges)),
@@ -106,6 +110,7 @@ impl Transactions {
             enlistments: Batcher::new(peers.another(), disks.clone()),
             markers: Batcher::new(peers.another(), disks.clone()),
             gauges,
+            pool: Pool::new(&view, Part::Transactions, 50),
             view,
             replicas,
             groups,

@@ -4,7 +4,7 @@ use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
 use ottla_replicas::partition::{Admission, FirstBatch, Partition};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
-use ottla_vocabulary::{PartitionIndex, Sequence};
+use ottla_vocabulary::{PartitionIndex, Principal, Sequence};
 use ottla_wire::ErrorCode;
 
 use super::{Enlistment, Transactions};
@@ -21,6 +21,7 @@ impl Transactions {
         version: TransactionVersion,
         index: Option<PartitionIndex>,
         commit: OffsetCommit,
+        client: Principal,
     ) -> Result<Reply, ErrorCode> {
         let (groups, disks) = (&self.shared.groups, &self.shared.disks);
         let partition = index.and_then(|index| groups.partition(index)).ok_or(ErrorCode::NotCoordinator)?;
@@ -40,6 +41,6 @@ impl Transactions {
                 code => return Err(code),
             }
         }
-        groups.commit_in_transaction(partition.index(), producer, admission, commit).await
+        groups.commit_in_transaction(partition.index(), producer, admission, commit, client).await
     }
 }

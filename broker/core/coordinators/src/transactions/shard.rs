@@ -1,21 +1,25 @@
 //! A shard of the crate `transactions` in a coordinator: its log is the partition, its markers go to [`super::markers`].
 
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use ottla_config::BrokerConfig;
+use ottla_groups::memory::Need;
 use ottla_metadata::image::features::TRANSACTION_VERSION;
-use ottla_transactions::table::{Counts, Table};
-use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, State, TransactionVersion};
-use ottla_vocabulary::{Instant, Now, Offset, ProducerId};
+use ottla_transactions::table::{Counts, Table, bytes_of_partitions};
+use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, State, TransactionVersion, TransactionalId};
+use ottla_vocabulary::{Instant, Now, Offset, Principal, ProducerId};
+use ottla_waiting::Charge;
 use ottla_wire::ErrorCode;
 
 use super::{Gauges, Shared, Transactions};
 use crate::hosted::Hosted;
 use crate::journal::{Journal, NewRecord, To};
 use crate::load::{Entry, Kind, Replayed};
+use crate::pool::{Lease, Share};
 
-/// The memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
+/// The most memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
 const IDS_BYTES_MAX: usize = 256 << 20;
 
 /// The state shared by all shards of a node.
@@ -48,6 +52,16 @@ pub(super) struct HostedShard {
     gauges: Arc<Gauges>,
     /// This shard's share of the gauges.
     counted: Counts,
+    /// `None` until the shard starts.
+    memory: Option<Memory>,
+}
+
+#[derive(Debug)]
+struct Memory {
+    share: Share,
+    ids: Charge,
+    /// The partitions of each open transaction.
+    leases: BTreeMap<TransactionalId, Lease>,
 }
 
 impl HostedShard {
@@ -61,7 +75,15 @@ impl HostedShard {
         journal: &Journal<'_, Self>,
         act: impl FnOnce(&mut Shard<To<Reply>>, &mut Step<'_, '_>) -> T,
     ) -> Option<T> {
-        let done = act(&mut self.shard, &mut Step { journal, shared: self.shared.upgrade()? });
+        let shared = self.shared.upgrade()?;
+        let pool = &shared.pool;
+        let memory = self.memory.get_or_insert_with(|| Memory {
+            share: pool.share(),
+            ids: pool.charge(),
+            leases: BTreeMap::new(),
+        });
+        let done = act(&mut self.shard, &mut Step { journal, shared, memory });
+        memory.ids.resize(self.shard.table().id_bytes() as u64);
         self.count(self.shard.table().counts());
         Some(done)
     }
@@ -86,7 +108,11 @@ impl Hosted for HostedShard {
 
     fn empty(context: &Context) -> HostedShard {
         let (shared, gauges) = (Weak::clone(&context.shared), Arc::clone(&context.gauges));
-        HostedShard { shard: Shard::new(context.settings), shared, gauges, counted: Counts::default() }
+        HostedShard { shard: Shard::new(context.settings), shared, gauges, counted: Counts::default(), memory: None }
+    }
+
+    fn measure(&mut self) -> usize {
+        self.table().counts().bytes
     }
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
@@ -99,7 +125,13 @@ impl Hosted for HostedShard {
     }
 
     fn start(&mut self, journal: &Journal<'_, Self>) {
-        self.step(journal, |shard, step| shard.on_loaded(step));
+        self.step(journal, |shard, step| {
+            for (id, transaction) in shard.table().iter() {
+                step.resize_lease(id, shard.table().owner(id), bytes_of_partitions(transaction));
+            }
+            step.update_share(shard);
+            shard.on_loaded(step);
+        });
     }
 
     fn due(&self) -> Option<Instant> {
@@ -109,6 +141,7 @@ impl Hosted for HostedShard {
     fn tick(&mut self, journal: &Journal<'_, Self>) {
         self.step(journal, |shard, step| {
             shard.set_wall_trusted(step.shared.replicas.wall_clock().is_trusted(journal.now));
+            step.update_share(shard);
             shard.on_time(step);
         });
     }
@@ -118,6 +151,38 @@ impl Hosted for HostedShard {
 pub(super) struct Step<'j, 'c> {
     journal: &'j Journal<'c, HostedShard>,
     shared: Arc<Shared>,
+    memory: &'j mut Memory,
+}
+
+impl Step<'_, '_> {
+    fn update_share(&mut self, shard: &mut Shard<To<Reply>>) {
+        if let Some(bytes) = self.shared.pool.share_bytes(&self.journal.coordinator.partition) {
+            self.memory.share.budget.resize(bytes);
+            shard.set_id_bytes_max(bytes as usize);
+        }
+    }
+
+    fn resize_lease(&mut self, id: &TransactionalId, owner: Option<&Principal>, bytes: usize) {
+        if bytes == 0 {
+            self.memory.leases.remove(id);
+        } else {
+            self.memory.leases.entry(id.clone()).or_insert_with(|| self.shared.pool.lease(owner)).resize(bytes);
+        }
+    }
+
+    /// Charges the partitions of a transaction to its owner. Only adding partitions can be refused.
+    fn reserve(&mut self, Record { id, transaction, owner }: &Record) -> Result<(), ErrorCode> {
+        let bytes = transaction.as_ref().map_or(0, bytes_of_partitions);
+        if transaction.as_ref().is_none_or(|next| next.state != State::Ongoing) {
+            self.resize_lease(id, owner.as_ref(), bytes);
+            return Ok(());
+        }
+        let pool = &self.shared.pool;
+        let lease = self.memory.leases.entry(id.clone()).or_insert_with(|| pool.lease(owner.as_ref()));
+        // Open transactions go first, because they free their memory when they end.
+        let need = if lease.bytes() == 0 { Need::Creation } else { Need::Growth };
+        pool.grow(lease, bytes, need, self.journal.now.instant).then_some(()).ok_or(ErrorCode::CoordinatorNotAvailable)
+    }
 }
 
 impl Host<To<Reply>> for Step<'_, '_> {
@@ -134,6 +199,7 @@ impl Host<To<Reply>> for Step<'_, '_> {
     }
 
     fn append(&mut self, records: &[Record]) -> Result<Offset, ErrorCode> {
+        records.iter().try_for_each(|record| self.reserve(record))?;
         let version = self.version();
         let encoded = records.iter().map(|record| {
             let header = record.owner_header().map(|owner| (Record::OWNER_HEADER, owner));
@@ -152,6 +218,10 @@ impl Host<To<Reply>> for Step<'_, '_> {
         self.journal.reply(to, reply);
     }
 
+    fn on_refused(&mut self, client: Option<&Principal>) {
+        self.shared.pool.on_refused(client, self.journal.now.instant);
+    }
+
     fn write_markers(&mut self, ending: Ending) {
         let transactions = Transactions { shared: Arc::clone(&self.shared) };
         let finished = transactions.finish(Arc::clone(self.journal.coordinator), ending, self.journal.end());
@@ -162,7 +232,7 @@ impl Host<To<Reply>> for Step<'_, '_> {
 #[cfg(test)]
 mod tests {
     use ottla_records::{BatchBuilder, BatchOptions, Decompressor, Header, batches};
-    use ottla_vocabulary::{Duration, Principal, Timestamp};
+    use ottla_vocabulary::{Duration, Timestamp};
     use ottla_wire::{TransactionLogValue, TransactionRecordValue};
 
     use super::*;

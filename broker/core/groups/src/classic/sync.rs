@@ -79,6 +79,7 @@ impl<To> Group<To> {
         for member in &stored.members {
             if let Some(live) = self.members.get_mut(&member.member) {
                 live.assignment.clone_from(&member.assignment);
+                live.assignment.shrink_to_fit();
             }
         }
         if self.state == State::CompletingRebalance {
@@ -110,7 +111,7 @@ impl<To> Group<To> {
     pub(crate) fn refuse_syncs(&mut self, error: ErrorCode, out: &mut Out<'_, To>) {
         let group = self.id.clone();
         for member in self.members.values_mut() {
-            member.assignment.clear();
+            member.assignment = Vec::new();
             if let Some(to) = member.syncing.take() {
                 member.keep_alive(&group, out);
                 out.reply(to, Reply::Sync(Synced::refused(error)));

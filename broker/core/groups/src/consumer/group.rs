@@ -1,5 +1,7 @@
 //! One consumer group: its persistent state, indexes over that state, and the coordinator's transient state.
 
+mod memory;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{Instant, MemberId, Offset, Timestamp};
@@ -8,6 +10,7 @@ use ottla_wire::ErrorCode;
 use super::change::{Change, Current, GroupEpoch, Matches, MemberState, PartitionId, Partitions, Profile, TargetEpoch};
 use super::deadlines::Deadlines;
 use super::request::Refusal;
+use crate::heap::trim;
 
 /// The epochs of a group before its first record. Member epoch 0 means "joining", so no assignment can have it.
 pub(super) const FIRST_EPOCH: i32 = 1;
@@ -265,10 +268,12 @@ impl ConsumerGroup {
 }
 
 pub(crate) fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) -> Option<V> {
-    match value {
+    let old = match value {
         Some(value) => map.insert(key, value),
         None => map.remove(&key),
-    }
+    };
+    trim(map);
+    old
 }
 
 fn count<K: Ord + Clone>(counts: &mut BTreeMap<K, usize>, key: &K, is_added: bool) {
@@ -278,4 +283,5 @@ fn count<K: Ord + Clone>(counts: &mut BTreeMap<K, usize>, key: &K, is_added: boo
         (Some(1) | None, false) => drop(counts.remove(key)),
         (Some(count), false) => *count -= 1,
     }
+    trim(counts);
 }

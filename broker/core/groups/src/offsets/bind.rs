@@ -21,7 +21,8 @@ impl<To> Shard<To> {
                 if !committed.topic_id.0.is_zero() || self.pending.contains(group, place) {
                     continue;
                 }
-                let committed = topics.id_of(topic).map(|topic_id| Committed { topic_id, ..committed.clone() });
+                let committed =
+                    topics.id_of(topic).map(|topic_id| Committed { topic_id, ..Committed::clone(committed) });
                 records.push(Record::Offset {
                     group: group.clone(),
                     topic: topic.clone(),

@@ -157,7 +157,7 @@ impl<To> Shard<To> {
     /// Returns whether a commit for the partition carries the id of the topic that has this name now.
     fn is_of_existing_topic(&self, id: &GroupId, place: &Place) -> bool {
         let Some(topic) = self.cluster.image().topics.by_text(place.0.as_str()) else { return false };
-        let committed = self.offsets.get(id).and_then(|offsets| offsets.get(place));
+        let committed = self.offsets.get(id).and_then(|offsets| offsets.get(place)).map(Box::as_ref);
         committed.into_iter().chain(self.pending.commits(id, place)).any(|one| one.topic_id == topic.id)
     }
 

@@ -24,7 +24,7 @@ impl<To> Shard<To> {
                 .into_iter()
                 .map(|partition| {
                     let place = (partition.topic.clone(), partition.partition);
-                    let committed = offsets.and_then(|offsets| offsets.get(&place));
+                    let committed = offsets.and_then(|offsets| offsets.get(&place)).map(Box::as_ref);
                     // An offset from before the topic was deleted and recreated belongs to another topic (KIP-848).
                     let same = |one: &&Committed| {
                         one.topic_id.0.is_zero() || partition.topic_id.0.is_zero() || one.topic_id == partition.topic_id
@@ -40,7 +40,7 @@ impl<To> Shard<To> {
                 .filter(|((topic, _), committed)| !self.is_of_former_topic(topic, committed))
                 .map(|((topic, partition), committed)| {
                     let (topic, partition) = (topic.clone(), *partition);
-                    let fetched = stable((topic.clone(), partition), Some(committed.clone()));
+                    let fetched = stable((topic.clone(), partition), Some(Committed::clone(committed)));
                     (Partition { topic, topic_id: committed.topic_id, partition }, fetched)
                 })
                 .collect(),

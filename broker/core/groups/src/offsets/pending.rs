@@ -36,6 +36,12 @@ impl PendingOffsets {
         commits.into_iter().flatten().filter_map(|(_, committed)| committed.as_ref())
     }
 
+    /// Returns all commits of a group. A superseded one has no value.
+    pub(crate) fn all_commits(&self, group: &GroupId) -> impl Iterator<Item = (&Place, Option<&Committed>)> {
+        let places = self.by_group.get(group).into_iter().flatten();
+        places.flat_map(|(place, commits)| commits.iter().map(move |(_, committed)| (place, committed.as_ref())))
+    }
+
     pub(crate) fn has_group(&self, group: &GroupId) -> bool {
         self.by_group.contains_key(group)
     }
@@ -52,10 +58,17 @@ impl PendingOffsets {
     pub(crate) fn on_record(&mut self, record: &Record) {
         let Record::Offset { group, topic, partition, committed } = record else { return };
         if self.has_group(group) {
-            self.change(group, &(topic.clone(), *partition), |commits| match committed {
+            let key = (group.clone(), (topic.clone(), *partition));
+            let mut removed = Vec::new();
+            self.change(group, &key.1, |commits| match committed {
                 Some(_) => commits.iter_mut().for_each(|(_, value)| *value = None),
-                None => commits.clear(),
+                None => removed = std::mem::take(commits),
             });
+            for (producer, _) in removed {
+                if self.by_producer.get_mut(&producer).is_some_and(|keys| keys.remove(&key) && keys.is_empty()) {
+                    self.by_producer.remove(&producer);
+                }
+            }
         }
     }
 
@@ -106,7 +119,7 @@ impl<To> Shard<To> {
     /// Applies the marker that commits or aborts a producer's transaction.
     pub fn replay_marker(&mut self, producer: ProducerId, commits: bool) {
         for (group, place, committed) in self.pending.end(producer, commits) {
-            self.offsets.entry(group).or_default().insert(place, committed);
+            self.offsets.entry(group).or_default().insert(place, Box::new(committed));
         }
     }
 }

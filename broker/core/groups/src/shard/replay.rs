@@ -16,7 +16,7 @@ impl<To> Machine for Shard<To> {
         match record {
             Record::Offset { group, topic, partition, committed: Some(committed) } => {
                 let offsets = self.offsets.entry(group.clone()).or_default();
-                offsets.insert((topic.clone(), *partition), committed.clone());
+                offsets.insert((topic.clone(), *partition), Box::new(committed.clone()));
             }
             Record::Offset { group, topic, partition, committed: None } => {
                 if let Some(offsets) = self.offsets.get_mut(group) {

@@ -3,6 +3,8 @@
 //! Each key of the log has its own entry, and no record depends on another. Replay therefore gives the same result
 //! whichever obsolete records compaction has removed.
 
+mod memory;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,5 +1,7 @@
 //! One streams group: its persistent state, indexes over that state, and the coordinator's transient state.
 
+mod memory;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -32,8 +32,11 @@ pub(crate) fn handle(
     let heartbeat = read(context, request, budget)?;
     let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
     let partition = partitions(context.view.image)(&heartbeat.group);
+    let client = Some(context.peer.principal.clone());
     let reply = async move {
-        let call = |heartbeat| this.node.groups.handle(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)));
+        let call = |heartbeat| {
+            this.node.groups.handle(partition, Request::ConsumerHeartbeat(Box::new(heartbeat)), client.clone())
+        };
         let reply = call(heartbeat.clone()).await;
         let Ok(Reply::ConsumerHeartbeat(Answer::Resolve(pattern))) = reply else { return Ok(reply) };
         let image = this.node.image();

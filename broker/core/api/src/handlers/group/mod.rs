@@ -45,7 +45,8 @@ impl Apis {
         answer: impl FnOnce(&Context<'_>, GroupReply) -> Result<Encoded, Failure> + Send + 'static,
     ) -> Answered {
         let (groups, partition) = (Arc::clone(&self.node.groups), partitions(context.view.image)(group));
-        Ok(self.answer_later(context, async move { groups.handle(partition, request).await }, answer))
+        let client = Some(context.peer.principal.clone());
+        Ok(self.answer_later(context, async move { groups.handle(partition, request, client).await }, answer))
     }
 
     /// Sends requests to the coordinators of several groups, and answers with their replies in the same order. The

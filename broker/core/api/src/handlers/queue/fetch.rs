@@ -143,7 +143,15 @@ fn parameters(context: &Context<'_>, request: &ShareFetchRequest<'_>, member: Me
         has_records: false,
     };
     let bytes_min = u32::try_from(request.min_bytes).unwrap_or(0).min(bytes_max);
-    Fetch { member, turn, demand, bytes_min, bytes_max, deadline: context.now.instant + millis(request.max_wait_ms) }
+    Fetch {
+        user: context.peer.principal.clone(),
+        member,
+        turn,
+        demand,
+        bytes_min,
+        bytes_max,
+        deadline: context.now.instant + millis(request.max_wait_ms),
+    }
 }
 
 fn refuse(context: &Context<'_>, refusal: &Refusal) -> Result<Encoded, Failure> {

@@ -64,7 +64,8 @@ pub(crate) fn handle(
     let (transactions, id) = (apis.node.transactions.clone(), TransactionalId::new(&request.transactional_id));
     let producer = Producer::new(request.producer_id, request.producer_epoch);
     let version = TransactionVersion::of_request(context.version(), ADDS_PARTITION);
-    let committed = async move { transactions.commit_offsets(id, producer, version, index, commit).await };
+    let client = context.peer.principal.clone();
+    let committed = async move { transactions.commit_offsets(id, producer, version, index, commit, client).await };
     Ok(apis.answer_later(context, committed, |context, reply| answer(context, topics, reply)))
 }
 

@@ -92,7 +92,7 @@ async fn look_up(shares: &Arc<ShareGroups>, group: &Group, deadline: Instant) ->
     }
     let partitions = match group.topics {
         Some(_) => group.existing.clone(),
-        None => match Arc::clone(shares).handle(group.id.clone(), Request::Partitions).await {
+        None => match Arc::clone(shares).handle(group.id.clone(), Request::Partitions, None).await {
             Ok(Answer::Partitions(partitions)) => partitions,
             Ok(_) => return Err(ErrorCode::UnknownServerError),
             Err(refusal) => return Err(refusal.code),

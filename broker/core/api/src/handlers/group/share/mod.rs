@@ -34,7 +34,7 @@ impl Apis {
         {
             auto_create::create_in_background(self, vec![auto_create::topic(context.view.config, &name)]);
         }
-        Arc::clone(&self.node.share_groups).handle(GroupId::new(group), request)
+        Arc::clone(&self.node.share_groups).handle(GroupId::new(group), request, Some(context.peer.principal.clone()))
     }
 }
 
