@@ -21,6 +21,7 @@ pub mod epoch_history;
 mod failure;
 pub mod files;
 pub mod flush;
+mod forget;
 mod import;
 pub mod inherit;
 pub mod layout;

@@ -56,6 +56,8 @@ pub struct Log {
     /// Whether the next flush must write the epoch file.
     pub(crate) are_epochs_unwritten: bool,
     pub(crate) producers: ProducerState,
+    /// The number of producers that were forgotten to free memory, and that a recovery would load again.
+    pub(crate) forgotten_producers: usize,
     /// The offsets of the producer snapshots on disk, in ascending order.
     pub(crate) snapshots: Vec<Offset>,
     /// The offsets of the resume points on disk, in ascending order.

@@ -6,6 +6,7 @@
 //! `.snapshot` files are in [`crate::producer_snapshot`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
@@ -138,8 +139,9 @@ pub enum ProducerRefusal {
 /// All producers of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProducerState {
-    /// Clients choose the keys, so an ordered map avoids hash flooding.
-    producers: BTreeMap<ProducerId, ProducerEntry>,
+    /// Clients choose the keys, so an ordered map avoids hash flooding. Its nodes are half empty, and a resume point
+    /// copies it, so it holds only pointers.
+    producers: BTreeMap<ProducerId, Arc<ProducerEntry>>,
     /// Open transactions by their first offset.
     open: BTreeMap<Offset, ProducerId>,
     /// Ended transactions whose markers are not yet below the high watermark: maps the first offset to the marker's
@@ -189,6 +191,11 @@ impl ProducerEntry {
         self.last_batch().map_or(Sequence::NONE, |batch| batch.last_sequence)
     }
 
+    /// Returns the latest time at which the producer can have written.
+    pub(crate) fn last_active(&self) -> Timestamp {
+        self.last_timestamp.max(self.arrived.unwrap_or(Timestamp::NONE))
+    }
+
     fn remember(&mut self, batch: RememberedBatch) {
         if self.batches.len() == BATCHES_REMEMBERED {
             self.batches.remove(0);
@@ -225,7 +232,7 @@ impl ProducerState {
             if let Some(start) = entry.transaction_start {
                 state.open.insert(start, producer);
             }
-            state.producers.insert(producer, entry);
+            state.producers.insert(producer, Arc::new(entry));
         }
         state
     }
@@ -250,12 +257,12 @@ impl ProducerState {
 
     /// Returns the producers, ordered by id.
     pub fn producers(&self) -> impl ExactSizeIterator<Item = (ProducerId, &ProducerEntry)> {
-        self.producers.iter().map(|(producer, entry)| (*producer, entry))
+        self.producers.iter().map(|(producer, entry)| (*producer, &**entry))
     }
 
     /// Returns the state of a producer.
     pub fn get(&self, producer: ProducerId) -> Option<&ProducerEntry> {
-        self.producers.get(&producer)
+        self.producers.get(&producer).map(Arc::as_ref)
     }
 
     /// Returns the producer of the oldest open transaction.
@@ -277,7 +284,7 @@ impl ProducerState {
             return Ok(Verdict::Append);
         }
         let unseen = ProducerEntry::unseen();
-        let entry = self.producers.get(&header.producer_id).unwrap_or(&unseen);
+        let entry = self.get(header.producer_id).unwrap_or(&unseen);
         if origin == Origin::Client
             && let Some(duplicate) = entry.duplicate_of(header)
         {
@@ -307,7 +314,8 @@ impl ProducerState {
         if header.attributes.is_control() {
             return marker.and_then(|marker| self.replay_marker(header, marker));
         }
-        let entry = self.producers.entry(header.producer_id).or_insert_with(ProducerEntry::unseen);
+        let entry =
+            Arc::make_mut(self.producers.entry(header.producer_id).or_insert_with(|| ProducerEntry::unseen().into()));
         entry.enter_epoch(header.producer_epoch);
         entry.remember(RememberedBatch {
             last_sequence: header.last_sequence(),
@@ -338,7 +346,8 @@ impl ProducerState {
     }
 
     fn replay_marker(&mut self, header: &BatchHeader, marker: Marker) -> Option<AbortedTransaction> {
-        let entry = self.producers.entry(header.producer_id).or_insert_with(ProducerEntry::unseen);
+        let entry =
+            Arc::make_mut(self.producers.entry(header.producer_id).or_insert_with(|| ProducerEntry::unseen().into()));
         entry.enter_epoch(header.producer_epoch);
         entry.coordinator_epoch = marker.coordinator_epoch;
         entry.last_timestamp = header.max_timestamp;
@@ -374,7 +383,7 @@ impl ProducerState {
     /// Records when a producer's last batch was appended.
     pub(crate) fn on_arrived(&mut self, producer: ProducerId, now: Timestamp) {
         if let Some(entry) = self.producers.get_mut(&producer) {
-            entry.arrived = Some(now);
+            Arc::make_mut(entry).arrived = Some(now);
         }
     }
 
@@ -384,12 +393,16 @@ impl ProducerState {
     /// Kafka goes by the records' timestamps alone. It thus forgets an active producer that sends old records, such as
     /// a mirror, and appends its retries a second time.
     pub fn expire(&mut self, now: Timestamp, expiration_ms: i64, arrival_of: impl Fn(Offset) -> Timestamp) -> usize {
-        let before = self.producers.len();
-        self.producers.retain(|_, entry| {
+        self.forget(|_, entry| {
             entry.arrived = entry.arrived.or_else(|| entry.last_batch().map(|batch| arrival_of(batch.last_offset)));
-            let active = entry.last_timestamp.max(entry.arrived.unwrap_or(Timestamp::NONE));
-            entry.transaction_start.is_some() || now.0.saturating_sub(active.0) < expiration_ms
-        });
+            expiration_ms <= now.0.saturating_sub(entry.last_active().0)
+        })
+    }
+
+    /// Removes the selected producers unless they have an open transaction, and returns how many.
+    pub(crate) fn forget(&mut self, mut select: impl FnMut(ProducerId, &mut ProducerEntry) -> bool) -> usize {
+        let before = self.producers.len();
+        self.producers.retain(|id, entry| !select(*id, Arc::make_mut(entry)) || entry.transaction_start.is_some());
         before - self.producers.len()
     }
 }

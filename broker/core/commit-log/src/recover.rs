@@ -89,6 +89,7 @@ impl Log {
             epochs: EpochHistory::default(),
             are_epochs_unwritten: false,
             producers: ProducerState::default(),
+            forgotten_producers: 0,
             snapshots: contents.snapshots,
             resume_points: contents.resume_points,
             unsynced: Vec::new(),

@@ -90,6 +90,9 @@ impl Log {
     }
 
     fn is_resume_point_due(&mut self) -> bool {
+        if self.are_stored_producers_stale() && 0 < self.active().1.size() {
+            return true;
+        }
         // A log with small segments or a dense index gets denser points too.
         let LogSettings { segment_bytes, index_interval_bytes, .. } = *self.settings;
         let growth_min = GROWTH_MIN.min(segment_bytes / 16).min(index_interval_bytes.saturating_mul(256));
@@ -104,6 +107,9 @@ impl Log {
         let (place, active) = self.active();
         let (base, largest, lengths) = (active.base(), active.largest(place)?, active.write_out(place)?);
         self.note_indexes_unsynced(self.segments.len() - 1);
+        // A point at the same offset has producers that were forgotten since.
+        self.forget_resume_points_after(Offset(self.log_end.0 - 1))?;
+        self.forgotten_producers = 0;
         Ok(ResumePoint { base, lengths, tails: [0; 4], largest, producers: self.producers.clone() })
     }
 

@@ -343,6 +343,7 @@ fn assemble(
         heartbeat_peers: peers.another(),
         disks,
     });
-    let sessions = FetchSessions::new(slots, broker.view.config().memory_budget(Part::FetchSessions), first_session);
+    let budget = broker.view.config().memory_budget(Part::FetchSessions);
+    let sessions = FetchSessions::new(slots, broker.view.usage(Part::FetchSessions), budget, first_session);
     Ok(Arc::new(Node::around(broker, sessions, &peers)))
 }

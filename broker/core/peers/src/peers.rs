@@ -51,6 +51,11 @@ pub struct PeerAnswer {
 }
 
 impl PeerAnswer {
+    /// Returns the memory of the response.
+    pub fn bytes(&self) -> u64 {
+        self.frame.capacity() as u64
+    }
+
     /// Decodes the response.
     ///
     /// # Errors

@@ -154,6 +154,7 @@ impl Queues {
         if leader == Some(self.view.identity.node_id) {
             let options = ProduceOptions {
                 version: ProduceRequest::VERSION_MAX,
+                principal: None,
                 acks: Acks::All,
                 timeout: TIMEOUT,
                 admission: Admission::Unchecked,

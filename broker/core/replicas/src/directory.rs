@@ -7,10 +7,11 @@ use std::sync::{Arc, OnceLock};
 use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
-use ottla_waiting::{Disk, Lock, Team, ranks};
+use ottla_waiting::{Disk, Lock, Team, Usage, ranks};
 
 use crate::agenda::Agenda;
 use crate::directory_health::DirectoryHealth;
+use crate::producer_budget::ProducerBudget;
 
 /// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
 /// less, even on slow disks. A longer timeout would delay the partitions on all other disks.
@@ -42,6 +43,8 @@ pub struct Directory {
     pub disk: Disk,
     pub(crate) health: DirectoryHealth,
     pub(crate) agenda: Agenda,
+    /// Shared by all directories.
+    pub(crate) producers: Arc<ProducerBudget>,
     /// `None` if the directory could not be opened, and after the broker has stopped.
     pub(crate) files: Lock<Option<LogDirectory>>,
     pub(crate) recovery_points: Option<RecoveryPoints>,
@@ -58,10 +61,16 @@ pub struct Directory {
 }
 
 impl Directory {
-    pub(crate) fn new(place: usize, found: FoundDirectory, backlog_bytes: u64) -> Directory {
+    pub(crate) fn new(
+        place: usize,
+        found: FoundDirectory,
+        backlogs: &Arc<Usage>,
+        backlog_bytes: u64,
+        producers: Arc<ProducerBudget>,
+    ) -> Directory {
         let FoundDirectory { path, keeps_partitions, opened } = found;
         let (files, health) = match opened {
-            Ok(files) => (Some(files), DirectoryHealth::new(&path, backlog_bytes)),
+            Ok(files) => (Some(files), DirectoryHealth::new(&path, backlogs, backlog_bytes)),
             Err(why) => (None, DirectoryHealth::unopened(&path, why)),
         };
         Directory {
@@ -72,6 +81,7 @@ impl Directory {
             disk: disk_of(place),
             health,
             agenda: Agenda::new(),
+            producers,
             recovery: OnceLock::new(),
             has_refused: AtomicBool::new(false),
             used_percent: AtomicI8::new(-1),

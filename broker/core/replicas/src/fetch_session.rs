@@ -26,7 +26,8 @@ const SPANS_MAX: usize = 256;
 /// The partitions that one client reads.
 #[derive(Debug)]
 pub(crate) struct Session {
-    positions: BTreeMap<u32, Position>,
+    /// Boxed, because keys only grow, which leaves the nodes half empty.
+    positions: BTreeMap<u32, Box<Position>>,
     keys: BTreeMap<Place, u32>,
     next_key: u32,
     weight: usize,
@@ -62,7 +63,7 @@ struct Position {
     /// The time that the last such read took, until records are sent.
     waited: Duration,
     /// The read result since the last response.
-    found: Option<Found>,
+    found: Option<Box<Found>>,
     /// The high watermark and log start offset last sent to the client.
     last_sent: Option<(Offset, Offset)>,
     /// The high watermark at the first read. If it is unknown what a follower was last sent, only later commits count
@@ -165,7 +166,7 @@ impl Session {
             }
         };
         let mut former = self.positions.remove(&key);
-        former.iter_mut().for_each(Position::unwatch);
+        former.iter_mut().for_each(|position| position.unwatch());
         // A queued partition keeps its position. Searching the queue would make a large request quadratic.
         if !former.as_ref().is_some_and(|former| former.is_queued) {
             self.to_read.push_back(key);
@@ -186,7 +187,7 @@ impl Session {
             last_sent,
             first_high_watermark: None,
         };
-        self.positions.insert(key, position);
+        self.positions.insert(key, Box::new(position));
     }
 
     /// Removes a partition. Its key stays in the queue, where reads skip it, until most keys there are stale.
@@ -297,7 +298,8 @@ impl Session {
     /// Discards the read results instead of sending them. The next read finds the same data.
     pub(crate) fn withhold(&mut self) {
         // These partitions moved to the back when they were read, but have not had their turn.
-        let has_span = |key: &u32| matches!(self.positions.get(key), Some(Position { found: Some((_, Some(_))), .. }));
+        let has_span =
+            |key: &u32| matches!(self.positions.get(key).and_then(|one| one.found.as_deref()), Some((_, Some(_))));
         self.to_read.make_contiguous().sort_by_key(|key| !has_span(key));
         for key in std::mem::take(&mut self.was_read) {
             let Some(position) = self.positions.get_mut(&key) else { continue };
@@ -320,7 +322,7 @@ impl Session {
                 continue;
             }
             let is_of_follower = self.follower.is_some();
-            let (read, span) = found.unwrap_or_else(|| (position.unread(is_of_follower), None));
+            let (read, span) = found.map_or_else(|| (position.unread(is_of_follower), None), |found| *found);
             let has_error = read.code != ErrorCode::None;
             let has_records = 0 < read.length || !read.pointers.is_empty();
             let must_send = has_error || has_records || read.diverging.is_some() || read.preferred.is_some();
@@ -359,6 +361,6 @@ fn weight(place: &Place) -> usize {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        self.positions.values_mut().for_each(Position::unwatch);
+        self.positions.values_mut().for_each(|position| position.unwatch());
     }
 }

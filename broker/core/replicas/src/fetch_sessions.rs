@@ -4,17 +4,18 @@
 //! during a disk read. As in Kafka, the cache has several shards, and a new session competes only within one.
 
 mod eviction;
+mod shares;
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use ottla_config::memory::FETCHED_PARTITION_BYTES;
 use ottla_vocabulary::{Instant, Map, NodeId, Offset, Principal, TopicId};
-use ottla_waiting::{Lock, ranks};
+use ottla_waiting::{Charge, Lock, Usage, ranks};
 use ottla_wire::ErrorCode;
 
 use self::eviction::Candidates;
+use self::shares::{Shares, Shortage};
 use crate::fetch_session::Session;
 pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
 use crate::partition::{PartitionRequest, Place, TopicKey};
@@ -23,6 +24,13 @@ use crate::replicas::Replicas;
 /// A cache gets a shard for each of these many slots. Smaller shards would refuse sessions while others have room.
 const SHARD_SLOTS_MIN: usize = 125;
 const SHARDS_MAX: usize = 64;
+
+/// The memory of a partition in a session between two fetches.
+const PLACE_BYTES: u64 = 400;
+/// The partitions of all sessions, whatever the budget.
+const PLACES_MAX: usize = 500_000;
+/// Followers' sessions may exceed the budget by this factor. Without a session, each of their fetches would take more.
+const FOLLOWERS_FACTOR: usize = 3;
 
 /// The fields of a request that identify its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -163,6 +171,8 @@ struct Table {
     places_max: usize,
     /// The partitions of all shards.
     places: Arc<AtomicUsize>,
+    shares: Arc<Shares>,
+    usage: Arc<Usage>,
     next_id: i32,
     id_step: i32,
     candidates: Candidates,
@@ -176,6 +186,7 @@ struct Slot {
     epoch: i32,
     /// `None` while a request is using it.
     session: Option<Session>,
+    charge: Charge,
 }
 
 impl FetchSessions {
@@ -184,13 +195,16 @@ impl FetchSessions {
     ///
     /// Kafka limits only the slots, so a client could keep its largest request in each. Beyond `bytes_max`, clients are served
     /// without a session.
-    pub fn new(slots_max: usize, bytes_max: u64, first_id: i32) -> FetchSessions {
+    pub fn new(slots_max: usize, usage: &Arc<Usage>, bytes_max: u64, first_id: i32) -> FetchSessions {
         let (count, places) = (1 << (slots_max / SHARD_SLOTS_MIN).clamp(1, SHARDS_MAX).ilog2(), Arc::default());
+        let shares = Arc::default();
         let table = |index: usize| Table {
             slots: Map::default(),
             slots_max: (slots_max + index) / count,
-            places_max: (bytes_max / FETCHED_PARTITION_BYTES) as usize,
+            places_max: PLACES_MAX.min((bytes_max / PLACE_BYTES) as usize),
             places: Arc::clone(&places),
+            shares: Arc::clone(&shares),
+            usage: Arc::clone(usage),
             next_id: (first_id.max(1) as usize / count * count + index) as i32,
             id_step: count as i32,
             candidates: Candidates::default(),
@@ -250,10 +264,7 @@ impl FetchSessions {
             if !fields.is_initial() {
                 return Ok(borrowed(0, false, session));
             }
-            let shard = &self.shards[self.requested.fetch_add(1, Ordering::Relaxed) % self.shards.len()];
-            let (evicted, id) = shard.with(|table| table.create(now, owner, kind, session.weight()));
-            drop(evicted);
-            return Ok(borrowed(id, false, session));
+            return Ok(borrowed(self.create(now, owner, kind, session.weight()), false, session));
         }
         let mut session = self.shard(fields.id).with(|table| table.take(now, owner, fields, kind.by_id))?;
         asked.into_iter().for_each(|asked| session.put(asked));
@@ -264,6 +275,23 @@ impl FetchSessions {
             Resized::Empty => Ok(borrowed(0, false, session)),
             // The client starts over, and is served without a session if there is still no room.
             Resized::TooLarge => Err(ErrorCode::FetchSessionIdNotFound),
+        }
+    }
+
+    /// Returns the id of a new session, or 0. Where Kafka's rules find no room, the heaviest user's sessions yield.
+    fn create(&self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> i32 {
+        let mut shard = &self.shards[self.requested.fetch_add(1, Ordering::Relaxed) % self.shards.len()];
+        loop {
+            let (_evicted, id, yielding) = shard.with(|table| {
+                let (evicted, id) = table.create(now, owner, kind, places);
+                (evicted, id, if id == 0 && 0 < places { table.choose_yielding(owner, places) } else { None })
+            });
+            let Some(yielding) = yielding else { return id };
+            shard = self.shard(yielding);
+            drop(shard.with(|table| {
+                table.evicted += 1;
+                table.end(yielding)
+            }));
         }
     }
 }
@@ -278,6 +306,20 @@ enum Resized {
 impl Table {
     fn places(&self) -> usize {
         self.places.load(Ordering::Relaxed)
+    }
+
+    fn places_max_for(&self, kind: SessionKind) -> usize {
+        if kind.is_follower { PLACES_MAX.min(FOLLOWERS_FACTOR * self.places_max) } else { self.places_max }
+    }
+
+    /// Chooses a session of another user, in any shard, for one that has found no room here.
+    fn choose_yielding(&self, owner: &Owner, places: usize) -> Option<i32> {
+        let missing = (self.places() + places).saturating_sub(self.places_max);
+        if missing == 0 {
+            return self.shares.choose(&owner.principal, Shortage::Slot);
+        }
+        self.usage.count_refusal();
+        self.shares.choose(&owner.principal, Shortage::Places { wanted: places, missing })
     }
 
     fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot> {
@@ -301,10 +343,14 @@ impl Table {
 
     fn resize(&mut self, id: i32, places: usize) -> Resized {
         let Some(before) = self.candidates.resize(id, places) else { return Resized::Empty };
-        if before != places {
+        if before != places
+            && let Some(slot) = self.slots.get_mut(&id)
+        {
+            slot.charge.resize(places as u64 * PLACE_BYTES);
+            self.shares.set(slot, id, places);
             self.places.fetch_add(places.wrapping_sub(before), Ordering::Relaxed);
         }
-        if before < places && self.places_max < self.places() {
+        if before < places && self.places_max_for(self.slots[&id].kind) < self.places() {
             self.end(id);
             self.evicted += 1;
             return Resized::TooLarge;
@@ -319,18 +365,24 @@ impl Table {
     /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.
     fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session>, i32) {
         let mut evicted = Vec::new();
-        if places == 0 || self.slots_max == 0 || self.places_max < places {
+        if places == 0 || self.slots_max == 0 || self.places_max_for(kind) < places {
             return (evicted, 0);
         }
         while self.slots_max <= self.slots.len() || self.places_max < self.places() + places {
-            let Some(id) = self.candidates.choose(now, (kind.is_follower, places)) else { return (evicted, 0) };
+            let Some(id) = self.candidates.choose(now, (kind.is_follower, places)) else { break };
             evicted.extend(self.end(id));
             self.evicted += 1;
+        }
+        if self.slots_max <= self.slots.len() || self.places_max_for(kind) < self.places() + places {
+            return (evicted, 0);
         }
         let id = self.draw_id();
         self.places.fetch_add(places, Ordering::Relaxed);
         self.candidates.add(id, (kind.is_follower, places), now);
-        self.slots.insert(id, Slot { owner: owner.clone(), kind, epoch: 1, session: None });
+        let charge = self.usage.charge(places as u64 * PLACE_BYTES);
+        let slot = Slot { owner: owner.clone(), kind, epoch: 1, session: None, charge };
+        self.shares.set(&slot, id, places);
+        self.slots.insert(id, slot);
         (evicted, id)
     }
 
@@ -349,6 +401,7 @@ impl Table {
     fn end(&mut self, id: i32) -> Option<Session> {
         let slot = self.slots.remove(&id)?;
         self.places.fetch_sub(self.candidates.remove(id), Ordering::Relaxed);
+        self.shares.set(&slot, id, 0);
         slot.session
     }
 }

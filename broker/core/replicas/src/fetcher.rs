@@ -17,6 +17,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use ottla_config::memory::Part;
 use ottla_peers::network::Address;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, PartitionIndex, TopicId};
@@ -204,6 +205,7 @@ impl Fetcher {
         let loads_of = self.due_loads().into();
         let (replication, identity) = (self.replicas.view.config().replication, &self.replicas.view.identity);
         let (partition_max, response_max) = self.size.limits(&replication);
+        let response_max = response_max.min(self.size.share(&self.replicas.view.config()));
         let bytes = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);
         let request = FetchRequest {
             cluster_id: Some(identity.cluster_id.clone().into()),
@@ -222,6 +224,7 @@ impl Fetcher {
         self.set_unanswered(true);
         let answer = self.peers.send(from, &request, replication.socket_timeout).await?;
         let elapsed = self.now().since(sent);
+        let _charge = self.replicas.view.usage(Part::Replication).charge(answer.bytes());
         let response: FetchResponse<'_> = answer.read()?;
         accepted(response.error_code).map_err(PeerError::Refused)?;
         self.set_unanswered(false);

@@ -6,7 +6,7 @@
 //!
 //! Reading order:
 //!
-//! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `schema_log`, [`leader`], [`fetch_sessions`].
+//! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `producer_budget`, `schema_log`, [`leader`], [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
 //! - The object store: `tiered`, `diskless`.
@@ -33,6 +33,7 @@ mod new_leaderships;
 pub mod openings;
 pub mod partition;
 pub mod produce;
+mod producer_budget;
 mod refusal_log;
 mod relocations;
 mod replicas;

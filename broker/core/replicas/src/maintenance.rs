@@ -12,7 +12,7 @@ use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::{Team, Work, before};
 
 use crate::agenda::Chore;
-use crate::partition::Partition;
+use crate::partition::{IDLE_MIN, Partition};
 use crate::replicas::Replicas;
 
 /// How often a directory is checked for due work.
@@ -31,8 +31,9 @@ const BUSY_BYTES_MIN: u64 = 8 << 20;
 const PRODUCERS_MAX: usize = 1_000_000;
 /// The idle times for early expiration. Even the shortest far exceeds a producer's default retry period, so no
 /// duplicates result.
-const EARLY_EXPIRATIONS: [Duration; 3] =
-    [Duration::from_secs(4 * 3600), Duration::from_secs(3600), Duration::from_secs(900)];
+const EARLY_EXPIRATIONS: [Duration; 3] = [Duration::from_secs(4 * 3600), Duration::from_secs(3600), IDLE_MIN];
+/// How often the memory of producers is compared with its budget.
+const PRODUCER_MEMORY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// From this use of a volume on, outdated settings apply too. A full volume may be why the metadata log cannot grow.
 const NEARLY_FULL_PERCENT: u8 = 95;
@@ -43,6 +44,7 @@ struct Schedule {
     high_watermarks: Instant,
     log_starts: Instant,
     producers: Instant,
+    producer_memory: Instant,
     retention: Instant,
     /// When the last survey for the cleaner began. The start is stored because the interval can change at any time.
     surveyed: Instant,
@@ -53,6 +55,7 @@ struct Schedule {
 struct Tasks {
     checkpoints: Vec<Checkpoint>,
     producers: bool,
+    producer_memory: bool,
     retention: bool,
     survey: bool,
 }
@@ -63,6 +66,7 @@ impl Schedule {
             high_watermarks: now + config.replication.high_watermark_interval,
             log_starts: now + config.log.start_offset_interval,
             producers: now + config.producers.id_expiration_check_interval,
+            producer_memory: now + PRODUCER_MEMORY_INTERVAL,
             retention: now + config.log.initial_task_delay,
             surveyed: now,
         }
@@ -88,6 +92,7 @@ impl Schedule {
             survey,
             checkpoints: due.map(|(_, which)| which).collect(),
             producers: is_due(&mut self.producers, config.producers.id_expiration_check_interval),
+            producer_memory: is_due(&mut self.producer_memory, PRODUCER_MEMORY_INTERVAL),
             retention: is_due(&mut self.retention, config.log.retention_check_interval),
         }
     }
@@ -180,6 +185,15 @@ impl Replicas {
                 _ => partition.expire_producers(now, early),
             };
             expire_producers(|early| partitions.iter().map(|partition| expire(partition, early)).sum());
+        }
+        let budget = &self.directories[place].producers;
+        if tasks.producer_memory && budget.is_limited() {
+            self.refused_openings.expire(now.instant);
+            // A broker that is cut off does not know which partitions are unavailable.
+            let may_forget = expires && self.view.is_current(now.instant);
+            for idle in EARLY_EXPIRATIONS.into_iter().take_while(|_| may_forget && budget.is_short()) {
+                self.of_directory(place).iter().for_each(|partition| partition.forget_idle_producers(idle, now));
+            }
         }
         if tasks.retention {
             let partitions = self.writable(place);

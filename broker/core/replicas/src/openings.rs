@@ -8,12 +8,13 @@
 //! producer. But clients retry in order. So it refuses such a batch once, and the retries begin with the earliest batch.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_records::BatchHeader;
 use ottla_records::crc::{crc32c, crc32c_of_two};
 use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, TopicPartition, Uuid};
-use ottla_waiting::{Lock, ranks};
+use ottla_waiting::{Charge, Lock, Usage, ranks};
 use ottla_wire::ErrorCode;
 
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
@@ -24,6 +25,9 @@ const IN_FLIGHT: Duration = Duration::from_secs(10);
 
 /// The number of refusals that are kept, in a few megabytes. The next batch follows within a round trip.
 const REFUSALS_MAX: usize = 32_768;
+
+/// The memory of one refusal.
+const REFUSAL_BYTES: u64 = 100;
 
 /// A producer's batch with sequence 0. Its last field is a checksum of the topic's name or id, whichever the request has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,11 +48,12 @@ struct Refusals<T> {
     entries: BTreeMap<OpeningBatch, T>,
     /// The keys of `entries`, the oldest first.
     order: VecDeque<OpeningBatch>,
+    charge: Charge,
 }
 
 impl<T> Refusals<T> {
-    fn new() -> Refusals<T> {
-        Refusals { entries: BTreeMap::new(), order: VecDeque::new() }
+    fn new(usage: &Arc<Usage>) -> Refusals<T> {
+        Refusals { entries: BTreeMap::new(), order: VecDeque::new(), charge: usage.charge(0) }
     }
 
     fn insert(&mut self, batch: OpeningBatch, value: T) {
@@ -60,6 +65,14 @@ impl<T> Refusals<T> {
         {
             self.entries.remove(&oldest);
         }
+        self.charge.resize(self.order.len() as u64 * REFUSAL_BYTES);
+    }
+
+    fn retain(&mut self, is_recent: impl Fn(&T) -> bool) {
+        self.entries.retain(|_, value| is_recent(value));
+        self.order.retain(|batch| self.entries.contains_key(batch));
+        self.order.shrink_to_fit();
+        self.charge.resize(self.order.len() as u64 * REFUSAL_BYTES);
     }
 }
 
@@ -81,11 +94,11 @@ impl OpeningBatch {
 }
 
 impl RefusedOpenings {
-    pub(crate) fn new() -> RefusedOpenings {
+    pub(crate) fn new(usage: &Arc<Usage>) -> RefusedOpenings {
         RefusedOpenings {
-            refusals: Lock::new(ranks::TABLE, Refusals::new()),
+            refusals: Lock::new(ranks::TABLE, Refusals::new(usage)),
             expiry: AtomicU64::new(0),
-            doubted: Lock::new(ranks::TABLE, Refusals::new()),
+            doubted: Lock::new(ranks::TABLE, Refusals::new(usage)),
         }
     }
 
@@ -149,6 +162,12 @@ impl RefusedOpenings {
             })
     }
 
+    /// Frees the memory of the refusals that no longer count.
+    pub(crate) fn expire(&self, now: Instant) {
+        self.refusals.with(|refusals| refusals.retain(|at| now < *at + REMEMBERED));
+        self.doubted.with(|doubted| doubted.retain(|(_, at)| now < *at + REMEMBERED + IN_FLIGHT));
+    }
+
     fn has_recent_refusal(&self, now: Instant) -> bool {
         now.nanos < self.expiry.load(Ordering::Acquire)
     }
@@ -163,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_full_table_has_room_only_when_its_oldest_entry_has_expired() {
-        let (mut doubted, now) = (Refusals::<(Sequence, Instant)>::new(), Instant::default());
+        let (mut doubted, now) = (Refusals::<(Sequence, Instant)>::new(&Arc::default()), Instant::default());
         for id in (0..).take(REFUSALS_MAX) {
             assert!(doubted.has_room(now));
             doubted.insert(OpeningBatch(ProducerId(id), ProducerEpoch(0), PartitionIndex(0), 0), (Sequence(1), now));
@@ -179,7 +198,7 @@ mod tests {
             BatchBuilder::new(BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() });
         builder.push(Timestamp(0), None, None, &[]);
         let first = BatchHeader::parse(&builder.finish().unwrap()).unwrap();
-        let (refused, index, now) = (RefusedOpenings::new(), PartitionIndex(0), Instant::default());
+        let (refused, index, now) = (RefusedOpenings::new(&Arc::default()), PartitionIndex(0), Instant::default());
         let openings = ["a", "b"].map(|topic| OpeningBatch::of(&first, topic, Uuid::ZERO, index).unwrap());
         for opening in openings {
             refused.insert(opening, now);

@@ -16,6 +16,7 @@ mod moving;
 mod offloaded;
 mod open;
 mod outline;
+mod producers;
 mod queued_reads;
 mod read;
 mod relocate;
@@ -43,6 +44,8 @@ pub(crate) use self::followers::Followers;
 use self::moving::Moving;
 pub(crate) use self::outline::outline_batches;
 pub use self::outline::{BatchOutline, Outline, Readable};
+pub(crate) use self::producers::IDLE_MIN;
+use self::producers::ProducerMemory;
 pub(crate) use self::queued_reads::QueuedRead;
 use self::queued_reads::QueuedReads;
 pub(crate) use self::read::{Fetched, Watch};
@@ -115,6 +118,7 @@ struct LogState {
     unsynced_since: Option<Instant>,
     rolled: bool,
     guards: Guards,
+    producers: ProducerMemory,
     /// Shared with the callers of [`Partition::keep_tombstones`].
     readers: Arc<()>,
     /// The log has started afresh, so a copy in another directory must do so too.

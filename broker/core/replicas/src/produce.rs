@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use ottla_parcels::Pointer;
 use ottla_records::Decompressor;
-use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId, TopicPartition};
+use ottla_vocabulary::{Duration, Now, PartitionIndex, Principal, TopicId, TopicPartition};
 use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{BoxFuture, MaybeReady, Work, all, before};
 use ottla_wire::ErrorCode;
@@ -23,6 +23,8 @@ pub const OWN_WORK_MIN: Duration = Duration::from_secs(5);
 pub struct ProduceOptions {
     /// The request version, which determines the valid batch formats.
     pub version: i16,
+    /// The user whose share of memory a new producer takes. Batches of diskless topics have none, and count as one user's.
+    pub principal: Option<Principal>,
     /// When a batch is acknowledged.
     pub acks: Acks,
     /// How long to wait for that. A batch that is never acknowledged waits for its disk without a timeout.
@@ -119,6 +121,12 @@ impl Replicas {
         WaitingProduce(Arc::clone(&self.waiting_produces))
     }
 
+    /// Returns whether batches wait beyond the budget of the backlogs. A connection whose produce is not appended yet must
+    /// then keep the memory of that request reserved, which holds producers back.
+    pub fn has_backlog_overflow(&self) -> bool {
+        self.directories.iter().any(|directory| directory.health.backlog.has_overflow())
+    }
+
     /// Appends a batch. The result is ready immediately, unless the disk is slow, a schema id is unknown, or the batch
     /// must be synced or replicated first.
     pub fn produce(
@@ -152,7 +160,7 @@ impl Replicas {
         // From here on, the batch is no longer borrowed from the request frame.
         let appended = match appended {
             Some(appended) => Ok(appended),
-            None => match partition.hold(batch) {
+            None => match partition.hold(batch, options.acks, now.instant) {
                 Some(waiting) => Err(waiting),
                 None => return Produced::now(Err(ErrorCode::RequestTimedOut.into())), // waiting would end in the same error
             },
@@ -161,6 +169,8 @@ impl Replicas {
         let is_appended_later = (!is_appended).then(Arc::<AtomicBool>::default);
         let (this, options, flag) = (Arc::clone(self), options.clone(), is_appended_later.clone());
         let outcome = MaybeReady::Later(Box::pin(async move {
+            let is_overflow = appended.as_ref().is_err_and(Waiting::is_overflow);
+            let own_work_max = if is_overflow { OWN_WORK_MIN } else { options.timeout.max(OWN_WORK_MIN) };
             let appended = async {
                 match appended {
                     Ok(appended) => appended,
@@ -170,7 +180,7 @@ impl Replicas {
                         .inspect(|_| flag.iter().for_each(|flag| flag.store(true, Ordering::Relaxed))),
                 }
             };
-            let written = this.acknowledge(&partition, appended, &options, now).await;
+            let written = this.acknowledge(&partition, appended, &options, own_work_max, now).await;
             // The time in the store says nothing about the load of this broker.
             if !waits_for_store {
                 this.record_latency(now);
@@ -186,6 +196,7 @@ impl Replicas {
         partition: &Arc<Partition>,
         appended: impl Future<Output = Result<Appended, NotWritten>>,
         options: &ProduceOptions,
+        own_work_max: Duration,
         arrived: Now,
     ) -> Result<Written, NotWritten> {
         let within = |timeout: Duration| self.disks.runtime().sleep_until(arrived.instant + timeout);
@@ -203,7 +214,7 @@ impl Replicas {
             // held back instead, for as long as its connection may be idle.
             Acks::None => accepted.await?,
             Acks::Leader | Acks::All => {
-                let deadline = async { within(options.timeout.max(OWN_WORK_MIN)).await };
+                let deadline = async { within(own_work_max).await };
                 before(deadline, accepted).await.ok_or(ErrorCode::RequestTimedOut)??
             }
         };

@@ -273,7 +273,10 @@ impl Replicas {
         let (reading, end) = (Arc::clone(partition), end_of(&copy.log));
         let bytes_max = PIECE_BYTES.min(copy.log.settings().segment_bytes);
         let source_end = partition.status().log_end;
-        let lacking = self.disks.later(partition.disk(), Work::Upkeep, move || reading.lacking(end, bytes_max)).await?;
+        let producer_count = copy.log.producers().producers().len();
+        let read = move || (reading.lacking(end, bytes_max), reading.producers_for_copy(producer_count));
+        let (lacking, producers) = self.disks.later(partition.disk(), Work::Upkeep, read).await;
+        let lacking = lacking?;
         let lacks_little = match &lacking {
             Lacking::Nothing => true,
             Lacking::Records(records) => records.len() < REMAINDER_BYTES,
@@ -284,6 +287,9 @@ impl Replicas {
         let work = move || {
             let now = this.disks.runtime().now();
             follow(&mut copy, &lacking, now)?;
+            if let Some(producers) = &producers {
+                copy.log.forget_producers_except(producers);
+            }
             if let Lacking::Records(records) = &lacking {
                 this.throttles.relocation.on_copied(records.len() as u64, now.instant);
             }

@@ -41,6 +41,7 @@ use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
 use crate::openings::RefusedOpenings;
 use crate::partition::{Followers, Isolation, ListedOffset, OffsetSpec, Partition, Phase};
+use crate::producer_budget::ProducerBudget;
 use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
 use crate::schema_log::SchemaLog;
@@ -125,10 +126,11 @@ impl Replicas {
         }
         let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
         let backlog_bytes = view.config().memory_budget(Part::Backlog);
-        let directories = directories
-            .into_iter()
-            .enumerate()
-            .map(|(place, found)| Arc::new(Directory::new(place, found, backlog_bytes)));
+        let backlogs = Arc::clone(view.usage(Part::Backlog));
+        let producers = ProducerBudget::new(view.usage(Part::Producers), view.config().memory_budget(Part::Producers));
+        let directories = directories.into_iter().enumerate().map(|(place, found)| {
+            Arc::new(Directory::new(place, found, &backlogs, backlog_bytes, Arc::clone(&producers)))
+        });
         let throttles = Throttles::default();
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);
@@ -152,7 +154,7 @@ impl Replicas {
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             refusals: RefusalLog::default(),
-            refused_openings: RefusedOpenings::new(),
+            refused_openings: RefusedOpenings::new(&producers.usage),
             waiting_produces: Arc::default(),
             is_closing: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),

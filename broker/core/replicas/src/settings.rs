@@ -24,6 +24,8 @@ pub(crate) struct TopicSettings {
     /// `diskless.enable`, if this broker has a store.
     pub(crate) is_diskless: bool,
     pub(crate) log: Arc<LogSettings>,
+    /// `producer.id.expiration.ms` is set, so it holds even when memory is short.
+    pub(crate) keeps_producers: bool,
     pub(crate) tiering: TopicTiering,
     /// `flush.messages`: with this many unsynced records, the log is synced before they are acknowledged.
     pub(crate) flush_messages: i64,
@@ -136,6 +138,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         imports: topic.imports && !name.is_internal(),
         is_diskless: topic.is_diskless && config.tiered.is_some() && !topic.imports && !name.is_internal(),
         log: Arc::new(log),
+        keeps_producers: config.values.is_set("producer.id.expiration.ms"),
         tiering: topic.effective_tiering(),
         flush_messages: topic.flush_messages,
         flush_ms: topic.flush_ms,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{Checkpointed, Files, Log, LogDirectory};
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_metadata::image::Partition as Described;
 use ottla_vocabulary::{LeaderEpoch, Now, TopicPartition};
@@ -12,6 +13,7 @@ use ottla_waiting::Disks;
 
 use crate::directory::{Directory, FoundDirectory};
 use crate::partition::{Followers, Partition, Phase};
+use crate::producer_budget::ProducerBudget;
 use crate::settings;
 
 /// Opens a partition in a folder. The configured node is its only replica, and leads it in epoch 0.
@@ -32,7 +34,9 @@ pub fn lone_partition(
     let described = Described { replicas, isr, leader, leader_epoch: LeaderEpoch(0), ..Described::default() };
     let path = folder.join("directory");
     let opened = Ok(LogDirectory::open(files, &path).expect("the test's folder is usable"));
-    let directory = Arc::new(Directory::new(0, FoundDirectory { path, keeps_partitions: true, opened }, u64::MAX));
+    let found = FoundDirectory { path, keeps_partitions: true, opened };
+    let producers = ProducerBudget::new(&Arc::default(), config.memory_budget(Part::Producers));
+    let directory = Arc::new(Directory::new(0, found, &Arc::default(), u64::MAX, producers));
     let followers = Followers::new(node, described, now.instant);
     let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers, None));
     partition.open(log);

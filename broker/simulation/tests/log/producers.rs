@@ -23,14 +23,18 @@ fn send(machine: &mut Machine) -> bool {
 }
 
 fn append(log: &mut Log, sequence: i32) -> Result<Appended, AppendError> {
+    append_as(log, ProducerId(1), sequence, Timestamp(5))
+}
+
+fn append_as(log: &mut Log, producer_id: ProducerId, sequence: i32, time: Timestamp) -> Result<Appended, AppendError> {
     let options = BatchOptions {
-        producer_id: ProducerId(1),
+        producer_id,
         producer_epoch: ProducerEpoch(0),
         base_sequence: Sequence(sequence),
         ..BatchOptions::default()
     };
     let mut builder = BatchBuilder::new(options);
-    builder.push(Timestamp(5), Some(b"key"), Some(b"old"), &[]);
+    builder.push(time, Some(b"key"), Some(b"old"), &[]);
     let bytes = builder.finish().unwrap();
     let batch = BatchView::parse(&bytes).unwrap();
     let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
@@ -84,6 +88,7 @@ fn apply(event: &str, disk: &mut SimulatedDisk, mut machine: Machine) -> Machine
             *disk = disk.after_kill(1);
             return reopen(disk, 0);
         }
+        "forget" => log.forget_idle_producers(now(SENT_MS + 1000).wall, 1000).unwrap(),
         "reopen" => points.reopen(&partition(), log, now(0)).unwrap(),
         "roll" => assert!(log.roll(now(0)).unwrap()),
         "checkpoint" => {
@@ -162,4 +167,34 @@ fn retries_of_the_last_five_batches_get_their_offsets_however_the_state_was_rebu
         !(2..8).all(|sequence| append(&mut log, sequence).is_ok_and(|found| found.base_offset.0 == i64::from(sequence)))
     });
     assert!(failed.is_empty(), "{failed:#?}");
+}
+
+#[test]
+fn a_producer_that_was_forgotten_for_its_memory_is_not_loaded_again() {
+    for events in [
+        "forget stop",
+        "stop forget stop",
+        "forget checkpoint kill",
+        "checkpoint forget checkpoint kill",
+        "stop forget checkpoint kill",
+        "roll checkpoint forget kill",
+        "checkpoint forget checkpoint truncate",
+    ] {
+        let mut disk = SimulatedDisk::new(1);
+        let mut machine = Machine::start(&disk).unwrap();
+        (0..7).for_each(|sequence| _ = append(&mut machine.log, sequence).unwrap());
+        let log = events.split(' ').fold(machine, |machine, event| apply(event, &mut disk, machine)).log;
+        assert_eq!((log.log_end(), log.producers().producers().len()), (Offset(7), 0), "{events}");
+    }
+}
+
+#[test]
+fn a_copy_forgets_only_the_committed_producers_that_are_far_behind_the_latest() {
+    let mut log = Machine::start(&SimulatedDisk::new(1)).unwrap().log;
+    for (id, time) in (0..).zip([1000, 1001, 2000, 5]) {
+        append_as(&mut log, ProducerId(id), 0, Timestamp(time)).unwrap();
+    }
+    log.advance_high_watermark(Offset(3));
+    log.forget_past_producers(now(SENT_MS).wall, 1000);
+    assert_eq!(Vec::from_iter(log.producers().producers().map(|(id, _)| id.0)), [1, 2, 3]);
 }

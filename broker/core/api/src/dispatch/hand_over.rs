@@ -22,7 +22,13 @@ pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<
     if !is_here && !context.is_at_controller() && is_forwarded(context.head.api) {
         return to_other_node(apis, context, body);
     }
-    let Some(frame) = apis.node.controller.backlog.hold_request(body.frame) else {
+    let backlog = &apis.node.controller.backlog;
+    let held = if context.is_at_controller() {
+        backlog.hold_node_request(body.frame)
+    } else {
+        backlog.hold_request(body.frame)
+    };
+    let Some(frame) = held else {
         return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
     };
     let deciding = decide_here(Arc::clone(apis), OwnedContext::of(context), frame, body.begin());

@@ -79,6 +79,7 @@ pub(crate) fn handle<'a>(
     apis.zone_traffic.add(Cause::Producers, Path::to_client(context), bytes);
     let options = ProduceOptions {
         version: context.version(),
+        principal: Some(context.peer.principal.clone()),
         acks: acks.unwrap_or(Acks::All),
         timeout: millis(request.timeout_ms),
         admission: Admission::Unchecked,
@@ -182,6 +183,10 @@ fn note_refused<'a>(apis: &Apis, openings: BTreeMap<usize, OpeningBatch>, writte
         let now = node.runtime().now().instant;
         for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
             let Some(&opening) = openings.get(&place) else { continue };
+            // The partition itself keeps these producers in order, and a flood of them would displace the others.
+            if partition.work.as_ref().is_err_and(NotWritten::is_for_memory) {
+                continue;
+            }
             let error = partition.work.as_ref().err().map(|refused| refused.code);
             node.replicas.refused_openings.on_outcome(opening, error, now);
         }

@@ -16,6 +16,7 @@ mod large;
 mod late;
 mod nearest;
 mod offsets;
+mod producer_memory;
 mod queues;
 mod quotas;
 mod reassignments;

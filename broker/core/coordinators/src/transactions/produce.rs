@@ -60,7 +60,7 @@ impl Transactions {
                 }
                 MaybeReady::Now(Err(refused)) => Err(refused),
                 admission => {
-                    let bytes = partition.hold(bytes).ok_or(ErrorCode::RequestTimedOut)?;
+                    let bytes = partition.hold(bytes, options.acks, now.instant).ok_or(ErrorCode::RequestTimedOut)?;
                     held.push(Held { place, topic, partition, bytes });
                     admissions.push(admission);
                     // The outcome unless the batch is admitted in time.
@@ -78,7 +78,9 @@ impl Transactions {
         Box::pin(async move {
             if !held.is_empty() {
                 // With acks=1 a client may send a timeout of zero.
-                let deadline = this.shared.disks.sleep(options.timeout.max(COMMIT_TIMEOUT));
+                let timeout = options.timeout.max(COMMIT_TIMEOUT);
+                let has_overflow = held.iter().any(|held| held.bytes.is_overflow());
+                let deadline = this.shared.disks.sleep(if has_overflow { COMMIT_TIMEOUT } else { timeout });
                 let admitted = before(deadline, this.admit(enlistment, &held, admissions)).await;
                 for (held, admitted) in held.into_iter().zip(admitted.unwrap_or_default()) {
                     outcomes[held.place] = this.release(&held, admitted, &options, now);

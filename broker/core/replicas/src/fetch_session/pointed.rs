@@ -63,7 +63,7 @@ impl Position {
             fits
         });
         read.pointers = pointers;
-        self.found = Some((read, None));
+        self.found = Some(Box::new((read, None)));
         Some(has_records)
     }
 }

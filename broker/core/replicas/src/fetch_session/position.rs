@@ -54,7 +54,7 @@ impl Position {
         };
         if let Some(preferred) = partition.nearest(near, &self.asked) {
             progress.is_urgent = true;
-            self.found = Some((Read { preferred: Some(preferred), ..partition.unread() }, None));
+            self.found = Some(Box::new((Read { preferred: Some(preferred), ..partition.unread() }, None)));
             return true;
         }
         if let Some(stays) = self.read_pointers(replicas, &partition, limits, progress, (inbox, of_committed, key)) {
@@ -103,7 +103,7 @@ impl Position {
         progress.is_urgent |= read.diverging.is_some() || (is_cut_short && !must_wait);
         progress.bytes += length;
         progress.spans += usize::from(span.is_some());
-        self.found = Some((read, span.map(|span| (partition.disk(), span))));
+        self.found = Some(Box::new((read, span.map(|span| (partition.disk(), span)))));
         has_records || must_wait
     }
 
@@ -122,7 +122,7 @@ impl Position {
     fn fail(&mut self, read: Read, progress: &mut Progress) -> bool {
         progress.is_urgent = true;
         self.let_go();
-        self.found = Some((read, None));
+        self.found = Some(Box::new((read, None)));
         true
     }
 

@@ -32,7 +32,7 @@ fn asked(partition: i32) -> PartitionRequest {
 }
 
 fn sessions(slots_max: usize) -> Arc<FetchSessions> {
-    Arc::new(FetchSessions::new(slots_max, 1 << 30, 7))
+    Arc::new(FetchSessions::new(slots_max, &Arc::default(), 1 << 30, 7))
 }
 
 /// Creates a session with this many partitions. Returns its id, or 0 if the client gets no session.
@@ -150,10 +150,35 @@ fn overlong_topic_names_are_charged_by_their_size() {
 
 #[test]
 fn the_shards_together_hold_exactly_the_configured_number_of_sessions() {
-    let sessions = Arc::new(FetchSessions::new(1003, 1 << 30, i32::MAX - 100));
+    let sessions = Arc::new(FetchSessions::new(1003, &Arc::default(), 1 << 30, i32::MAX - 100));
     let ids: Vec<i32> = (0..1100).map(|_| open(&sessions, at(0), 2)).filter(|id| *id != 0).collect();
     assert_eq!((ids.len(), sessions.metrics()), (1003, (1003, 2006, 0)));
     for id in ids {
         assert_eq!(resume(&sessions, id, 1, vec![]), Ok(vec![0, 1]), "session {id}");
+    }
+}
+
+#[test]
+fn a_user_who_has_filled_the_cache_yields_half_of_it_to_another() {
+    // The slots run out first, or the budget.
+    for (partitions, capacity) in [(1, 1000), (100, 20)] {
+        let usage = Arc::default();
+        let sessions = Arc::new(FetchSessions::new(1000, &usage, 2000 * PLACE_BYTES, 7));
+        let fill = |name| {
+            let owner = Owner { principal: Principal::new("User", name), ..owner() };
+            (0..2000).filter(|_| sessions.create(at(0), &owner, BY_ID, partitions) != 0).count()
+        };
+        assert_eq!(["heavy", "other", "heavy"].map(fill), [capacity, capacity / 2, 0]);
+        assert_eq!(usage.bytes(), (capacity * partitions) as u64 * PLACE_BYTES);
+    }
+}
+
+#[test]
+fn two_followers_of_20_000_partitions_get_sessions_in_256_mebibytes() {
+    let budget = ottla_config::memory::Part::FetchSessions.share_of(256 << 20);
+    let sessions = FetchSessions::new(1000, &Arc::default(), budget, 7);
+    while sessions.create(at(0), &owner(), BY_ID, 1000) != 0 {}
+    for _lane in 0..4 {
+        assert_ne!(sessions.create(at(0), &owner(), SessionKind { is_follower: true, ..BY_ID }, 10_000), 0);
     }
 }

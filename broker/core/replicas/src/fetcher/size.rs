@@ -4,7 +4,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use ottla_config::BrokerConfig;
 use ottla_config::broker::sections::ReplicationConfig;
+use ottla_config::memory::Part;
 use ottla_vocabulary::Duration;
 
 /// With the default limits, a partition gets at most 16 MiB, and a response twice that.
@@ -15,6 +17,9 @@ const FULL_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// The growth of all lanes together, which adds at most 128 MiB to their responses.
 const GROWTH_MAX: u32 = 64;
+
+/// A smaller share of the budget would leave a lane too slow to stay in sync.
+const SHARE_BYTES_MIN: u64 = 128 << 10;
 
 /// The sum by which the factors of a broker's lanes exceed 1.
 #[derive(Debug, Default)]
@@ -46,6 +51,16 @@ impl FetchSize {
         let (partition, response) = (replication.fetch_bytes_max, replication.fetch_response_bytes_max);
         let grown = partition.saturating_mul(self.factor);
         if replication.fetches_grow { (grown, response.max(grown.saturating_mul(2))) } else { (partition, response) }
+    }
+
+    /// Returns the most that the memory limit allows for a response.
+    pub(super) fn share(&self, config: &BrokerConfig) -> u32 {
+        if config.ottla.memory_limit.is_none() || config.values.is_set("replica.fetch.response.max.bytes") {
+            return u32::MAX;
+        }
+        // The table of lanes has one reference, and each running lane another.
+        let lanes = (Arc::strong_count(&self.growth) as u64 - 1).max(1);
+        u32::try_from((config.memory_budget(Part::Replication) / lanes).max(SHARE_BYTES_MIN)).unwrap_or(u32::MAX)
     }
 
     /// Adapts to a response. The factor stays below the round trip in milliseconds, which suffices for 1 GB/s.
@@ -95,6 +110,21 @@ mod tests {
     fn fetches_grow_with_the_distance_but_not_on_a_slow_link() {
         assert_eq!([100, 2000, 10_000, 80_000].map(|round_trip| settled(round_trip, 500)), [1, 3, 16, 16]);
         assert_eq!(settled(80_000, 900_000), 1);
+    }
+
+    #[test]
+    fn the_running_lanes_divide_the_budget_unless_the_response_size_is_set() {
+        let config = |more: &str| {
+            let text = format!(
+                "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
+                 controller.quorum.bootstrap.servers=127.0.0.1:9093\nottla.memory.limit.bytes=268435456\n{more}"
+            );
+            BrokerConfig::load(&ottla_config::Properties::parse(&text).unwrap()).unwrap().0
+        };
+        let growth = Arc::default();
+        let lanes = [(); 4].map(|()| FetchSize::new(&growth));
+        assert_eq!(u64::from(lanes[0].share(&config(""))), Part::Replication.share_of(256 << 20) / 4);
+        assert_eq!(lanes[0].share(&config("replica.fetch.response.max.bytes=10485760")), u32::MAX);
     }
 
     #[test]

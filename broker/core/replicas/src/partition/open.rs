@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use ottla_commit_log::{FileError, Log};
 use ottla_vocabulary::Offset;
 
-use super::{Guards, LogState, Partition, Phase};
+use super::{Guards, LogState, Partition, Phase, ProducerMemory};
 
 impl Partition {
     /// Returns whether the partition is neither open nor closed.
@@ -57,6 +57,7 @@ impl Partition {
                 unsynced_since: None,
                 rolled: false,
                 guards: Guards::default(),
+                producers: ProducerMemory::new(&self.directory().producers),
                 readers: Arc::default(),
                 is_copy_stale: false,
             });

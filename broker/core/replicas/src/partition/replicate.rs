@@ -83,7 +83,7 @@ impl Partition {
         copied: Copied<'_>,
         now: Now,
     ) -> Option<BoxFuture<bool>> {
-        let records = self.directory().health.fetched_backlog.hold_request(copied.records)?;
+        let records = self.directory().health.fetched_backlog.hold(copied.records)?;
         self.is_taking.store(true, Ordering::Release);
         let (this, later) = (Arc::clone(self), disks.clone());
         let work = if self.may_sync(&asked, &copied) { Work::Sync } else { Work::Serve };
@@ -191,6 +191,9 @@ impl Partition {
             state.unsynced_since.get_or_insert(now.instant);
         }
         log.advance_high_watermark(copied.high_watermark);
+        if !role.is_in_sync && !copied.records.is_empty() {
+            self.forget_past_producers(log, now);
+        }
         if log.partition_start() < copied.log_start {
             log.advance_log_start(copied.log_start.min(log.log_end()))?;
         }

@@ -13,6 +13,7 @@ impl Partition {
     /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
     /// before they are acknowledged, so that nothing that was read can be lost.
     pub(super) fn show(&self, state: &mut LogState) -> (bool, Woken) {
+        state.count_producers();
         let found_end = state.found_end;
         let log = &mut state.log;
         let is_due = self.is_sync_due(log);

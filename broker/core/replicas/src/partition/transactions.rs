@@ -21,6 +21,10 @@ use super::{Acks, Appended, NotWritten, Partition};
 
 /// The maximum number of guards per partition. Beyond it the oldest guard is revoked, and its producer retries.
 const GUARDS_MAX: usize = 1024;
+/// The same while producers exceed their budget.
+const GUARDS_MAX_WHEN_SHORT: usize = 16;
+/// The memory of a guard in its map.
+const GUARD_BYTES: u64 = 100;
 /// How long an unused guard is kept: longer than a producer retries a batch by default.
 const GUARD_LIFETIME: Duration = Duration::from_secs(600);
 
@@ -90,15 +94,25 @@ impl Guards {
             known.at = now;
             return known.guard;
         }
-        if GUARDS_MAX <= self.by_producer.len()
-            && let Some((&oldest, _)) = self.by_producer.iter().min_by_key(|(_, issued)| issued.at)
-        {
-            self.by_producer.remove(&oldest);
-        }
+        self.make_room(GUARDS_MAX);
         self.issued += 1;
         let guard = Guard { led_since, number: self.issued };
         self.by_producer.insert(producer.id, Issued { guard, at: now, epoch: producer.epoch, first_sequence, version });
         guard
+    }
+
+    /// Revokes the oldest guard if there are this many.
+    fn make_room(&mut self, count_max: usize) {
+        if count_max <= self.by_producer.len()
+            && let Some((&oldest, _)) = self.by_producer.iter().min_by_key(|(_, issued)| issued.at)
+        {
+            self.by_producer.remove(&oldest);
+        }
+    }
+
+    /// Returns the memory of the guards.
+    pub(super) fn bytes(&self) -> u64 {
+        self.by_producer.len() as u64 * GUARD_BYTES
     }
 
     /// Checks a batch that is about to be appended.
@@ -192,7 +206,13 @@ impl Partition {
             if is_open(entry, epoch) || is_fenced(entry, epoch) {
                 return Ok(Admission::Open);
             }
-            Ok(Admission::Guarded(state.guards.issue(first, status.role.led_since, now)))
+            let is_new = entry.is_none() && !state.guards.by_producer.contains_key(&first.producer.id);
+            if is_new && state.producers.budget.is_exceeded() {
+                state.guards.make_room(GUARDS_MAX_WHEN_SHORT);
+            }
+            let guard = state.guards.issue(first, status.role.led_since, now);
+            state.count_producers();
+            Ok(Admission::Guarded(guard))
         })
     }
 
@@ -240,6 +260,7 @@ impl Partition {
                 Some(silence) => state.log.expire_producers_early(now.wall, silence.as_millis() as i64),
                 None => state.log.expire_producers(now.wall),
             };
+            state.release_grants(state.producers.budget.is_limited() && self.is_leader());
             (0 < expired).then(|| self.show(state).1)
         });
         self.status().producers

@@ -9,7 +9,7 @@ use ottla_records::{
     validate_inspected, validate_produce,
 };
 use ottla_schema_check::Check;
-use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Now, Offset, Sequence, Timestamp, TopicPartition};
+use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Now, Offset, Principal, Sequence, Timestamp, TopicPartition};
 use ottla_waiting::Disks;
 use ottla_waiting::backlog::Waiting;
 use ottla_wire::ErrorCode;
@@ -81,7 +81,7 @@ impl From<ErrorCode> for NotWritten {
 
 impl NotWritten {
     /// Returns the error of a batch that may have overtaken another one of its producer.
-    fn too_early(header: &BatchHeader) -> NotWritten {
+    pub(super) fn too_early(header: &BatchHeader) -> NotWritten {
         let message = format!(
             "A batch of producer {} before sequence {} may have gone to another broker. Send it again.",
             header.producer_id.0, header.base_sequence.0
@@ -112,6 +112,7 @@ pub(super) struct Appender<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FromClient<'a> {
     refused_openings: &'a RefusedOpenings,
+    principal: Option<&'a Principal>,
     is_routed: bool,
     relayed: Option<&'a Relayed>,
     /// Its records were not recompressed.
@@ -169,6 +170,7 @@ impl Partition {
                 let origin = follows.map_or(Origin::Client, |follows| Origin::Import { follows });
                 let client = FromClient {
                     refused_openings: &replicas.refused_openings,
+                    principal: options.principal.as_ref(),
                     is_routed: options.is_routed,
                     relayed: options.relayed.as_ref().and_then(|relayed| relayed.get(&self.name)),
                     is_unchanged: valid.is_unchanged(),
@@ -190,6 +192,9 @@ impl Partition {
                 Err(NotWritten { log_start, ..refused(&refusal, &self.name, &replicas.refusals, now) })
             }
         };
+        if appended.is_ok() {
+            self.directory().health.backlog.on_progress();
+        }
         match &appended {
             Ok((_, records)) => self.counts.produced(bytes.len() as u64, *records),
             Err(_) => self.counts.produce_failed(bytes.len() as u64),
@@ -198,8 +203,8 @@ impl Partition {
     }
 
     /// Copies a batch that must wait before it is appended. Returns `None` if too many bytes wait for the disk already.
-    pub fn hold(&self, batch: &[u8]) -> Option<Waiting> {
-        self.directory().health.backlog.hold(batch)
+    pub fn hold(&self, batch: &[u8], acks: Acks, now: Instant) -> Option<Waiting> {
+        self.directory().health.backlog.hold_batch(batch, acks != Acks::None, now)
     }
 
     /// Counts a batch that was rejected before it reached the log.
@@ -253,6 +258,9 @@ impl Partition {
             state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
             let log_start = state.log.partition_start();
             if let Some(client) = client {
+                if origin == Origin::Client {
+                    state.admit_producer(&batch.header, client.principal, role.replicas, now.instant)?;
+                }
                 self.check_opened(&state.log, &batch.header, client, (role, acks), now)?;
             }
             let skipped = if settings.imports { import::skip_marker(&state.log, &batch.header) } else { None };

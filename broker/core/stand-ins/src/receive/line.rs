@@ -62,6 +62,7 @@ impl StandIns {
         }));
         let options = ProduceOptions {
             version: fields.version,
+            principal: None,
             acks: fields.acks,
             timeout: fields.deadline.since(now.instant),
             admission: Admission::Unchecked,

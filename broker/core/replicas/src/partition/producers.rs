@@ -1,0 +1,165 @@
+//! Keeps a partition's producers within the [budget](crate::producer_budget): admits new ones, and forgets idle ones.
+//!
+//! Refused producers are not remembered, because there is no memory for them. Yet a batch in flight must not overtake a
+//! refused one. So after any refusal, an unknown producer that does not start at sequence 0 first gets its memory, and is
+//! then told to retry. Its retries begin with the earliest batch.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+use ottla_commit_log::Log;
+use ottla_commit_log::producer_state::ProducerState;
+use ottla_records::BatchHeader;
+use ottla_vocabulary::{Duration, Instant, Now, Principal, ProducerId, Sequence};
+use ottla_waiting::Charge;
+use ottla_wire::ErrorCode;
+
+use super::{LogState, NotWritten, Partition};
+use crate::producer_budget::{Grant, PRODUCER_BYTES, ProducerBudget};
+
+/// No producer is forgotten sooner. It is far more than the default delivery timeout of any client.
+pub(crate) const IDLE_MIN: Duration = Duration::from_secs(900);
+
+/// The time that producers without a delivery timeout get for their retries after an outage.
+const RETRY_TIME: Duration = Duration::from_secs(180);
+
+const NO_MEMORY: &str = "The broker has no memory for another producer of this user. Send the batch again later.";
+
+/// The memory of a replica's producers.
+#[derive(Debug)]
+pub(super) struct ProducerMemory {
+    pub(super) budget: Arc<ProducerBudget>,
+    charge: Charge,
+    /// The producers that have come to this leader. Empty without a memory limit.
+    admitted: BTreeMap<ProducerId, Admitted>,
+    has_refused: bool,
+    /// When the partition was last seen to be unavailable for retries.
+    unavailable_at: Instant,
+}
+
+#[derive(Debug)]
+struct Admitted {
+    grant: Grant,
+    /// The highest sequence that was refused only to have the producer retry.
+    doubted: Sequence,
+}
+
+impl ProducerMemory {
+    pub(super) fn new(budget: &Arc<ProducerBudget>) -> ProducerMemory {
+        ProducerMemory {
+            budget: Arc::clone(budget),
+            charge: budget.usage.charge(0),
+            admitted: BTreeMap::new(),
+            has_refused: false,
+            unavailable_at: Instant::default(),
+        }
+    }
+}
+
+impl NotWritten {
+    /// Returns whether the batch was refused because there is no memory for its producer.
+    pub fn is_for_memory(&self) -> bool {
+        self.message.as_deref() == Some(NO_MEMORY)
+    }
+}
+
+impl LogState {
+    /// Updates the memory that the replica's producers count for.
+    pub(super) fn count_producers(&mut self) {
+        let count = self.log.producers().producers().len().max(self.producers.admitted.len());
+        self.producers.charge.resize(count as u64 * PRODUCER_BYTES + self.guards.bytes());
+    }
+
+    /// Releases the grants of the producers that the log does not know, and all grants of a former leader.
+    pub(super) fn release_grants(&mut self, is_leader: bool) {
+        let is_ample = self.producers.budget.is_ample();
+        self.producers.admitted.retain(|producer, admitted| {
+            admitted.grant.of_reserve.take_if(|_| is_ample);
+            is_leader && self.log.producers().get(*producer).is_some()
+        });
+        self.count_producers();
+    }
+
+    /// Fails if a batch needs memory that its user cannot have, or may overtake a batch that did.
+    pub(super) fn admit_producer(
+        &mut self,
+        header: &BatchHeader,
+        principal: Option<&Principal>,
+        replicas: usize,
+        now: Instant,
+    ) -> Result<(), NotWritten> {
+        let memory = &mut self.producers;
+        if !header.has_producer_id() || !memory.budget.is_limited() {
+            return Ok(());
+        }
+        let is_new = || self.log.producers().get(header.producer_id).is_none();
+        let admitted = match memory.admitted.entry(header.producer_id) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(vacant) => {
+                let Some(grant) = memory.budget.grant(principal, replicas, is_new(), now) else {
+                    memory.has_refused = true;
+                    // Every client retries this code, without asking for metadata.
+                    return Err(NotWritten {
+                        message: Some(NO_MEMORY.to_owned()),
+                        ..ErrorCode::NotEnoughReplicas.into()
+                    });
+                };
+                vacant.insert(Admitted { grant, doubted: Sequence(0) })
+            }
+        };
+        if memory.has_refused && admitted.doubted.0 < header.base_sequence.0 && is_new() {
+            admitted.doubted = header.base_sequence;
+            self.count_producers();
+            return Err(NotWritten::too_early(header));
+        }
+        Ok(())
+    }
+}
+
+impl Partition {
+    /// Forgets the producers that have been idle for this long, unless an outage may have kept them from retrying.
+    pub(crate) fn forget_idle_producers(&self, idle: Duration, now: Now) {
+        let settings = self.settings.load();
+        let _woken = self.log.with(|slot| {
+            let state = slot.as_mut()?;
+            let status = self.status();
+            let role = status.role;
+            if role.leader.is_none() || role.in_sync < settings.in_sync_min.min(role.in_sync_cap) {
+                state.producers.unavailable_at = now.instant;
+            }
+            let may_be_retried = now.instant < state.producers.unavailable_at.max(role.elected_at) + RETRY_TIME;
+            let idle_ms = if may_be_retried || settings.keeps_producers { i64::MAX } else { idle.as_millis() as i64 };
+            if let Err(error) = state.log.forget_idle_producers(now.wall, idle_ms) {
+                tracing::error!(partition = %self.name, "replace the snapshot of the producers: {error}");
+                self.directory().health.on_refusal(&error);
+            }
+            state.release_grants(role.is_leader);
+            let remaining = state.log.producers().producers().len();
+            (status.producers != remaining).then(|| self.show(state).1)
+        });
+    }
+
+    /// Returns the producers, if a copy in another directory has collected far more.
+    pub(crate) fn producers_for_copy(&self, count_of_copy: usize) -> Option<ProducerState> {
+        /// So few are not worth the lock.
+        const COUNT_MIN: usize = 1000;
+        if count_of_copy < COUNT_MIN || count_of_copy < 2 * self.status().producers {
+            return None;
+        }
+        self.with_log(|log| log.producers().clone())
+    }
+
+    /// Keeps a replica that catches up from collecting all the producers that its leader has forgotten.
+    pub(super) fn forget_past_producers(&self, log: &mut Log, now: Now) {
+        if self.directory().producers.is_exceeded() {
+            let settings = self.settings.load();
+            let idle_ms = if settings.keeps_producers {
+                settings.log.producer_expiration_ms
+            } else {
+                IDLE_MIN.as_millis() as i64
+            };
+            log.forget_past_producers(now.wall, idle_ms);
+        }
+    }
+}
