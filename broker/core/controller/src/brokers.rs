@@ -202,6 +202,7 @@ impl Controller {
         let (broker, epoch) = (NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
         sessions.on_heartbeat(state.image(), broker, epoch, Offset(request.current_metadata_offset), now.instant);
         sessions.on_disk_used(broker, epoch, request.disk_used_percent);
+        sessions.on_memory_limit(broker, epoch, request.memory_limit);
         let context = context_of(state, sessions, config, &self.cluster_id, self.voters.latest().kraft_version);
         let decision = decide_heartbeat(context, sessions, request);
         self.append_in_parts(&decision.records, now);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::decide_create_topics;
 use ottla_peers::PeerAnswer;
@@ -26,11 +27,20 @@ impl ControllerThread {
         };
         let read = |answer: &PeerAnswer| {
             let response: CreateTopicsResponse<'_> = answer.read()?;
-            response.topics.iter().for_each(|topic| log_failure(&topic));
+            log_failures(response.topics.iter());
             Ok(Ok(()))
         };
         if let Err(code) = self.call_active(request, decide, read).await {
             tracing::warn!("cannot auto-create topics: {}", code.name());
+        }
+    }
+}
+
+impl Controller {
+    /// Counts a request for new partitions if one of its topics has the error code for a lack of memory.
+    pub fn count_memory_refusal(&self, mut codes: impl Iterator<Item = i16>) {
+        if codes.any(|code| code == ErrorCode::PolicyViolation.code()) {
+            self.view.usage(Part::Partitions).count_refusal();
         }
     }
 }
@@ -42,14 +52,16 @@ fn create(controller: &mut Controller, config: &BrokerConfig, topics: &[Creatabl
     let Some(decision) = decision else {
         return (Err(Refusal::of(ErrorCode::NotController)), Err(ErrorCode::NotController));
     };
-    decision.reply.iter().flatten().for_each(log_failure);
+    controller.count_memory_refusal(decision.reply.iter().flatten().map(|topic| topic.error_code));
+    log_failures(decision.reply.into_iter().flatten());
     (Ok(()), controller.append(&decision.records, now))
 }
 
-/// Logs why a topic was not created. TOPIC_ALREADY_EXISTS is expected when two clients ask at the same time.
-fn log_failure(topic: &CreatableTopicResult<'_>) {
-    if topic.error_code != 0 && topic.error_code != ErrorCode::TopicAlreadyExists.code() {
+/// Logs the first failure, of perhaps thousands. TOPIC_ALREADY_EXISTS is expected when two clients ask at the same time.
+fn log_failures<'a>(topics: impl Iterator<Item = CreatableTopicResult<'a>>) {
+    let mut failed = topics.filter(|topic| ![0, ErrorCode::TopicAlreadyExists.code()].contains(&topic.error_code));
+    if let Some(topic) = failed.next() {
         let why = topic.error_message.as_deref().unwrap_or_default();
-        tracing::warn!(topic = %topic.name, "cannot auto-create the topic: {why}");
+        tracing::warn!(topic = %topic.name, others = failed.count(), "cannot auto-create the topic: {why}");
     }
 }

@@ -370,7 +370,14 @@ fn context_of<'a>(
     cluster_id: &'a str,
     kraft_version: i16,
 ) -> decide::Context<'a> {
-    decide::Context { image: state.image(), config, cluster_id, kraft_version, used_percents: sessions.used_percents() }
+    decide::Context {
+        image: state.image(),
+        config,
+        cluster_id,
+        kraft_version,
+        used_percents: sessions.used_percents(),
+        memory_limits: sessions.memory_limits(),
+    }
 }
 
 /// Reads the voter set from the bootstrap snapshot, the latest snapshot and the log; later sources override earlier

@@ -13,6 +13,7 @@ use crate::image::Image;
 pub struct Sessions {
     brokers: BTreeMap<NodeId, Session>,
     used_percents: BTreeMap<NodeId, u8>,
+    memory_limits: BTreeMap<NodeId, Option<u64>>,
     timeout: Duration,
 }
 
@@ -32,7 +33,7 @@ impl Sessions {
         let unfenced = image.cluster.brokers.values().filter(|broker| !broker.fenced);
         let session = |epoch| Session { epoch, begin: now, expiry: now + timeout, metadata_offset: Offset::NONE };
         let brokers = unfenced.map(|broker| (broker.id, session(broker.epoch))).collect();
-        Sessions { brokers, used_percents: BTreeMap::new(), timeout }
+        Sessions { brokers, used_percents: BTreeMap::new(), memory_limits: BTreeMap::new(), timeout }
     }
 
     /// Renews a session. Call it before deciding on the heartbeat, so that a slow decision expires no session. A
@@ -64,6 +65,19 @@ impl Sessions {
     /// Returns how full the emptiest log directory of each broker is. Apache Kafka's brokers do not report that.
     pub fn used_percents(&self) -> &BTreeMap<NodeId, u8> {
         &self.used_percents
+    }
+
+    /// Notes the `MemoryLimit` of a heartbeat that has renewed a session. It is 0 if there is none.
+    pub fn on_memory_limit(&mut self, broker: NodeId, epoch: BrokerEpoch, bytes: i64) {
+        if self.brokers.get(&broker).is_some_and(|session| session.epoch == epoch) {
+            self.memory_limits.insert(broker, (0 < bytes).then_some(bytes.cast_unsigned()));
+        }
+    }
+
+    /// Returns the last memory limit of each broker that has sent a heartbeat. A limit outlasts its session, because
+    /// fenced brokers get new replicas too.
+    pub fn memory_limits(&self) -> &BTreeMap<NodeId, Option<u64>> {
+        &self.memory_limits
     }
 
     /// Makes the session of a broker that seems to have died expire after at most `grace`, unless a heartbeat arrives.

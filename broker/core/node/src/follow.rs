@@ -3,7 +3,9 @@
 
 use std::sync::Arc;
 
+use ottla_config::memory::Part;
 use ottla_controller::{METADATA_DISK, MetadataLogError};
+use ottla_metadata::decide::memory::partition_bytes;
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_metadata::{Delta, Image};
 use ottla_vocabulary::{Duration, Offset, TopicName};
@@ -23,7 +25,9 @@ impl Broker {
     pub(crate) async fn follow(self: Arc<Self>) {
         // The replay position. Records of an open transaction are published later.
         let (mut end, mut errors) = (Offset::ZERO, 0);
+        let mut memory = self.view.usage(Part::Partitions).charge(0);
         loop {
+            memory.resize(partition_bytes(&self.view.image(), self.view.identity.node_id));
             self.controller.committed_beyond(end).await;
             let this = Arc::clone(&self);
             let followed = self.disks.later(METADATA_DISK, Work::Serve, move || this.catch_up()).await;

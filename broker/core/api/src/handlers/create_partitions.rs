@@ -46,6 +46,8 @@ pub(crate) fn handle(
         decide_create_partitions(cluster, &topics, request.validate_only, random, &mut |count| mutations.admit(count))
     });
     let decision = decision.ok_or(Failure::NoController)?;
+    let refusals = decision.reply.iter().flatten().filter_map(|result| result.as_ref().err());
+    controller.count_memory_refusal(refusals.map(|refusal| refusal.code.code()));
 
     let head = mutations.head();
     let names: Vec<String> = topics.into_iter().map(|topic| topic.name.into_owned()).collect();

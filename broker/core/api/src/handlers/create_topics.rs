@@ -68,6 +68,7 @@ pub(crate) fn handle(
         })
     });
     let decision = decision.ok_or(Failure::NoController)?;
+    controller.count_memory_refusal(decision.reply.iter().flatten().map(|topic| topic.error_code));
     let mut decided = decision
         .reply
         .unwrap_or_else(|refusal| topics.iter().map(|topic| refused(&topic.name, refusal.clone())).collect());

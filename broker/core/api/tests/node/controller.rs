@@ -1,5 +1,7 @@
 //! The controller refuses decisions that cannot be written, without affecting other requests.
 
+mod memory;
+
 use std::sync::Arc;
 
 use ottla_api::{Listener, ListenerRole};

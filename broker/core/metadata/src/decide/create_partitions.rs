@@ -8,6 +8,7 @@ use ottla_wire::ErrorCode;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 
 use super::create_topics::{check_assignment, duplicate, new_partition, nobody_active};
+use super::memory::Estimates;
 use super::place::{Random, place, placer};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
@@ -31,9 +32,10 @@ pub fn decide_create_partitions(
     let mut replies = Vec::with_capacity(topics.len());
     let mut named = BTreeSet::new();
     let mut placer = placer(context);
+    let mut estimates = Estimates::new(context);
     for topic in topics {
         let made = match named.insert(&*topic.name) {
-            true => create_partitions(context, topic, &mut placer, random, admit),
+            true => create_partitions(context, topic, &mut placer, &mut estimates, random, admit),
             false => Err(duplicate()),
         };
         replies.push(made.map(|made| records.extend(made)));
@@ -48,6 +50,7 @@ fn create_partitions(
     context: Context<'_>,
     request: &CreatePartitionsTopic<'_>,
     placer: &mut Placer<'_>,
+    estimates: &mut Estimates,
     random: &mut Random<'_>,
     admit: &mut Admit<'_>,
 ) -> Result<Vec<Record>, Refusal> {
@@ -91,7 +94,7 @@ fn create_partitions(
         None => place(placer, Some(&**topic), added, i16::try_from(factor).unwrap_or(i16::MAX), random)?,
     };
     let mut records = Vec::with_capacity(added);
-    for (index, replicas) in (present..).zip(replicas) {
+    for (index, replicas) in (present..).zip(replicas.iter().cloned()) {
         if request.assignments.is_some() {
             check_assignment(context, &replicas, Some(factor))?;
         }
@@ -108,5 +111,6 @@ fn create_partitions(
         let partition = new_partition(context, replicas).ok_or_else(nobody)?;
         records.push(partition.to_record(topic.id.0, index, &context.image.features).into());
     }
+    estimates.add(&topic.name, replicas.iter())?;
     Ok(records)
 }

@@ -13,6 +13,7 @@ use ottla_wire::{ErrorCode, TopicRecord};
 use super::configs::{ConfigChange, alter_new_topic};
 use super::diskless::check_diskless;
 use super::effective::effective;
+use super::memory::Estimates;
 use super::place::{Random, place, placer};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
 use crate::METADATA_TOPIC;
@@ -45,6 +46,11 @@ fn create_topics(
     let mut ids = BTreeSet::new();
     let mut named = BTreeSet::new();
     let mut placer = placer(context);
+    let mut estimates = Estimates::new(context);
+    let admit = &mut |name: &TopicName, partitions: &[Partition]| {
+        admit(partitions.len())?;
+        estimates.add(name, partitions.iter().map(|partition| &partition.replicas))
+    };
     for topic in topics {
         let made = match named.insert(&*topic.name) {
             true => create_topic(context, topic, may_describe(&topic.name), &mut placer, random, admit, &mut ids),
@@ -86,7 +92,7 @@ fn create_topic(
     may_describe: bool,
     placer: &mut Placer<'_>,
     random: &mut Random<'_>,
-    admit: &mut Admit<'_>,
+    admit: &mut impl FnMut(&TopicName, &[Partition]) -> Result<(), Refusal>,
     ids: &mut BTreeSet<Uuid>,
 ) -> Result<(Vec<Record>, CreatableTopicResult<'static>), Refusal> {
     let name = check_name(context, &topic.name)?;
@@ -97,7 +103,7 @@ fn create_topic(
         if topic.assignments.is_empty() { placed(context, topic, placer, random)? } else { assigned(context, topic)? };
     // After the placement, so that a cluster that is still starting reports its missing brokers, which clients retry.
     check_diskless(context, name.as_str(), &Properties::new(), &settings.iter().collect())?;
-    admit(partitions.len())?;
+    admit(&name, &partitions)?;
     let id = draw_id(random, |id| context.image.topics.get(TopicId(id)).is_none() && ids.insert(id));
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));
     let mut records: Vec<Record> = vec![TopicRecord { name: name.as_str().to_owned().into(), topic_id: id }.into()];

@@ -21,6 +21,7 @@ pub mod fence;
 mod group_settings;
 pub mod heartbeat;
 pub mod leadership;
+pub mod memory;
 pub mod place;
 pub mod producer_ids;
 pub mod quotas;
@@ -65,6 +66,8 @@ pub struct Context<'a> {
     pub kraft_version: i16,
     /// The usage of the brokers' disks, from [`Sessions::used_percents`](crate::Sessions::used_percents).
     pub used_percents: &'a BTreeMap<NodeId, u8>,
+    /// The brokers' memory limits, from [`Sessions::memory_limits`](crate::Sessions::memory_limits).
+    pub memory_limits: &'a BTreeMap<NodeId, Option<u64>>,
 }
 
 impl<'a> Context<'a> {

@@ -45,6 +45,8 @@ pub struct Holdings {
     pub replicas: usize,
     /// The number of partitions whose preferred leader it is.
     pub leaders: usize,
+    /// The sum of the lengths of its replicas' topic names.
+    pub name_bytes: usize,
 }
 
 impl Topics {
@@ -146,7 +148,7 @@ impl Topics {
         let topic = self.by_id.remove(&id)?;
         self.by_name.remove(&topic.name);
         self.partition_count -= topic.partitions.len();
-        topic.partitions.values().for_each(|partition| self.count(partition, -1));
+        topic.partitions.values().for_each(|partition| self.count(partition, topic.name.as_str().len(), -1));
         let key = topic.name.collision_key();
         if let Some(mut names) = self.colliding.remove(&key) {
             names.remove(&topic.name);
@@ -160,25 +162,27 @@ impl Topics {
     /// Inserts or replaces a partition. Returns `false` if the topic does not exist.
     pub(crate) fn set_partition(&mut self, id: TopicId, index: PartitionIndex, partition: Partition) -> bool {
         let Some(topic) = self.by_id.get_mut(&id) else { return false };
+        let name_bytes = topic.name.as_str().len();
         let partition = Arc::new(partition);
         let former = Arc::make_mut(topic).partitions.insert(index, Arc::clone(&partition));
         self.partition_count += usize::from(former.is_none());
         if former.as_ref().is_none_or(|old| old.replicas != partition.replicas || old.removing != partition.removing) {
-            self.count(&partition, 1);
+            self.count(&partition, name_bytes, 1);
             if let Some(former) = former {
-                self.count(&former, -1);
+                self.count(&former, name_bytes, -1);
             }
         }
         true
     }
 
     /// Adds a partition to the holdings of its brokers, or subtracts it.
-    fn count(&mut self, partition: &Partition, sign: isize) {
+    fn count(&mut self, partition: &Partition, name_bytes: usize, sign: isize) {
         let staying = partition.replicas.iter().filter(|replica| !partition.removing.contains(replica));
         for (position, broker) in staying.enumerate() {
             let held = self.holdings.entry(*broker).or_default();
             held.replicas = held.replicas.saturating_add_signed(sign);
             held.leaders = held.leaders.saturating_add_signed(if position == 0 { sign } else { 0 });
+            held.name_bytes = held.name_bytes.saturating_add_signed(sign * name_bytes.cast_signed());
             // Equal topics must compare equal, whatever their history.
             if held.replicas == 0 {
                 self.holdings.remove(broker);

@@ -254,6 +254,7 @@ impl Controller {
             cluster_id: CLUSTER_ID,
             kraft_version: 1,
             used_percents: &[].into(),
+            memory_limits: &[].into(),
         };
         let decision = decide(context, &mut random);
         self.append(&decision.records);

@@ -87,6 +87,7 @@ fn our_answers() -> String {
             cluster_id: "cluster",
             kraft_version: 1,
             used_percents: &[].into(),
+            memory_limits: &[].into(),
         };
         let decision = decide_alter_scram_credentials(context, &deletions, &upsertions);
         for (user, result) in &decision.reply {

@@ -180,7 +180,14 @@ impl Controller {
         let Controller { harness, sessions, config, dice, .. } = self;
         harness.perform(|metadata| {
             let (image, used_percents) = (metadata.image(), sessions.used_percents());
-            let context = Context { image, config, cluster_id: "cluster", kraft_version: 1, used_percents };
+            let context = Context {
+                image,
+                config,
+                cluster_id: "cluster",
+                kraft_version: 1,
+                used_percents,
+                memory_limits: sessions.memory_limits(),
+            };
             decide(context, sessions, dice)
         })
     }

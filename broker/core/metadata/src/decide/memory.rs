@@ -1,0 +1,96 @@
+//! Refuses new partitions that would fill a node's memory. Partitions return at every start, so a node that they have
+//! killed would never run again.
+//!
+//! Only the controller sees all creations in order, and where their replicas go. Reassignments are not checked, because
+//! healing must go on.
+
+use std::collections::BTreeMap;
+
+use ottla_vocabulary::{NodeId, TopicName};
+use ottla_wire::ErrorCode;
+
+use super::{Context, Refusal};
+use crate::image::Image;
+
+/// The measured cost of a topic or a partition in every node's metadata.
+const ENTRY_BYTES: usize = 1536;
+/// The measured cost of a replica with its replication and its metrics, as the mean of leaders and followers.
+const REPLICA_BYTES: usize = 7680;
+/// How often a replica's paths and metrics repeat the name of its topic.
+const NAME_COPIES: usize = 32;
+
+/// The estimated memory of each node that has a limit, including the earlier topics of a request.
+pub(super) struct Estimates(BTreeMap<NodeId, Estimate>);
+
+#[derive(Clone, Copy)]
+struct Estimate {
+    bytes: u64,
+    limit: u64,
+    /// True if a new controller uses its own limit, because the broker's first heartbeat has not arrived.
+    is_limit_assumed: bool,
+}
+
+/// Estimates the memory that a node needs for its replicas, and for the metadata of all partitions.
+pub fn partition_bytes(image: &Image, node: NodeId) -> u64 {
+    let held = image.topics.holdings(node);
+    let entries = image.topics.len() + image.topics.partition_count();
+    (entries * ENTRY_BYTES + held.replicas * REPLICA_BYTES + held.name_bytes * NAME_COPIES) as u64
+}
+
+impl Estimates {
+    /// Returns the estimates for the brokers and this controller.
+    pub(super) fn new(context: Context<'_>) -> Estimates {
+        let own = context.config.ottla.memory_limit;
+        let brokers = context.image.cluster.brokers.values();
+        let limits = brokers.map(|broker| match context.memory_limits.get(&broker.id) {
+            Some(reported) => (broker.id, *reported, false),
+            None => (broker.id, own.filter(|_| !broker.fenced), true),
+        });
+        let estimate = |(node, limit, is_limit_assumed): (NodeId, Option<u64>, bool)| {
+            Some((node, Estimate { limit: limit?, bytes: partition_bytes(context.image, node), is_limit_assumed }))
+        };
+        Estimates(limits.chain([(context.config.node_id, own, false)]).filter_map(estimate).collect())
+    }
+
+    /// Adds partitions of a topic, given by their replicas, unless they would take more than half of a node's limit.
+    pub(super) fn add<'a>(
+        &mut self,
+        topic: &TopicName,
+        partitions: impl ExactSizeIterator<Item = &'a Vec<NodeId>>,
+    ) -> Result<(), Refusal> {
+        let count = partitions.len();
+        let mut grown = self.0.clone();
+        grown.values_mut().for_each(|node| node.bytes += ((1 + count) * ENTRY_BYTES) as u64);
+        let replica_bytes = (REPLICA_BYTES + topic.as_str().len() * NAME_COPIES) as u64;
+        for replica in partitions.flatten() {
+            grown.entry(*replica).and_modify(|node| node.bytes += replica_bytes);
+        }
+        // Groups and transactions must work in a full cluster too.
+        if !topic.is_internal() {
+            grown.iter().try_for_each(|(node, estimate)| estimate.check(*node, count))?;
+        }
+        self.0 = grown;
+        Ok(())
+    }
+}
+
+impl Estimate {
+    fn check(self, node: NodeId, added: usize) -> Result<(), Refusal> {
+        if self.bytes <= self.limit / 2 {
+            return Ok(());
+        }
+        if self.is_limit_assumed {
+            // Admin clients retry after this code.
+            let message =
+                format!("Broker {node} has not reported its memory limit to the new controller yet. Try again.");
+            return Err(Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message));
+        }
+        let message = format!(
+            "Partitions may take half of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
+             node {node}. Raise its limit, delete topics, or move replicas to other brokers.",
+            self.bytes.div_ceil(1 << 20),
+            self.limit >> 20
+        );
+        Err(Refusal::new(ErrorCode::PolicyViolation, message))
+    }
+}
