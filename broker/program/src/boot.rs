@@ -10,6 +10,7 @@ use ottla_api::{Apis, Hooks, Listener, ListenerRole};
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_config::broker::tiered::TieredConfig;
+use ottla_config::memory::Part;
 use ottla_disk::Disk;
 use ottla_external::Services;
 use ottla_node::{Node, Setup, Stage, format_if_new};
@@ -45,7 +46,7 @@ use crate::request_trace::keep_tracing;
 use crate::security::Security;
 use crate::settings;
 use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
-use crate::threads::Threads;
+use crate::threads::{Threads, processors, workers};
 use crate::tls::Stores;
 
 /// File descriptors reserved for everything but log files and connections: listeners, locks, timers, briefly opened
@@ -213,6 +214,9 @@ async fn serve_listeners(
     descriptors: Descriptors,
     beside: &mut JoinSet<()>,
 ) -> Result<JoinSet<()>> {
+    for _ in 0..Handle::current().metrics().num_workers() {
+        beside.spawn(Arc::clone(&shell.scheduler).dispatch());
+    }
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
@@ -238,10 +242,11 @@ async fn announce_configs(node: Arc<Node>, configs: watch::Sender<Arc<BrokerConf
     }
 }
 
-/// Reads the configuration and logs its warnings.
+/// Reads the configuration, finds the memory limit and logs the warnings.
 fn load_config(options: &Serve) -> Result<BrokerConfig> {
     let (mut config, warnings) = settings::load(options)?;
     config.ottla.memory_limit = config.ottla.memory_limit.or_else(ottla_cgroup::memory_limit);
+    ottla_records::compression::memory::set_budget(config.memory_budget(Part::Decompression), workers(processors()));
     for warning in warnings {
         tracing::warn!("{warning}");
     }
@@ -287,7 +292,7 @@ fn accept_all(
     connection_set: &Arc<ConnectionSet>,
     tasks: &mut JoinSet<()>,
 ) -> Result<()> {
-    let limits = Limits::of(&shell.node.config().network);
+    let limits = Limits::of(&shell.node.config());
     for (served, socket) in sockets {
         let address = socket.local_addr().context("read a listener's address")?;
         tracing::info!(listener = %served.listener.name, %address, "listening");

@@ -45,6 +45,8 @@ pub(crate) struct Admission {
     pub(crate) all_max: usize,
     pub(crate) of_listener_max: usize,
     pub(crate) of_address_max: usize,
+    /// The pending connections that the memory limit allows.
+    pub(crate) pending_max: usize,
 }
 
 /// The state that a connection's task shares with the set.
@@ -181,7 +183,7 @@ impl Counts {
     fn decide_room(&self, listener: &str, admission: Admission) -> Room {
         let unused = OfListener::default();
         let own = self.by_listener.get(listener).unwrap_or(&unused);
-        if admission.of_listener_max <= own.open || PENDING_MAX <= own.pending.len() {
+        if admission.of_listener_max <= own.open || PENDING_MAX.min(admission.pending_max) <= own.pending.len() {
             return own.evictable().map_or(Room::Full, Room::InPlaceOf);
         }
         if self.open.len() < admission.all_max {
@@ -246,7 +248,7 @@ mod tests {
 
     /// Returns an admission with an overall limit and a limit per listener.
     fn up_to(all_max: usize, of_listener_max: usize) -> Admission {
-        Admission { is_protected: false, all_max, of_listener_max, of_address_max: usize::MAX }
+        Admission { is_protected: false, all_max, of_listener_max, of_address_max: usize::MAX, pending_max: usize::MAX }
     }
 
     async fn is_full(connection_set: &ConnectionSet, listener: &str, admission: Admission) -> bool {

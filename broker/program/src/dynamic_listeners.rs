@@ -138,7 +138,7 @@ impl DynamicListeners {
         if let Ok(address) = socket.local_addr() {
             tracing::info!(listener = %served.listener.name, %address, "listening");
         }
-        let (limits, mut accepting) = (Limits::of(&self.shell.node.config().network), JoinSet::new());
+        let (limits, mut accepting) = (Limits::of(&self.shell.node.config()), JoinSet::new());
         accepting.spawn(accept(
             Arc::clone(&self.shell),
             socket,

@@ -23,6 +23,8 @@ use crate::memory::{Caller, Share};
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
+/// A frame of this size shows how fast its connection is.
+const PACED_BYTES_MIN: usize = 32 << 10;
 /// The bytes that count as progress, for each MiB of a frame. Otherwise a peer could hold a buffer indefinitely at no cost.
 const PROGRESS_BYTES: usize = 4096;
 /// How long a frame may make no progress.
@@ -38,7 +40,7 @@ pub(crate) enum Frame {
     /// In the connection's own buffer.
     Small { start: usize, end: usize },
     /// In a buffer of the pool, with its share of the memory.
-    Large { buffer: Vec<u8>, _share: Share },
+    Large { buffer: Vec<u8>, share: Share },
 }
 
 /// Why no further frame can be read.
@@ -76,6 +78,7 @@ struct Partial {
     buffer: Vec<u8>,
     length: usize,
     share: Share,
+    reserved_at: Instant,
 }
 
 /// The frames of one connection.
@@ -91,6 +94,8 @@ pub(crate) struct Frames {
     partial: Option<Partial>,
     /// True if other frames were waiting when the last large one got its memory.
     pub(crate) is_memory_short: bool,
+    /// The time that the last large frame took to arrive.
+    pace: Duration,
     length_max: usize,
     idle_max: Duration,
     pool: Arc<Pool>,
@@ -108,6 +113,7 @@ impl Frames {
             begun: None,
             partial: None,
             is_memory_short: false,
+            pace: Duration::MAX,
             length_max,
             idle_max,
             pool,
@@ -124,8 +130,8 @@ impl Frames {
         }
     }
 
-    /// Releases a frame's buffer.
-    pub(crate) fn done(&mut self, frame: Frame) {
+    /// Releases a frame's buffer. Returns its share, which can cover a copy of its bytes.
+    pub(crate) fn done(&mut self, frame: Frame) -> Option<Share> {
         match frame {
             Frame::Small { end, .. } => {
                 self.consumed = end;
@@ -133,8 +139,12 @@ impl Frames {
                     self.small.clear();
                     self.consumed = 0;
                 }
+                None
             }
-            Frame::Large { buffer, .. } => self.pool.give(buffer),
+            Frame::Large { buffer, share } => {
+                self.pool.give(buffer);
+                Some(share)
+            }
         }
     }
 
@@ -145,12 +155,17 @@ impl Frames {
 
     /// Waits for the next frame and reads all of it. If the future is dropped, the next call continues the frame.
     pub(crate) async fn next<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Frame, Ended> {
-        self.read(stream, false).await.map(|frame| frame.expect("only an early frame is put off"))
+        loop {
+            match self.read(stream, false).await? {
+                Some(frame) => return Ok(frame),
+                None => Box::pin(self.reserve()).await?,
+            }
+        }
     }
 
-    /// Like [`Frames::next`]. With `is_early`, the connection still owes responses, so the frame may keep its memory for
-    /// as long as the peer likes. It must then leave half of the budget to others, such as the fetches that
-    /// those responses wait for. Returns `None` if it cannot; a later call reads the frame.
+    /// Like [`Frames::next`], but returns `None` unless half of the budget stays free. The caller may then
+    /// [reserve](Frames::reserve) scarce memory, but not while the frame `is_early`: the connection then owes responses, so
+    /// the frame could keep its memory for as long as the peer likes.
     pub(crate) async fn read<S: AsyncRead + Unpin>(
         &mut self,
         stream: &mut S,
@@ -165,28 +180,38 @@ impl Frames {
             }
             self.is_memory_short = false;
             // The buffer also takes the next frame's length.
-            let (mut buffer, share) = match self.pool.take_spare(self.caller, length + 4) {
-                Some(taken) => taken,
-                None if is_early => {
-                    self.begun = None;
-                    return Ok(None);
-                }
-                None => {
+            let Some(taken) = self.pool.take_spare(self.caller.at_pace(self.pace), length + 4) else {
+                if !is_early {
                     // A peer that only claims a length gets no scarce memory.
                     self.fill_small(stream, length).await?;
-                    let taken = Box::pin(timeout(STARVATION_MAX, self.pool.take(self.caller, length + 4)));
-                    let taken = taken.await.map_err(|_elapsed| Ended::Starved { length })?;
-                    self.is_memory_short = 0 < self.pool.budget.waiting();
-                    taken
                 }
+                self.begun = None;
+                return Ok(None);
             };
-            // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
-            // to large.
-            buffer.extend_from_slice(&self.small[4..]);
-            self.small.clear();
-            self.partial = Some(Partial { buffer, length, share });
+            self.begin_large(length, taken);
         }
         self.rest_of_large(stream).await.map(Some)
+    }
+
+    /// Waits for the memory of the frame for which [`Frames::read`] had none.
+    pub(crate) async fn reserve(&mut self) -> Result<(), Ended> {
+        let length = u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize;
+        let Ok(taken) = timeout(STARVATION_MAX, self.pool.take(self.caller.at_pace(self.pace), length + 4)).await
+        else {
+            self.pool.budget.usage.count_refusal();
+            return Err(Ended::Starved { length });
+        };
+        self.is_memory_short = 0 < self.pool.budget.waiting();
+        self.begin_large(length, taken);
+        Ok(())
+    }
+
+    fn begin_large(&mut self, length: usize, (mut buffer, share): (Vec<u8>, Share)) {
+        // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
+        // to large.
+        buffer.extend_from_slice(&self.small[4..]);
+        self.small.clear();
+        self.partial = Some(Partial { buffer, length, share, reserved_at: *self.begun.insert(Instant::now()) });
     }
 
     /// Reads until the small buffer begins with a frame's length, and returns that.
@@ -245,10 +270,13 @@ impl Frames {
                 wait_max = CONTENDED_STALL_MAX;
             }
         }
-        let Partial { mut buffer, length, share } = self.partial.take().expect("a frame has begun");
+        let Partial { mut buffer, length, share, reserved_at } = self.partial.take().expect("a frame has begun");
+        if PACED_BYTES_MIN <= length {
+            self.pace = reserved_at.elapsed();
+        }
         self.small.extend(buffer.drain(length..));
         self.begun = None;
-        Ok(Frame::Large { buffer, _share: share })
+        Ok(Frame::Large { buffer, share })
     }
 }
 

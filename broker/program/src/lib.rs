@@ -11,7 +11,7 @@
 //! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a
 //!   `stream` and its `socket`.
 //! - Limits on connections: `connection_set`, `connection_rate`, `login_memory`.
-//! - Overload: `memory`, `listings`.
+//! - Overload: `memory`, `scheduler`, `listings`.
 //! - Dynamic configuration: `preflight`, `dynamic_listeners`.
 //! - Connections to other nodes, and certificates: [`peers`], `dial`, [`tls`].
 //! - Observability: `http`, `metrics`, [`logging`], `audit` with its `tally`.
@@ -51,6 +51,7 @@ mod random;
 mod request_trace;
 mod reserve;
 mod responses;
+mod scheduler;
 mod security;
 mod send;
 pub mod settings;

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::task::Poll;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow};
 use ottla_api::Listener;
 use ottla_config::broker::sections::NetworkConfig;
+use ottla_config::memory::Part;
 use ottla_config::{BrokerConfig, Endpoint};
 use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
@@ -21,6 +23,7 @@ use crate::connection::{Limits, refused, serve};
 use crate::connection_rate::RateLimits;
 use crate::connection_set::{Admission, ConnectionSet, Counted};
 use crate::login_memory::LoginMemory;
+use crate::memory::{Caller, TLS_CONNECTION_BYTES};
 use crate::security::{Admitted, Security};
 use crate::shell::Shell;
 use crate::socket::{Reading, Socket};
@@ -92,7 +95,13 @@ fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> 
         all_max: network.connections_max as usize,
         of_listener_max: own.map_or(usize::MAX, |(_, max)| *max as usize),
         of_address_max: address.map_or(usize::MAX, |address| of_address_max(network, address)),
+        pending_max: login_bytes(config) / TLS_CONNECTION_BYTES,
     }
+}
+
+/// Returns the memory for a listener's unfinished logins. It is the fifth that a heavy user leaves of the budget for connections.
+fn login_bytes(config: &BrokerConfig) -> usize {
+    (config.memory_budget(Part::Connections) / 5) as usize
 }
 
 /// Returns the connection limit of an address: its entry in `max.connections.per.ip.overrides`, or else
@@ -301,12 +310,16 @@ async fn connection(
         tracing::debug!("set TCP_NODELAY: {error}");
     }
     served.connections.fetch_add(1, Ordering::Relaxed);
-    let (claim, revoked) = served.login_memory.claim();
+    let (claim, revoked) = served.login_memory.claim(login_bytes(&shell.node.config()));
+    let is_client = is_for_clients(&shell.node.config(), &served.listener.name);
     let (activity, socket) = (&counted.activity, Socket::new(stream, Reading::Charged(claim)));
     let unless_removed =
         |why: &'static str| if served.is_removed.load(Ordering::Acquire) { "its listener was removed" } else { why };
     let admitted = tokio::select! {
-        admitted = served.security.admit(&shell, socket, address, &served.listener) => admitted,
+        admitted = async {
+            let login = pin!(served.security.admit(&shell, socket, address, &served.listener));
+            shell.scheduler.run(is_client.then(Caller::default), login).await
+        } => admitted,
         Ok(()) = revoked => Err("the memory for unfinished logins is used up, and this one was the oldest".to_owned()),
         () = activity.evicted.notified() => {
             Err(unless_removed("a limit on connections is reached, and this one had not authenticated yet").to_owned())
@@ -317,7 +330,10 @@ async fn connection(
             counted.on_authenticated();
             stream.on_authenticated();
             tokio::select! {
-                () = serve(&shell, &mut stream, &peer, session, limits, activity) => {}
+                () = async {
+                    let requests = pin!(serve(&shell, &mut stream, &peer, session, limits, activity));
+                    shell.scheduler.run(is_client.then(|| Caller::of(&peer.principal)), requests).await;
+                } => {}
                 () = activity.evicted.notified() => {
                     let why = "max.connections is reached, and the least recently active client makes room for a broker";
                     shell.audit.on_closed(address, &served.listener.name, unless_removed(why));

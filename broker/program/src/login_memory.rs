@@ -9,7 +9,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-/// The budget of one listener. An attacker has to send this much during an honest login to interrupt it.
+/// The largest budget of one listener. An attacker has to send this much during an honest login to interrupt it.
 const BUDGET_BYTES: usize = 16 << 20;
 /// Bytes of each connection that are not charged. They fit the buffers that it has anyway, and cover a login with a password.
 const FREE_BYTES: usize = 4 << 10;
@@ -30,6 +30,7 @@ struct Ledger {
 #[derive(Debug)]
 pub(crate) struct Claim {
     memory: LoginMemory,
+    budget_bytes: usize,
     free_bytes: usize,
     /// Moves into the ledger with the first charge, in exchange for a number.
     revoke: Option<oneshot::Sender<()>>,
@@ -38,9 +39,12 @@ pub(crate) struct Claim {
 
 impl LoginMemory {
     /// Returns an empty claim for a new connection, and the signal that the claim is revoked and the connection has to close.
-    pub(crate) fn claim(&self) -> (Claim, oneshot::Receiver<()>) {
+    pub(crate) fn claim(&self, budget_bytes: usize) -> (Claim, oneshot::Receiver<()>) {
         let (revoke, revoked) = oneshot::channel();
-        (Claim { memory: self.clone(), free_bytes: FREE_BYTES, revoke: Some(revoke), number: None }, revoked)
+        (
+            Claim { memory: self.clone(), budget_bytes, free_bytes: FREE_BYTES, revoke: Some(revoke), number: None },
+            revoked,
+        )
     }
 }
 
@@ -61,7 +65,7 @@ impl Claim {
         let Some((charged, _)) = self.number.and_then(|number| ledger.charges.get_mut(&number)) else { return };
         *charged += bytes;
         ledger.charged_bytes += bytes;
-        while BUDGET_BYTES < ledger.charged_bytes
+        while BUDGET_BYTES.min(self.budget_bytes) < ledger.charged_bytes
             && let Some((_, (released, revoke))) = ledger.charges.pop_first()
         {
             // The connection may be closing already.
@@ -89,7 +93,7 @@ mod tests {
     fn the_oldest_large_login_makes_room_and_small_ones_are_never_revoked() {
         let memory = LoginMemory::default();
         let mut claims = [0, BUDGET_BYTES / 2, BUDGET_BYTES / 2, 1].map(|bytes| {
-            let (mut claim, revoked) = memory.claim();
+            let (mut claim, revoked) = memory.claim(usize::MAX);
             claim.charge(FREE_BYTES + bytes);
             (claim, revoked)
         });

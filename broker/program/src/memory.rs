@@ -1,40 +1,65 @@
 //! The budgets for the memory that connections use, in the process and in their sockets. `ottla_config::memory` sizes them.
 
 mod budget;
+mod client;
 mod sockets;
 
 use std::sync::Arc;
 
-use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
+use ottla_peers::ClusterView;
 
 pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Share};
-pub(crate) use self::sockets::{Leases, SocketBuffers};
+pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES};
+use self::sockets::Leases;
 use crate::frames::Pool;
 
 /// The budgets of all connections.
 #[derive(Debug)]
 pub(crate) struct Memory {
+    /// False without a limit. Connections then skip the counts that cost time.
+    pub(crate) is_limited: bool,
     pub(crate) requests: Arc<Pool>,
     /// The same for the listeners between nodes, so that the unfinished frames of clients cannot stall replication.
     pub(crate) node_requests: Arc<Pool>,
     /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) logins: Arc<Pool>,
     pub(crate) responses: Arc<Budget>,
-    pub(crate) receive_buffers: Leases,
-    pub(crate) send_buffers: Leases,
+    connections: Arc<Budget>,
+    stalled: Arc<Budget>,
+    /// Receive buffers shrink before their contents can fill `stalled`.
+    receive_buffers: Leases,
+    send_buffers: Leases,
 }
 
 impl Memory {
-    pub(crate) fn new(config: &BrokerConfig) -> Memory {
+    pub(crate) fn new(view: &ClusterView) -> Memory {
+        let config = view.config();
         let bytes = |part| usize::try_from(config.memory_budget(part)).unwrap_or(usize::MAX);
+        let budget = |part| Budget::counted_in(view.usage(part), bytes(part));
+        let is_receive_buffer_set = config.values.is_set("socket.receive.buffer.bytes");
+        let receive_bytes = if is_receive_buffer_set { usize::MAX } else { bytes(Part::Stalled) / 2 };
         Memory {
-            requests: Pool::new(bytes(Part::Requests)),
-            node_requests: Pool::new(bytes(Part::NodeRequests)),
-            logins: Pool::new(usize::MAX),
-            responses: Budget::new(bytes(Part::Responses)),
-            receive_buffers: Leases::new(bytes(Part::Stalled) / 2),
-            send_buffers: Leases::new(bytes(Part::SendBuffers)),
+            is_limited: config.ottla.memory_limit.is_some(),
+            requests: Pool::new(budget(Part::Requests)),
+            node_requests: Pool::new(budget(Part::NodeRequests)),
+            logins: Pool::new(Budget::new(usize::MAX)),
+            responses: budget(Part::Responses),
+            connections: budget(Part::Connections),
+            stalled: budget(Part::Stalled),
+            receive_buffers: Leases { total: receive_bytes, usage: Arc::default() },
+            send_buffers: Leases { total: bytes(Part::SendBuffers), usage: Arc::clone(view.usage(Part::SendBuffers)) },
+        }
+    }
+
+    /// Returns the number of requests that wait for a part, if any can.
+    pub(crate) fn waiting(&self, part: Part) -> Option<usize> {
+        match part {
+            Part::Requests => Some(self.requests.budget.waiting()),
+            Part::NodeRequests => Some(self.node_requests.budget.waiting()),
+            Part::Responses => Some(self.responses.waiting()),
+            Part::Stalled => Some(self.stalled.waiting()),
+            _ => None,
         }
     }
 

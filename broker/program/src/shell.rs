@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_api::{Apis, Reports};
 use ottla_config::broker::tiered::STORE_FAILURES;
+use ottla_config::memory::Part;
 use ottla_external::Services;
 use ottla_node::Node;
 use ottla_objects::Monitored;
@@ -18,6 +19,8 @@ use crate::listings::Listings;
 use crate::memory::Memory;
 use crate::metrics::RequestTimes;
 use crate::request_trace::Tracer;
+use crate::scheduler::Scheduler;
+use crate::threads::processors;
 use crate::tls::Stores;
 
 /// Both clocks of this process.
@@ -52,6 +55,7 @@ pub(crate) struct Shell {
     pub(crate) clocks: Clocks,
     pub(crate) memory: Memory,
     pub(crate) listings: Listings,
+    pub(crate) scheduler: Arc<Scheduler>,
     pub(crate) traffic: Traffic,
     pub(crate) audit: AuditLog,
     pub(crate) tracer: Tracer,
@@ -94,7 +98,7 @@ impl Shell {
         services: Arc<Services>,
     ) -> Arc<Shell> {
         let node = Arc::clone(apis.node());
-        let memory = Memory::new(&node.config());
+        let memory = Memory::new(node.view());
         Arc::new(Shell {
             apis,
             node,
@@ -102,6 +106,7 @@ impl Shell {
             clocks,
             memory,
             listings: Listings::new(),
+            scheduler: Scheduler::new(processors()),
             traffic: Traffic::default(),
             tracer: Tracer::default(),
             audit,
@@ -113,13 +118,15 @@ impl Shell {
 /// The interval between checks for buffers to free.
 const SHRINK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Frees the pooled buffers whenever the broker is idle, until the task is dropped.
+/// Frees the pooled buffers whenever the broker is idle, and samples those of decompression, until the task is dropped.
 pub(crate) async fn free_buffers(shell: Arc<Shell>) {
     let mut ticks = tokio::time::interval(SHRINK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut handled_before = 0;
+    let mut decompression = shell.node.view().usage(Part::Decompression).charge(0);
     loop {
         ticks.tick().await;
+        decompression.resize(ottla_records::compression::memory::reserved_bytes());
         let handled = shell.node.requests_handled();
         if handled == handled_before {
             shell.memory.shrink();

@@ -57,13 +57,13 @@ impl Socket {
 
     /// Changes how the socket is read from now on.
     pub(crate) fn set_reading(&mut self, reading: Reading) {
-        assert!(!self.has_read_ahead(), "no received bytes are dropped");
+        assert_eq!(self.read_ahead_bytes(), 0, "no received bytes are dropped");
         self.reading = reading;
     }
 
-    /// Returns whether received bytes are waiting here rather than in the kernel.
-    pub(crate) fn has_read_ahead(&self) -> bool {
-        matches!(&self.reading, Reading::Ahead(ahead) if !ahead.bytes.is_empty())
+    /// Returns the memory of the received bytes that wait here rather than in the kernel.
+    pub(crate) fn read_ahead_bytes(&self) -> usize {
+        if let Reading::Ahead(ahead) = &self.reading { ahead.bytes.capacity() } else { 0 }
     }
 }
 
@@ -155,7 +155,7 @@ mod tests {
             let receive = async {
                 for piece in received.chunks_mut(4096) {
                     far.read_exact(piece).await.unwrap();
-                    has_read_ahead |= far.has_read_ahead();
+                    has_read_ahead |= 0 < far.read_ahead_bytes();
                 }
             };
             tokio::join!(near.write_all(&sent), receive).0.unwrap();

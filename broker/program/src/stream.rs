@@ -43,9 +43,9 @@ impl Stream {
         }
     }
 
-    /// Returns whether bytes were taken from the socket ahead of their use.
-    pub(crate) fn has_read_ahead(&self) -> bool {
-        matches!(self, Stream::Tls(stream) if stream.get_ref().0.has_read_ahead())
+    /// Returns the memory of the bytes that were taken from the socket ahead of their use.
+    pub(crate) fn read_ahead_bytes(&self) -> usize {
+        if let Stream::Tls(stream) = self { stream.get_ref().0.read_ahead_bytes() } else { 0 }
     }
 
     /// Returns how the connection is secured, for messages.

@@ -25,10 +25,10 @@ pub(crate) struct Pool {
 }
 
 impl Pool {
-    pub(crate) fn new(budget_bytes: usize) -> Arc<Pool> {
+    pub(crate) fn new(budget: Arc<Budget>) -> Arc<Pool> {
         // A shelf keeps up to 4 MiB outside the budget.
-        let shelves = processors().min(budget_bytes >> 25).max(1);
-        Arc::new(Pool { idle: Shelves::new(shelves), budget: Budget::new(budget_bytes) })
+        let shelves = processors().min(budget.total() >> 25).max(1);
+        Arc::new(Pool { idle: Shelves::new(shelves), budget })
     }
 
     /// Returns a buffer of at least this capacity if memory is plentiful.
@@ -47,6 +47,9 @@ impl Pool {
 
     /// Waits for a buffer of exactly this capacity.
     pub(super) async fn take(&self, caller: Caller, capacity: usize) -> (Vec<u8>, Share) {
+        if let Some(share) = self.budget.reserve_spare(caller, capacity) {
+            return (Vec::with_capacity(capacity), share);
+        }
         let share = self.budget.reserve(caller, capacity).await;
         // Each of glibc's arenas keeps its peak, which would multiply the budget. A block with its own mapping returns to the
         // system when it is freed, and keeps that mapping when it shrinks.

@@ -10,6 +10,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use ottla_vocabulary::Principal;
+use ottla_waiting::{Charge, Usage};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -17,6 +18,9 @@ use tokio::time::Instant;
 /// A request that has waited this long lets newer ones pass. Under lasting overload, a plain queue would admit each
 /// request just before its client gives up.
 const STALE_AFTER: Duration = Duration::from_secs(10);
+
+/// A connection that moves a large message within this time is fast.
+const FAST_TIME_MAX: Duration = Duration::from_millis(250);
 
 /// A caller that holds nothing gets this much even if the responses of others have exceeded the budget.
 pub(crate) const GUARANTEED_BYTES: usize = 32 << 10;
@@ -30,10 +34,19 @@ impl Caller {
         static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
         Caller(HASHER.hash_one(principal))
     }
+
+    /// Returns the caller for a connection's next large message, given the duration of its last one. A user's fast
+    /// connections count as a caller of their own, so that they do not wait behind the slow ones.
+    pub(crate) fn at_pace(self, last: Duration) -> Caller {
+        Caller(self.0 ^ u64::from(last < FAST_TIME_MAX))
+    }
 }
 
 #[derive(Debug)]
-pub(crate) struct Budget(Mutex<State>);
+pub(crate) struct Budget {
+    state: Mutex<State>,
+    pub(crate) usage: Arc<Usage>,
+}
 
 /// A caller and an order of magnitude. Each has its own queue, so that nothing waits behind a heavier request.
 type Class = (Caller, u32);
@@ -64,6 +77,7 @@ pub(crate) struct Share {
     caller: Caller,
     bytes: usize,
     is_overdraft: bool,
+    charge: Charge,
 }
 
 /// Removes a cancelled waiter from its queue.
@@ -71,22 +85,33 @@ struct Queued<'a>(&'a Arc<Budget>, Class, Ticket);
 
 impl Budget {
     pub(crate) fn new(total: usize) -> Arc<Budget> {
-        Arc::new(Budget(Mutex::new(State { total, ..State::default() })))
+        Budget::counted_in(&Arc::default(), total)
+    }
+
+    pub(crate) fn counted_in(usage: &Arc<Usage>, total: usize) -> Arc<Budget> {
+        Arc::new(Budget { state: Mutex::new(State { total, ..State::default() }), usage: Arc::clone(usage) })
+    }
+
+    pub(crate) fn total(&self) -> usize {
+        self.state.lock().total
     }
 
     /// Reserves bytes if half of the budget then remains.
     pub(crate) fn reserve_spare(self: &Arc<Self>, caller: Caller, bytes: usize) -> Option<Share> {
-        let mut state = self.0.lock();
+        let mut state = self.state.lock();
         (state.used + bytes <= state.total / 2).then(|| self.take(&mut state, caller, bytes, false))
     }
 
     /// Counts bytes that are already allocated.
     pub(crate) fn charge(self: &Arc<Self>, caller: Caller, bytes: usize) -> Share {
-        self.take(&mut self.0.lock(), caller, bytes, false)
+        self.take(&mut self.state.lock(), caller, bytes, false)
     }
 
     /// Waits until the bytes can be reserved.
     pub(crate) async fn reserve(self: &Arc<Self>, caller: Caller, bytes: usize) -> Share {
+        if let Some(share) = self.reserve_spare(caller, bytes) {
+            return share;
+        }
         let class = (caller, bytes.max(1).ilog2() / 2);
         let (grant, granted) = oneshot::channel();
         let ticket = self.change(|state| {
@@ -99,26 +124,26 @@ impl Budget {
         granted.await.expect("a waiter stays in its queue until it has its share")
     }
 
-    /// Returns the reserved bytes.
+    #[cfg(test)]
     pub(crate) fn used(&self) -> usize {
-        let state = self.0.lock();
-        state.used + state.overdraft.unwrap_or(0)
+        self.usage.bytes() as usize
     }
 
     /// Returns the number of waiters.
     pub(crate) fn waiting(&self) -> usize {
-        self.0.lock().queues.values().map(BTreeMap::len).sum()
+        self.state.lock().queues.values().map(BTreeMap::len).sum()
     }
 
     fn take(self: &Arc<Self>, state: &mut State, caller: Caller, bytes: usize, is_overdraft: bool) -> Share {
-        let share = Share { budget: Arc::clone(self), caller, bytes, is_overdraft };
+        let share =
+            Share { budget: Arc::clone(self), caller, bytes, is_overdraft, charge: self.usage.charge(bytes as u64) };
         state.add(&share);
         share
     }
 
     /// Changes the state, and then serves the waiters that fit.
     fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut State) -> T) -> T {
-        let mut state = self.0.lock();
+        let mut state = self.state.lock();
         let result = change(&mut state);
         let mut grants = Vec::new();
         while let Some((class, ticket, is_overdraft)) = state.next_waiter() {
@@ -143,7 +168,6 @@ impl State {
         let for_other_callers = (self.held_by(caller) + bytes) / 4;
         let for_smaller_requests = (2 * bytes).min(self.total / 16);
         self.used + bytes + for_other_callers + for_smaller_requests <= self.total
-            || (bytes <= GUARANTEED_BYTES && self.held_by(caller) == 0)
     }
 
     /// Returns the waiter to serve, and whether it needs the overdraft.
@@ -155,7 +179,8 @@ impl State {
         let fresh = (now.checked_sub(STALE_AFTER).unwrap_or(now), 0);
         let fitting = self.queues.iter().filter_map(|(class, queue)| {
             let (ticket, waiter) = queue.range(fresh..).next().or(queue.last_key_value())?;
-            self.fits(class.0, waiter.bytes).then_some((*class, *ticket, false))
+            let is_guaranteed = waiter.bytes <= GUARANTEED_BYTES && self.held_by(class.0) == 0;
+            (is_guaranteed || self.fits(class.0, waiter.bytes)).then_some((*class, *ticket, false))
         });
         let oldest = self.queues.iter().take_while(|_| self.overdraft.is_none());
         let oldest = oldest.filter_map(|(class, queue)| {
@@ -205,6 +230,17 @@ impl Share {
             self.bytes = bytes;
             state.add(self);
         });
+        self.charge.resize(bytes as u64);
+    }
+
+    /// Resizes the share if its growth fits. Otherwise counts a refusal, and returns false.
+    pub(crate) fn try_resize(&mut self, bytes: usize) -> bool {
+        let fits = bytes <= self.bytes || self.budget.state.lock().fits(self.caller, bytes - self.bytes);
+        match fits {
+            true => self.resize(bytes),
+            false => self.budget.usage.count_refusal(),
+        }
+        fits
     }
 }
 
@@ -249,7 +285,7 @@ mod tests {
         assert!(shares.iter().all(|some| 2 < some.len()));
         assert!((30 * MIB..=33 * MIB).contains(&budget.used()));
         drop(shares);
-        let state = budget.0.lock();
+        let state = budget.state.lock();
         assert!(state.used == 0 && state.overdraft.is_none() && state.held.is_empty() && state.queues.is_empty());
     }
 

@@ -3,13 +3,14 @@
 //! A connection that moves much data leases a fraction of the remaining budget, for as long as a large
 //! message is in progress. So a few connections keep large buffers, and many converge on equal ones. No connection waits for a lease.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::Arc;
 
+use ottla_waiting::{Charge, Usage};
 use socket2::SockRef;
 use tokio::net::TcpStream;
 
 /// Smaller messages take no lease. Clients have only a few of them in flight.
-const LARGE_BYTES: usize = 32 << 10;
+pub(super) const LARGE_BYTES: usize = 32 << 10;
 /// The largest lease. With default settings, clients have about this much in flight.
 const LEASE_BYTES_MAX: usize = 4 << 20;
 /// The buffer with which Linux starts. The peer already knows that window.
@@ -19,18 +20,14 @@ const UNSENT_BYTES_MIN: usize = 16 << 10;
 
 /// The budget for one direction of all sockets.
 #[derive(Debug)]
-pub(crate) struct Leases {
-    total: usize,
-    used: AtomicUsize,
+pub(super) struct Leases {
+    pub(super) total: usize,
+    pub(super) usage: Arc<Usage>,
 }
 
 impl Leases {
-    pub(crate) fn new(total: usize) -> Leases {
-        Leases { total, used: AtomicUsize::new(0) }
-    }
-
-    pub(crate) fn used(&self) -> usize {
-        self.used.load(Ordering::Relaxed)
+    fn used(&self) -> usize {
+        self.usage.bytes() as usize
     }
 }
 
@@ -40,34 +37,21 @@ struct Lease<'a> {
     /// The limit that the socket has. It is left alone while this is the largest lease.
     limit: usize,
     /// The limit, or 0 while the lease is released.
-    bytes: usize,
+    held: Charge,
 }
 
 impl Lease<'_> {
     /// Takes or renews the lease, and returns whether its limit has changed. It ignores small changes, because shrinking a
     /// receive buffer drops the packets in flight.
     fn renew(&mut self, bytes_min: usize, bytes_max: usize) -> bool {
-        let others = self.leases.used() - self.bytes;
-        let fair = (self.leases.total.saturating_sub(others) / 8).clamp(bytes_min, bytes_max);
+        self.held.resize(0);
+        let fair = (self.leases.total.saturating_sub(self.leases.used()) / 8).clamp(bytes_min, bytes_max);
         let has_changed = !(self.limit / 2..self.limit * 2).contains(&fair);
         if has_changed {
             self.limit = fair;
         }
-        self.hold(self.limit);
+        self.held.resize(self.limit as u64);
         has_changed
-    }
-
-    fn hold(&mut self, bytes: usize) {
-        if bytes != self.bytes {
-            self.leases.used.fetch_add(bytes.wrapping_sub(self.bytes), Ordering::Relaxed);
-            self.bytes = bytes;
-        }
-    }
-}
-
-impl Drop for Lease<'_> {
-    fn drop(&mut self) {
-        self.hold(0);
     }
 }
 
@@ -79,27 +63,33 @@ pub(crate) struct SocketBuffers<'a> {
 }
 
 impl<'a> SocketBuffers<'a> {
-    pub(crate) fn new(receive: &'a Leases, send: &'a Leases) -> SocketBuffers<'a> {
-        let lease = |leases| Lease { leases, limit: LEASE_BYTES_MAX, bytes: 0 };
+    pub(super) fn new(receive: &'a Leases, send: &'a Leases) -> SocketBuffers<'a> {
+        let lease = |leases| Lease { leases, limit: LEASE_BYTES_MAX, held: leases.usage.charge(0) };
         SocketBuffers { receive: lease(receive), send: lease(send) }
     }
 
-    /// Sizes the receive buffer after a request. If memory is short, the next one will wait there.
-    pub(crate) fn on_request(&mut self, socket: &TcpStream, length: usize, is_memory_short: bool) {
+    /// Sizes the receive buffer after a request, and returns whether it is about as small as it gets. If memory is short, the
+    /// next request will wait there.
+    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, is_memory_short: bool) -> bool {
         // The client has presumably read its last response.
-        self.send.hold(0);
+        self.send.held.resize(0);
+        if length < LARGE_BYTES {
+            return false;
+        }
+        let is_set_by_user = self.receive.leases.total == usize::MAX;
+        let bytes_max = if is_memory_short && !is_set_by_user { RECEIVE_BYTES_MIN } else { LEASE_BYTES_MAX };
         // Linux doubles the value, to allow for its own overhead.
-        if LARGE_BYTES <= length
-            && self.receive.renew(RECEIVE_BYTES_MIN, if is_memory_short { RECEIVE_BYTES_MIN } else { LEASE_BYTES_MAX })
+        if self.receive.renew(RECEIVE_BYTES_MIN, bytes_max)
             && let Err(error) = SockRef::from(socket).set_recv_buffer_size(self.receive.limit / 2)
         {
             tracing::debug!("set SO_RCVBUF: {error}");
         }
+        self.receive.limit <= 2 * RECEIVE_BYTES_MIN
     }
 
-    /// Releases the receive buffer's lease, because the connection is read again.
-    pub(crate) fn on_all_answered(&mut self) {
-        self.receive.hold(0);
+    /// Releases the receive buffer's lease.
+    pub(super) fn on_idle(&mut self) {
+        self.receive.held.resize(0);
     }
 
     /// Limits the unsent bytes before a response, and returns that limit. Bytes in flight do not count, so distant consumers
@@ -127,8 +117,8 @@ mod tests {
             (SockRef::from(&socket).recv_buffer_size().unwrap(), SockRef::from(&socket).tcp_notsent_lowat().unwrap())
         };
         let untouched = options();
-        let receive = Leases::new(64 << 20);
-        let send = Leases::new(64 << 20);
+        let receive = Leases { total: 64 << 20, usage: Arc::default() };
+        let send = Leases { total: 64 << 20, usage: Arc::default() };
         let mut all = Vec::from_iter((0..100).map(|_| SocketBuffers::new(&receive, &send)));
         let exchange = |some: &mut [SocketBuffers<'_>]| {
             for one in some {
@@ -138,7 +128,7 @@ mod tests {
         };
         for one in &mut all {
             one.on_request(&socket, 1 << 20, false);
-            one.on_all_answered();
+            one.on_idle();
         }
         exchange(&mut all[..8]);
         assert_eq!(options(), untouched);

@@ -15,8 +15,8 @@ const LISTINGS: [ApiKey; 6] = [
     ApiKey::DescribeUserScramCredentials,
 ];
 
-/// A smaller fetch has a few dozen partitions, and is not worth decoding twice.
-const SMALL_FETCH_BYTES: usize = 1024;
+/// A smaller fetch has only a few partitions, and is not worth decoding twice.
+const SMALL_FETCH_BYTES: usize = 320;
 
 /// The cost of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,9 +31,9 @@ pub enum Cost {
 
 impl Cost {
     /// Returns the cost of a frame. A malformed one is left to its handler.
-    pub fn of(frame: &[u8]) -> Cost {
+    pub fn of(frame: &[u8], counts_fetches: bool) -> Cost {
         let is = |api: ApiKey| frame.starts_with(&api.key().to_be_bytes());
-        if is(ApiKey::Fetch) && SMALL_FETCH_BYTES < frame.len() {
+        if counts_fetches && is(ApiKey::Fetch) && SMALL_FETCH_BYTES < frame.len() {
             consumed_partitions(frame)
                 .map_or(Cost::Usual, |count| Cost::Fetch(count * FETCHED_PARTITION_BYTES as usize))
         } else if LISTINGS.into_iter().any(is) {

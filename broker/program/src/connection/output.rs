@@ -1,0 +1,268 @@
+//! The sending side of a connection, with all the waits during which it is not read.
+
+use std::future::pending;
+use std::time::{Duration, Instant};
+
+use ottla_api::{Answer, Close, Cost, Handled, Reply};
+use ottla_waiting::MaybeReady;
+use tokio::io::Interest;
+use tokio::time::timeout;
+
+use super::{End, Limits, unsent};
+use crate::memory::{Caller, ClientMemory, Share};
+use crate::responses::Responses;
+use crate::send::send_within;
+use crate::shell::Shell;
+use crate::stream::Stream;
+
+/// A response that has reserved no memory is counted from this size on.
+const COUNTED_BYTES_MIN: usize = 16 << 10;
+
+pub(super) struct Output<'a> {
+    shell: &'a Shell,
+    pub(super) owed: Responses<'a>,
+    idle_max: Duration,
+    /// The last request has acks=0. Its peer may disconnect while further records are still in the socket.
+    pub(super) outlives_peer: bool,
+    /// The memory of the last request, if its bytes still wait.
+    pub(super) request: Option<Share>,
+    caller: Caller,
+    /// `None` on a listener between nodes, whose requests never wait for those of clients.
+    pub(super) client: Option<ClientMemory<'a>>,
+    /// The memory of the next response. Requests that reserve some do not overlap.
+    share: Option<Share>,
+    /// The time that the last large response took to send.
+    pace: Duration,
+}
+
+impl<'a> Output<'a> {
+    pub(super) fn new(
+        shell: &'a Shell,
+        caller: Caller,
+        client: Option<ClientMemory<'a>>,
+        limits: Limits,
+    ) -> Output<'a> {
+        Output {
+            shell,
+            owed: Responses::new(&shell.traffic.requests),
+            idle_max: limits.idle_max,
+            outlives_peer: false,
+            request: None,
+            caller,
+            client,
+            share: None,
+            pace: Duration::MAX,
+        }
+    }
+
+    /// Handles a request once there is room for its response.
+    pub(super) async fn admit(
+        &mut self,
+        stream: &Stream,
+        frame: &[u8],
+        is_memory_short: bool,
+        handle: impl FnOnce() -> Result<Handled, String>,
+    ) -> Result<Handled, End> {
+        let Some(client) = &mut self.client else { return Ok(handle()?) };
+        client.on_request(stream, frame.len(), is_memory_short)?;
+        let Shell { memory, listings, .. } = self.shell;
+        // The waits are boxed, so that they add nothing to the size of an idle connection.
+        match Cost::of(frame, memory.is_limited) {
+            Cost::Usual => Ok(handle()?),
+            Cost::Fetch(bytes) => {
+                self.share = Some(Box::pin(self.wait(stream, memory.responses.reserve(self.caller, bytes))).await?);
+                Ok(handle()?)
+            }
+            Cost::Listing => {
+                let listing = listings.run(&memory.responses, self.caller, || {
+                    let handled = handle();
+                    let bytes = match &handled {
+                        Ok(Handled { answer: MaybeReady::Now(Answer::Reply(reply)), .. }) => reply.memory(),
+                        _ => COUNTED_BYTES_MIN,
+                    };
+                    (handled, bytes)
+                });
+                let (handled, share) = Box::pin(self.wait(stream, listing)).await?;
+                self.share = Some(share);
+                Ok(handled?)
+            }
+        }
+    }
+
+    /// Waits for memory or for a turn.
+    async fn wait<T>(&mut self, stream: &Stream, granted: impl Future<Output = T>) -> Result<T, End> {
+        unread(&mut self.client, stream, wait(stream, granted, self.idle_max)).await?.ok_or(None)
+    }
+
+    /// Waits for all responses, and sends them.
+    pub(super) async fn flush(&mut self, stream: &mut Stream) -> Result<(), End> {
+        while !self.owed.is_empty() {
+            self.send_oldest(stream).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn send_oldest(&mut self, stream: &mut Stream) -> Result<(), End> {
+        let answer = async {
+            match self.outlives_peer {
+                true => timeout(self.idle_max, self.owed.next()).await.ok(),
+                false => wait(stream, self.owed.next(), self.idle_max).await,
+            }
+        };
+        let answer = unread(&mut self.client, stream, std::pin::pin!(answer)).await?;
+        self.deliver(stream, answer.ok_or(None)?).await
+    }
+
+    /// Sends an answer, and then waits for its throttle time.
+    pub(super) async fn deliver(&mut self, stream: &mut Stream, answer: Answer) -> Result<(), End> {
+        if self.owed.is_empty() {
+            self.request = None;
+        }
+        let mute_ms = match answer {
+            Answer::Reply(Reply { mute_ms, .. }) | Answer::Silent { mute_ms } => mute_ms,
+            Answer::Close(Close::UnacknowledgedProduce) => return Err(None),
+            Answer::Close(reason) => return Err(Some(reason.to_string())),
+        };
+        let muted = (0 < mute_ms).then(|| Box::pin(hold_back(mute_ms, self.idle_max)));
+        if let Answer::Reply(reply) = answer {
+            self.send(stream, reply).await?;
+        }
+        self.share = None;
+        let Some(muted) = muted else { return Ok(()) };
+        unread(&mut self.client, stream, muted).await?.ok_or(None)
+    }
+
+    async fn send(&mut self, stream: &mut Stream, reply: Reply) -> Result<(), End> {
+        let length = reply.length() as usize;
+        if let Some(share) = &mut self.share {
+            share.resize(reply.memory());
+        } else if self.client.is_some() && COUNTED_BYTES_MIN <= reply.memory() {
+            self.share = Some(self.shell.memory.responses.charge(self.caller, reply.memory()));
+        }
+        let caller = self.caller.at_pace(self.pace);
+        let buffers = match self.client.as_ref().and_then(|client| client.reserve_sending(caller, length)) {
+            Some(reserved) => Some((Box::pin(self.wait(stream, reserved)).await?, Instant::now())),
+            None => None,
+        };
+        let unsent_max =
+            self.client.as_mut().map_or(usize::MAX, |client| client.buffers.on_response(stream.socket(), length));
+        send_within(stream, &self.shell.disks, reply, unsent_max).await.map_err(|error| unsent(&error))?;
+        if let Some((_share, start)) = buffers {
+            self.pace = start.elapsed();
+        }
+        Ok(())
+    }
+}
+
+/// Waits for `work` without reading the connection. Fails if a client's further requests take too much memory meanwhile.
+pub(super) async fn unread<T>(
+    client: &mut Option<ClientMemory<'_>>,
+    stream: &Stream,
+    work: impl Future<Output = T>,
+) -> Result<T, String> {
+    let overflow = async {
+        let Some(client) = client else { return pending().await };
+        client.overflow(stream).await
+    };
+    tokio::select! {
+        biased;
+        done = work => Ok(done),
+        reason = overflow => Err(reason),
+    }
+}
+
+/// Completes when the throttle time, counted from this call, is over (KIP-219). Returns `None` if the idle timeout
+/// expires first: a throttle time can be days, and the peer may be gone by then.
+fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()>> {
+    let mute = Duration::from_millis(u64::from(mute_ms));
+    let end = (!mute.is_zero()).then(|| tokio::time::Instant::now() + mute.min(idle_max));
+    async move {
+        if let Some(end) = end {
+            tokio::time::sleep_until(end).await;
+        }
+        (mute <= idle_max).then_some(())
+    }
+}
+
+/// Waits for a response. Abandons the request and returns `None` if the peer disconnects or, as in Kafka, the
+/// idle timeout expires.
+async fn wait<T>(stream: &Stream, answer: impl Future<Output = T>, idle_max: Duration) -> Option<T> {
+    tokio::select! {
+        biased;
+        answer = answer => Some(answer),
+        () = hang_up(stream) => None,
+        // In a block, so that a response that is ready does not even read the clock.
+        () = async { tokio::time::sleep(idle_max).await } => None,
+    }
+}
+
+/// The polling interval for detecting the disconnect of a peer that has already sent its next request.
+const DISCONNECT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Completes when the peer disconnects.
+///
+/// Readiness alone is not enough: after reading exactly one frame, the socket is still marked as readable.
+async fn hang_up(stream: &Stream) {
+    if 0 < stream.read_ahead_bytes() {
+        // Requests that were read ahead get the same time as those that are still in the socket.
+        tokio::time::sleep(DISCONNECT_POLL_INTERVAL).await;
+    }
+    let stream = stream.socket();
+    while let Ok(1..) = stream.peek(&mut [0]).await {
+        // The next request hides the end of the stream, so check the state of the socket instead.
+        tokio::time::sleep(DISCONNECT_POLL_INTERVAL).await;
+        if stream.ready(Interest::READABLE).await.map_or(true, |ready| ready.is_read_closed()) {
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+
+    use super::*;
+
+    async fn pair() -> (TcpStream, Stream) {
+        let socket = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+        let near = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
+        (near, Stream::Plain(socket.accept().await.unwrap().0.into()))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn waiting_for_a_response_ends_at_the_idle_timeout() {
+        let (mut near, far) = pair().await;
+        // The peer sends its next request and is then cut off.
+        near.write_all(&[0]).await.unwrap();
+        far.socket().readable().await.unwrap();
+        let waited = wait(&far, pending::<()>(), Duration::from_secs(600));
+        let waited = timeout(Duration::from_secs(601), waited).await;
+        assert!(matches!(waited, Ok(None)), "it ends as idle");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_is_muted_for_its_throttle_time_but_not_beyond_the_idle_limit() {
+        for (mute_ms, seconds, stays) in [(0, 0, true), (5000, 5, true), (u32::MAX, 600, false)] {
+            let start = tokio::time::Instant::now();
+            let is_open = hold_back(mute_ms, Duration::from_secs(600)).await.is_some();
+            assert_eq!((start.elapsed().as_secs(), is_open), (seconds, stays));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_disconnect_during_a_wait_is_noticed_whatever_was_sent_before() {
+        for (frame_bytes, sends_next) in [(1, false), (10_000, false), (10_000, true)] {
+            let (mut near, mut far) = pair().await;
+            near.write_all(&vec![7; frame_bytes]).await.unwrap();
+            far.read_exact(&mut vec![0; frame_bytes]).await.unwrap();
+            if sends_next {
+                near.write_all(&[7]).await.unwrap();
+            }
+            drop(near);
+            let waited = wait(&far, pending::<()>(), Duration::from_secs(600));
+            let waited = timeout(Duration::from_secs(60), waited).await;
+            assert!(matches!(waited, Ok(None)), "after {frame_bytes} bytes, next: {sends_next}");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Counts the memory of one client's connection: its fixed cost, and the buffers that fill while it is held back or reads slowly.
+//!
+//! Back-pressure is not free, because each waiting connection keeps a full socket. When those exceed their budget, only closing
+//! a connection frees memory. Its client then backs off and retries.
+
+use std::future::pending;
+use std::time::Duration;
+
+use super::sockets::{LARGE_BYTES, SocketBuffers};
+use super::{Caller, Memory, Share};
+use crate::stream::Stream;
+
+/// The task, the buffer for small frames and the kernel's socket.
+const CONNECTION_BYTES: usize = 10 << 10;
+/// The same with the keys and buffers of TLS.
+pub(crate) const TLS_CONNECTION_BYTES: usize = 20 << 10;
+/// A large response that is read slowly: a piece before and after its encryption, the smallest lease and one packet.
+const SENDING_BYTES: usize = 112 << 10;
+/// Fewer unread bytes never close a connection.
+const UNREAD_BYTES_MIN: usize = 4 << 10;
+/// The pauses between the measurements of a waiting connection double from the first to the second.
+const PAUSE_MIN: Duration = Duration::from_millis(10);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+pub(crate) struct ClientMemory<'a> {
+    memory: &'a Memory,
+    caller: Caller,
+    _fixed: Share,
+    pub(crate) buffers: SocketBuffers<'a>,
+    unread: Option<Share>,
+}
+
+impl<'a> ClientMemory<'a> {
+    /// Reserves the fixed cost, or returns the reason to close the connection.
+    pub(crate) fn new(memory: &'a Memory, caller: Caller, stream: &Stream) -> Result<ClientMemory<'a>, String> {
+        let mut fixed = memory.connections.charge(caller, 0);
+        if !fixed.try_resize(if matches!(stream, Stream::Tls(_)) { TLS_CONNECTION_BYTES } else { CONNECTION_BYTES }) {
+            return Err("its user has as many connections as the memory limit allows; raise that limit".to_owned());
+        }
+        let buffers = SocketBuffers::new(&memory.receive_buffers, &memory.send_buffers);
+        Ok(ClientMemory { memory, caller, _fixed: fixed, buffers, unread: None })
+    }
+
+    /// Sizes the receive buffer after a request. Once that cannot shrink further, counts the requests behind this one.
+    pub(crate) fn on_request(&mut self, stream: &Stream, length: usize, is_memory_short: bool) -> Result<(), String> {
+        if self.buffers.on_request(stream.socket(), length, is_memory_short) && self.memory.is_limited {
+            return self.count_unread(stream);
+        }
+        self.unread = None;
+        Ok(())
+    }
+
+    /// Releases the receive buffer, because all requests are read and answered.
+    pub(crate) fn on_idle(&mut self) {
+        self.buffers.on_idle();
+        self.unread = None;
+    }
+
+    /// Counts the bytes that arrive while the connection is not read. Completes with the reason to close it if they do not fit.
+    pub(crate) async fn overflow(&mut self, stream: &Stream) -> String {
+        // A long poll sends nothing, and needs no timer.
+        if !self.memory.is_limited || (stream.read_ahead_bytes() == 0 && stream.socket().readable().await.is_err()) {
+            return pending().await;
+        }
+        let mut pause = PAUSE_MIN;
+        loop {
+            if let Err(reason) = self.count_unread(stream) {
+                return reason;
+            }
+            tokio::time::sleep(pause).await;
+            pause = PAUSE_MAX.min(2 * pause);
+        }
+    }
+
+    fn count_unread(&mut self, stream: &Stream) -> Result<(), String> {
+        let bytes = rustix::io::ioctl_fionread(stream.socket()).unwrap_or(0) as usize + stream.read_ahead_bytes();
+        if bytes < UNREAD_BYTES_MIN {
+            self.unread = None;
+        } else if !self.unread.get_or_insert_with(|| self.memory.stalled.charge(self.caller, 0)).try_resize(bytes) {
+            return Err(format!(
+                "no memory is left to hold back {bytes} bytes of its requests; raise the memory limit"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns the wait for the buffers of a response, if it needs any.
+    pub(crate) fn reserve_sending(
+        &self,
+        caller: Caller,
+        length: usize,
+    ) -> Option<impl Future<Output = Share> + use<'a>> {
+        let memory = self.memory;
+        (memory.is_limited && LARGE_BYTES <= length).then(|| memory.stalled.reserve(caller, SENDING_BYTES))
+    }
+}
