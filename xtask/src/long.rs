@@ -16,6 +16,7 @@ mod hostile;
 mod http;
 mod install;
 mod kubernetes;
+mod overload;
 mod programs;
 mod results;
 mod scenarios;
@@ -165,6 +166,8 @@ enum Run {
     HostileFrames,
     /// 10,000 connections that never complete a login, while honest clients log in.
     HalfOpen,
+    /// One user overloads three brokers under a memory limit, while another is timed. Needs root and a quiet machine.
+    Overload(overload::Arguments),
     /// testssl.sh and sslscan against a TLS listener.
     Scanners,
     /// Logins and permissions against a real Keycloak, which is fetched from Maven.
@@ -328,6 +331,7 @@ fn perform(run: &Run) -> Result<Finding> {
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
         Run::HalfOpen => hostile::attack("half-open", "half_open")?,
+        Run::Overload(arguments) => overload::run(arguments)?,
         Run::Scanners => {
             packages::ensure(&[packages::SSLSCAN, packages::TESTSSL])?;
             hostile::attack("scanners", "scanners")?

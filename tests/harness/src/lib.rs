@@ -10,6 +10,7 @@
 pub mod apache_kafka;
 pub mod cache;
 pub mod certificates;
+pub mod cgroup;
 pub mod conda;
 pub mod definitions;
 pub mod http;

@@ -113,6 +113,14 @@ pub fn peak_resident_bytes(process_id: u32) -> Result<u64> {
     status_bytes(process_id, "VmHWM:")
 }
 
+/// Returns the resident memory that a process cannot give up, in bytes (`RssAnon`).
+///
+/// # Errors
+/// When there is no such process.
+pub fn anonymous_bytes(process_id: u32) -> Result<u64> {
+    status_bytes(process_id, "RssAnon:")
+}
+
 fn status_bytes(process_id: u32, field: &str) -> Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{process_id}/status")).context("read the process's status")?;
     let line = status.lines().find_map(|line| line.strip_prefix(field));

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use ottla_harness::volume::Volume;
 
-use crate::disk::{self, Throttle};
+use crate::disk;
 use crate::latency::{self, Probe, at_rate};
 use crate::report::{Figure, Report};
 use crate::scenario::{Extent, consume_through};
@@ -32,7 +32,7 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     let beside = BESIDE.with(&format!("disk of {rate} MB/s"));
     // The image is sparse. The additional room is for the warm-up.
     let Some(volume) = report.require(beside, Volume::mount(folder, 2 * mebibytes + 2048)) else { return Ok(()) };
-    let Some(throttle) = report.require(beside, Throttle::new(volume.path(), rate * 1_000_000)) else { return Ok(()) };
+    let Some(throttle) = report.require(beside, disk::throttle(volume.path(), rate * 1_000_000)) else { return Ok(()) };
     let (server, _) = Server::start(whose, volume.path(), &[])?;
     let (mut connection, batch, process) = (server.connect()?, batch::of(16, 1000)?, server.process_id());
     load::create_topic(&mut connection, latency::TOPIC, 1)?;

@@ -6,15 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use rustix::fs::{Advice, fadvise, major, minor};
+use ottla_harness::cgroup::Cgroup;
+use rustix::fs::{Advice, fadvise};
 
 /// The calls that wait for a disk. Kafka syncs its mapped indexes with `msync`.
 const SYNCS: [&str; 4] = ["fsync", "fdatasync", "syncfs", "msync"];
-
-/// A cgroup that limits the reads from one device. Dropping it removes the cgroup, whose processes must have ended.
-pub struct Throttle {
-    cgroup: PathBuf,
-}
 
 /// Delays and counts the syncs of a program with `strace`. A statically linked program ignores `LD_PRELOAD`.
 pub struct SlowSyncs {
@@ -43,41 +39,14 @@ pub fn read_bytes(process: u32) -> Result<u64> {
     Ok(counters.lines().find_map(|line| line.strip_prefix("read_bytes: ")).context("find read_bytes")?.parse()?)
 }
 
-impl Throttle {
-    /// Creates a cgroup of version 1 or 2 with a limit for the device that is mounted at `mount`.
-    ///
-    /// # Errors
-    /// When this is not root, or the I/O controller is not enabled.
-    pub fn new(mount: &Path, bytes_per_second: u64) -> Result<Throttle> {
-        let (root, file, key) = if Path::new("/sys/fs/cgroup/cgroup.controllers").exists() {
-            ("/sys/fs/cgroup", "io.max", "rbps=")
-        } else {
-            ("/sys/fs/cgroup/blkio", "blkio.throttle.read_bps_device", "")
-        };
-        let cgroup = Path::new(root).join(format!("ottla-bench-{}", std::process::id()));
-        std::fs::create_dir(&cgroup).with_context(|| format!("create a cgroup in {root}, which needs root"))?;
-        let (throttle, device) = (Throttle { cgroup }, mount.metadata()?.dev());
-        let limit = format!("{}:{} {key}{bytes_per_second}", major(device), minor(device));
-        std::fs::write(throttle.cgroup.join(file), limit)
-            .with_context(|| format!("write {file}, which needs the I/O controller"))?;
-        Ok(throttle)
-    }
-
-    /// Applies the limit to all threads of a process.
-    ///
-    /// # Errors
-    /// When the process has ended.
-    pub fn add(&self, process: u32) -> Result<()> {
-        std::fs::write(self.cgroup.join("cgroup.procs"), process.to_string()).context("move the server into the cgroup")
-    }
-}
-
-impl Drop for Throttle {
-    fn drop(&mut self) {
-        if let Err(error) = std::fs::remove_dir(&self.cgroup) {
-            eprintln!("remove {}: {error}", self.cgroup.display());
-        }
-    }
+/// Returns a cgroup that limits the reads from the device that is mounted at `mount`.
+///
+/// # Errors
+/// When this is not root, or the I/O controller is not enabled.
+pub fn throttle(mount: &Path, bytes_per_second: u64) -> Result<Cgroup> {
+    let mut cgroup = Cgroup::default();
+    cgroup.limit_reads(mount.metadata()?.dev(), bytes_per_second)?;
+    Ok(cgroup)
 }
 
 impl SlowSyncs {

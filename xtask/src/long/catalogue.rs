@@ -62,6 +62,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("monitoring", 45, "alerts fired", ALL),
     entry("odd-values", 15, "passed", &["operator/plan", "tests/manifests"]),
     entry("opa", 20, "", &["broker/external", "cli", "tests/local", "xtask/modules/opa"]),
+    entry("overload", 35, "batches were kept", BROKERS),
     entry("package", 5, "crates", &["lib/client"]),
     Entry { name: "public-suites", minutes: None, unit: "", folders: HTTP },
     entry("quick-start", 15, "", ALL),

@@ -41,6 +41,7 @@ pub enum Need {
     Signing,
     Namespaces,
     Mounts,
+    Cgroups,
     FreeSpace,
     ApiServer,
     Kubernetes,
@@ -68,6 +69,10 @@ const NAMESPACES: Ability = (
     "root or unprivileged user namespaces",
 );
 const ROOT: Ability = ("test $(id -u) = 0 && unshare --mount --net true", "root, with the right to mount");
+const CGROUPS: Ability = (
+    "cd /sys/fs/cgroup && { test -w memory -a -w cpu || { test -w . && grep 'cpu .*memory' cgroup.subtree_control; }; }",
+    "root, with the controllers of memory and CPU",
+);
 const LOOP_DEVICES: Ability = ("losetup --find", "loop devices");
 
 impl Need {
@@ -126,6 +131,7 @@ impl Need {
             Need::Namespaces => &[NAMESPACES],
             Need::Registry => &[ROOT],
             Need::Mounts => &[ROOT, LOOP_DEVICES],
+            Need::Cgroups => &[CGROUPS],
             Need::Kubernetes => &[ROOT, DEBIAN, GO],
             _ => &[],
         }
