@@ -52,6 +52,10 @@ pub enum Reason {
     QuorumInOneZone,
     /// A majority of the controllers runs on one machine.
     QuorumOnOneMachine,
+    /// A pool's memory limit does not suit its roles or its settings.
+    MemoryLimitTooLow,
+    /// Some brokers have much less memory than others.
+    UnevenMemoryLimits,
     /// A volume is smaller than its claim asks.
     Resizing,
     /// The cluster cannot spare as many nodes as `maxUnavailable` says.
@@ -104,6 +108,8 @@ impl Reason {
             Reason::SingleMachine => "SingleMachine",
             Reason::QuorumInOneZone => "QuorumInOneZone",
             Reason::QuorumOnOneMachine => "QuorumOnOneMachine",
+            Reason::MemoryLimitTooLow => "MemoryLimitTooLow",
+            Reason::UnevenMemoryLimits => "UnevenMemoryLimits",
             Reason::Resizing => "PvcResizingWarning",
             Reason::DisruptionBudget => "DisruptionBudget",
             Reason::DefaultReplicationFactor => "KafkaDefaultReplicationFactor",

@@ -17,6 +17,7 @@ mod exporter;
 mod ids;
 mod listeners;
 mod machine;
+mod memory;
 mod nodes;
 mod providers;
 pub mod rack;
@@ -95,6 +96,8 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
         }
         if world.platform.machine().is_some() {
             machine::warn(kafka, pools, &mut findings);
+        } else {
+            memory::warn(spec, pools, &mut findings);
         }
     }
     (spec, findings)

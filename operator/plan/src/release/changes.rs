@@ -54,6 +54,8 @@ pub(crate) enum Change {
     SharedQuotas,
     /// Pods mount the `secrets` of custom listeners, which stay closed otherwise.
     ListenerSecrets,
+    /// A change of one of our own keys that nodes read only at startup restarts them.
+    OwnStartupKeys,
 }
 
 impl Change {
@@ -67,7 +69,8 @@ impl Change {
             | Change::ConvertedSettings
             | Change::LenientLogins
             | Change::SharedQuotas
-            | Change::ListenerSecrets => (1, 0),
+            | Change::ListenerSecrets
+            | Change::OwnStartupKeys => (1, 0),
         }
     }
 }

@@ -32,6 +32,14 @@ const ADDRESS: &str = "{address}";
 const NODE_ID: &str = "{nodeId}";
 /// The placeholder for a node's pod in the fingerprinted text.
 const NODE_POD: &str = "{nodePodName}";
+/// Our own keys that a node reads from its file only at startup. They are not in the key table, so nothing sends them.
+const OWN_STARTUP_KEYS: [&str; 5] = [
+    ottla_config::memory::LIMIT,
+    ottla_config::schema_validation::MODE,
+    ottla_config::schema_validation::TOPIC,
+    "ottla.max.connection.creation.rate.per.ip",
+    "ottla.move.rate.min",
+];
 
 /// Renders the configuration of one node.
 pub(crate) fn of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> String {
@@ -60,6 +68,7 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     let release = &cluster.release.wanted;
     let has_quotas = release.has(Change::SharedQuotas) && cluster.config.contains_key(shared_quotas::ENABLE);
     let is_read = |key: &str| match reconfigure::is_without_restart(key) {
+        true if OWN_STARTUP_KEYS.contains(&key) => release.has(Change::OwnStartupKeys),
         true => has_quotas && shared_quotas::is_known(key),
         false => !(release.ignores(key) && catalogue::broker_key(key).is_some()),
     };

@@ -24,6 +24,7 @@ mod laws;
 mod layout;
 mod listeners;
 mod logging;
+mod memory;
 mod metrics;
 mod new_disks;
 mod nodes;
