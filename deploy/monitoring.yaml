@@ -201,6 +201,18 @@ spec:
         for: 10m
         labels:
           severity: warning
+      - alert: OttlaMemoryShort
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.pod }} is short of memory for {{
+            $labels.part }}.'
+        expr: |-
+          max by (namespace, strimzi_io_cluster, pod, part) (
+            increase(ottla_memory_refusals_total[5m]) > 0
+            or ottla_memory_reserved_bytes{part=~"groups|producers|transactions|partitions"} / ottla_memory_budget_bytes > 0.9
+          )
+        for: 15m
+        labels:
+          severity: warning
       - alert: OttlaCompactionFailing
         annotations:
           summary: 'Logs of {{ $labels.namespace }}/{{ $labels.pod }} that cannot be compacted:

@@ -186,6 +186,15 @@ dashboards:
             queries: {"{{pod}}": "process_resident_memory_bytes{@nodes}"}
           - title: Open files and sockets
             queries: {"{{pod}}": "process_open_fds{@nodes}"}
+      - title: Memory budgets
+        panels:
+          - title: Memory by use
+            help: The highest value among the selected nodes.
+            unit: bytes
+            queries: {"{{part}}": "max by (part) (ottla_memory_reserved_bytes{@nodes})"}
+          - title: Refusals for lack of memory
+            help: Requests and connections per second.
+            queries: {"{{part}}": "sum by (part) (rate(ottla_memory_refusals_total{@nodes}[$__rate_interval]))"}
 
   - name: kraft
     title: KRaft

@@ -87,6 +87,22 @@ OttlaDisklessStoreFailing:
     series:
       ottla_diskless_failures_total{@,pod="p",direction="download"}: 0+5x90
       ottla_diskless_requests_total{@,pod="p",direction="download"}: 0+495x90
+OttlaMemoryShort:
+  refusals go on: {fires: '@,pod="p"', series: {'ottla_memory_refusals_total{@,pod="p",part="connections"}': 0+2x90}}
+  one burst: {series: {'ottla_memory_refusals_total{@,pod="p",part="connections"}': 0x9 500x80}}
+  groups near their budget:
+    fires: '@,part="groups"'
+    series:
+      ottla_memory_reserved_bytes{@,part="groups"}: 95x90
+      ottla_memory_budget_bytes{@,part="groups"}: 100x90
+  groups with room:
+    series:
+      ottla_memory_reserved_bytes{@,part="groups"}: 80x90
+      ottla_memory_budget_bytes{@,part="groups"}: 100x90
+  busy buffers:
+    series:
+      ottla_memory_reserved_bytes{@,part="requests"}: 100x90
+      ottla_memory_budget_bytes{@,part="requests"}: 100x90
 OttlaCompactionFailing:
   for good: {fires: '@,pod="p"', series: {'kafka_log_logcleanermanager_uncleanable_partitions_count{@,pod="p"}': 1x90}}
   a retry succeeds: {series: {'kafka_log_logcleanermanager_uncleanable_partitions_count{@,pod="p"}': 1x9 0x80}}

@@ -26,6 +26,7 @@ spec:
       log.cleaner.backoff.ms: 500
       broker.session.timeout.ms: 9000
       ottla.lag.interval.ms: 500
+      ottla.memory.limit.bytes: 268435456
   entityOperator: {topicOperator: {}, userOperator: {}}
   kafkaExporter: {}
   cruiseControl: {}

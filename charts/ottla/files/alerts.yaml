@@ -98,6 +98,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} cannot use its object store, so the records of diskless topics cross zones."}
+      # Buffers may be full in a healthy broker. The listed parts hold state, which does not shrink when the load ends.
+      - alert: OttlaMemoryShort
+        expr: |-
+          max by (namespace, strimzi_io_cluster, pod, part) (
+            increase(ottla_memory_refusals_total[5m]) > 0
+            or ottla_memory_reserved_bytes{part=~"groups|producers|transactions|partitions"} / ottla_memory_budget_bytes > 0.9
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} is short of memory for {{ $labels.part }}."}
       - alert: OttlaCompactionFailing
         expr: sum by (namespace, strimzi_io_cluster, pod) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0
         for: 15m

@@ -77,6 +77,7 @@ fn every_alert_fires_and_ends_and_panels_have_data_in_both_spellings() {
         problems::evictions_are_blocked,
         problems::quorum_shares_a_machine,
         problems::store_fails,
+        problems::memory_is_short,
         problems::compaction_fails,
         problems::transaction_hangs,
         problems::mirror_fails,

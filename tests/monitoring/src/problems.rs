@@ -74,6 +74,15 @@ pub(crate) fn disk_fills(testbed: &mut Testbed) {
     std::fs::remove_file(file).unwrap();
 }
 
+/// Keeps asking for more partitions than fit. A long name makes each of them larger.
+pub(crate) fn memory_is_short(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaMemoryShort"]);
+    let name = "x".repeat(240);
+    let _client =
+        testbed.spawn(&format!("sh -c 'until ottla topics create {name} --partitions 9000; do sleep 1; done'"));
+    assert_eq!(testbed.await_alert("OttlaMemoryShort")["part"], "partitions");
+}
+
 /// Damages a segment, and then turns compaction on.
 pub(crate) fn compaction_fails(testbed: &mut Testbed) {
     testbed.await_quiet(&["OttlaCompactionFailing"]);
