@@ -94,7 +94,10 @@ impl Queues {
         let (topic, bytes_max) = self.dead_letter_topic(queue, rules).await?;
         let now = self.disks.runtime().now().wall;
         let (of, failed, copies) = (Arc::clone(queue), Arc::clone(failed), rules.copies_dead_letters);
-        let built = self.disks.later(queue.partition.disk(), Work::Serve, move || {
+        // Under a memory limit, a copy may have to wait for its turn to decompress.
+        let work =
+            if copies && self.view.config().ottla.memory_limit.is_some() { Work::Decompress } else { Work::Serve };
+        let built = self.disks.later(queue.partition.disk(), work, move || {
             let mut letters = Letters::new(&of.partition.name, &of.group, now, bytes_max);
             if copies {
                 add_copies(&of, &failed, &mut letters)?;

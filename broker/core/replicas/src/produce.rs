@@ -4,12 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
+use futures_channel::oneshot;
+use ottla_config::memory::{LIMIT, Part};
 use ottla_parcels::Pointer;
-use ottla_records::Decompressor;
+use ottla_records::compression::memory::{QUICK_BYTES_MAX, USUAL_BYTES_MAX};
+use ottla_records::{BatchView, Decompressor};
 use ottla_vocabulary::{Duration, Now, PartitionIndex, Principal, TopicId, TopicPartition};
 use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{BoxFuture, MaybeReady, Work, all, before};
 use ottla_wire::ErrorCode;
+use parking_lot::Mutex;
 
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
 use crate::replicas::Replicas;
@@ -51,7 +55,14 @@ pub struct Relayed {
 /// Counts the decompressed bytes of one request beyond a normal compression ratio. Each batch has its own limit, but a
 /// request can hold thousands of batches and would keep a thread busy for minutes.
 #[derive(Clone, Debug)]
-pub struct Expansion(Option<Arc<AtomicU64>>);
+pub struct Expansion(Option<Arc<Expanded>>);
+
+#[derive(Debug, Default)]
+struct Expanded {
+    bytes: AtomicU64,
+    /// Ends with the last slow batch so far.
+    last_slow: Mutex<Option<oneshot::Receiver<()>>>,
+}
 
 impl Expansion {
     /// A batch may grow by this factor without being counted.
@@ -67,11 +78,31 @@ impl Expansion {
 
     fn count(&self, batch: &[u8], output_bytes: u64) {
         let Some(total) = &self.0 else { return };
-        total.fetch_add(output_bytes.saturating_sub(Self::USUAL_FACTOR * batch.len() as u64), Ordering::Relaxed);
+        total.bytes.fetch_add(output_bytes.saturating_sub(Self::USUAL_FACTOR * batch.len() as u64), Ordering::Relaxed);
+    }
+
+    /// Returns whether a batch should be validated by [`Work::Decompress`].
+    fn is_slow(&self, partition: &Partition, batch: &[u8]) -> bool {
+        let Some(total) = &self.0 else { return false };
+        let Ok(batch) = BatchView::parse(batch) else { return false };
+        let target = partition.settings.load().rules.compression;
+        let is_recompressed = target.is_some_and(|target| batch.header().attributes.codec() != Ok(target.codec));
+        let work = batch.cost().output_bytes * if is_recompressed { 8 } else { 1 };
+        QUICK_BYTES_MAX < work.max(total.bytes.load(Ordering::Relaxed))
+    }
+
+    /// Waits for the request's earlier slow batches, so that requests take turns. Later ones wait until the result is dropped.
+    async fn take_turn(&self) -> oneshot::Sender<()> {
+        let (turn, ended) = oneshot::channel();
+        let previous = self.0.as_ref().and_then(|total| total.last_slow.lock().replace(ended));
+        if let Some(previous) = previous {
+            let _dropped = previous.await;
+        }
+        turn
     }
 
     fn check(&self) -> Result<(), NotWritten> {
-        if self.0.as_ref().is_none_or(|total| total.load(Ordering::Relaxed) < Self::BYTES_MAX) {
+        if self.0.as_ref().is_none_or(|total| total.bytes.load(Ordering::Relaxed) < Self::BYTES_MAX) {
             return Ok(());
         }
         let message = format!(
@@ -121,10 +152,11 @@ impl Replicas {
         WaitingProduce(Arc::clone(&self.waiting_produces))
     }
 
-    /// Returns whether batches wait beyond the budget of the backlogs. A connection whose produce is not appended yet must
+    /// Returns whether batches wait beyond the budget of the backlogs or the store. A connection whose produce is not appended yet must
     /// then keep the memory of that request reserved, which holds producers back.
     pub fn has_backlog_overflow(&self) -> bool {
         self.directories.iter().any(|directory| directory.health.backlog.has_overflow())
+            || self.view.config().memory_budget(Part::Store) < self.view.usage(Part::Store).bytes()
     }
 
     /// Appends a batch. The result is ready immediately, unless the disk is slow, a schema id is unknown, or the batch
@@ -141,7 +173,8 @@ impl Replicas {
             Ok(partition) => partition,
             Err(code) => return Produced::now(Err(code.into())),
         };
-        let appended = partition.now(&self.disks, |_| self.append(&partition, batch, options, false, now));
+        let appended =
+            partition.now(&self.disks, |_| self.append(&partition, batch, options, false, Work::Serve, now)).flatten();
         let needs_schemas = matches!(appended, Some(Ok(None)));
         let appended = appended.and_then(Result::transpose);
         let waits = |appended: &Appended| match options.acks {
@@ -259,39 +292,77 @@ impl Replicas {
         Ok(appended.expect("a batch waits for schemas only once"))
     }
 
-    fn append_on_disk(
+    async fn append_on_disk(
         self: &Arc<Self>,
         partition: &Arc<Partition>,
         batch: &Arc<Waiting>,
         options: &ProduceOptions,
         has_read_schemas: bool,
-    ) -> BoxFuture<Result<Option<Appended>, NotWritten>> {
-        let (this, of, batch, options) = (Arc::clone(self), Arc::clone(partition), Arc::clone(batch), options.clone());
-        let acks = options.acks;
-        let append = move || this.append(&of, &batch, &options, has_read_schemas, this.disks.runtime().now());
-        match acks {
-            // With acks=0 the producer may disconnect before the batch is written.
-            Acks::None => self.disks.later(partition.disk(), Work::Serve, append),
-            // A batch must not be written after its producer has received a timeout.
-            Acks::Leader | Acks::All => self.disks.run_cancellable(partition.disk(), Work::Serve, append),
+    ) -> Result<Option<Appended>, NotWritten> {
+        let attempt = |work| {
+            let (this, of, batch, options) =
+                (Arc::clone(self), Arc::clone(partition), Arc::clone(batch), options.clone());
+            let acks = options.acks;
+            let append = move || this.append(&of, &batch, &options, has_read_schemas, work, this.disks.runtime().now());
+            match acks {
+                // With acks=0 the producer may disconnect before the batch is written.
+                Acks::None => self.disks.later(partition.disk(), work, append),
+                // A batch must not be written after its producer has received a timeout.
+                Acks::Leader | Acks::All => self.disks.run_cancellable(partition.disk(), work, append),
+            }
+        };
+        if !options.expansion.is_slow(partition, batch)
+            && let Some(appended) = attempt(Work::Serve).await
+        {
+            return appended;
         }
+        let _turn = if options.acks == Acks::None { None } else { Some(options.expansion.take_turn().await) };
+        attempt(Work::Decompress).await.expect("these threads have no cutoff")
     }
 
+    /// Returns `None` if the batch is too slow to decompress for this kind of work.
     fn append(
         self: &Arc<Self>,
         partition: &Arc<Partition>,
         batch: &[u8],
         options: &ProduceOptions,
         has_read_schemas: bool,
+        work: Work,
         now: Now,
-    ) -> Result<Option<Appended>, NotWritten> {
-        options.expansion.check()?;
+    ) -> Option<Result<Option<Appended>, NotWritten>> {
+        if work != Work::Decompress && options.expansion.is_slow(partition, batch) {
+            return None;
+        }
+        let fits = if work == Work::Decompress { self.check_memory(partition, batch) } else { Ok(()) };
+        if let Err(refused) = fits.and_then(|()| options.expansion.check()) {
+            return Some(Err(refused));
+        }
         self.with_decompressor(|decompressor| {
+            decompressor.set_cutoff(if work == Work::Decompress { u64::MAX } else { QUICK_BYTES_MAX });
             let output_before = decompressor.output_bytes();
             let appended = partition.produce(self, batch, options, has_read_schemas, now, decompressor);
             options.expansion.count(batch, decompressor.output_bytes() - output_before);
-            appended
+            (!decompressor.is_cut_off()).then_some(appended)
         })
+    }
+
+    /// Refuses a batch that could be neither validated nor compacted within the memory limit.
+    fn check_memory(&self, partition: &Partition, batch: &[u8]) -> Result<(), NotWritten> {
+        // Compaction maps all keys of a batch at once, and any topic may be compacted later.
+        const KEY_BYTES: u64 = 20;
+        let Ok(view) = BatchView::parse(batch) else { return Ok(()) };
+        let bytes = view.cost().memory_bytes.max(KEY_BYTES * view.header().records_count.max(0) as u64);
+        let bytes_max = self.view.config().memory_budget(Part::Decompression).saturating_mul(2).max(USUAL_BYTES_MAX);
+        if bytes <= bytes_max {
+            return Ok(());
+        }
+        self.view.usage(Part::Decompression).count_refusal();
+        partition.count_rejected(batch);
+        let message = format!(
+            "{LIMIT}: processing a batch may take {bytes_max} bytes of memory (got {bytes}); send smaller batches, or \
+             use a lower compression level"
+        );
+        Err(NotWritten { message: Some(message), ..ErrorCode::MessageTooLarge.into() })
     }
 
     fn with_decompressor<T>(&self, act: impl FnOnce(&mut Decompressor) -> T) -> T {

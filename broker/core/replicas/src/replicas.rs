@@ -242,9 +242,13 @@ impl Replicas {
         {
             return MaybeReady::Later(Box::pin(tiered.search(isolation, known, spec)));
         }
-        match self.get(topic, index).ok().and_then(|partition| partition.published_offset(isolation, known, spec)) {
+        let partition = match self.get(topic, index) {
+            Ok(partition) => partition,
+            Err(code) => return MaybeReady::Now(Err(code)),
+        };
+        match partition.published_offset(isolation, known, spec) {
             Some(found) => MaybeReady::Now(Ok(found)),
-            None => self.with_partition(topic, index, move |partition| partition.list_offset(isolation, known, spec)),
+            None => partition.search(&self.disks, isolation, known, spec),
         }
     }
 

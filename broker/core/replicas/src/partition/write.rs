@@ -132,7 +132,7 @@ pub struct Appended {
 
 impl Partition {
     /// Validates and appends a producer's batch. Returns `None` if it has an unknown schema id, unless the schemas were
-    /// read for this batch.
+    /// read for this batch, and if the decompressor was cut off.
     pub(crate) fn produce(
         self: &Arc<Self>,
         replicas: &Arc<Replicas>,
@@ -164,6 +164,7 @@ impl Partition {
             }
         };
         let appended = match (valid, rejected) {
+            _ if decompressor.is_cut_off() => return Ok(None),
             (Ok(valid), None) => {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 let ProduceOptions { acks, admission, .. } = *options;
