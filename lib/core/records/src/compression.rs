@@ -10,6 +10,7 @@
 mod encoder;
 pub mod gzip;
 pub mod lz4;
+pub mod memory;
 pub mod snappy;
 pub mod zstd;
 
@@ -18,10 +19,11 @@ use core::ops::Range;
 use thiserror::Error;
 
 pub(crate) use encoder::Encoder;
+use memory::{Footprint, Turn};
 
 /// The size of one piece of a streaming codec's output: large enough to amortize the call, and small enough to stay in
 /// the CPU cache until it is parsed.
-const PIECE_BYTES: usize = 64 * 1024;
+pub(crate) const PIECE_BYTES: usize = 64 * 1024;
 /// Larger buffers are shrunk before the next batch, so that one unusual batch does not pin memory forever. Common
 /// clients write blocks of 32 or 64 KiB.
 const KEPT_BYTES_MAX: usize = 1024 * 1024;
@@ -65,6 +67,34 @@ impl Codec {
             Codec::Lz4 => "lz4",
             Codec::Zstd => "zstd",
         }
+    }
+}
+
+/// The cost of decompressing some bytes, judged by their framing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Cost {
+    /// An estimate of the output. Gzip's may be too low.
+    pub output_bytes: u64,
+    /// An upper bound for the window or block that must be in memory.
+    pub memory_bytes: u64,
+}
+
+impl Cost {
+    /// Returns the cost of `bytes`. If they are malformed, it covers the part before the error.
+    pub fn of(codec: Codec, bytes: &[u8]) -> Cost {
+        let streamed = |output_bytes| Cost { output_bytes, memory_bytes: PIECE_BYTES as u64 };
+        match codec {
+            Codec::None => streamed(bytes.len() as u64),
+            Codec::Gzip => streamed(bytes.last_chunk().map_or(0, |size| u32::from_le_bytes(*size).into())),
+            Codec::Snappy => snappy::cost(bytes),
+            Codec::Lz4 => lz4::cost(bytes),
+            Codec::Zstd => zstd::cost(bytes),
+        }
+    }
+
+    fn add_block(&mut self, bytes: usize) {
+        self.output_bytes += bytes as u64;
+        self.memory_bytes = self.memory_bytes.max(bytes as u64);
     }
 }
 
@@ -148,6 +178,9 @@ pub struct Decompressor {
     piece: Vec<u8>,
     whole: Vec<u8>,
     output_bytes: u64,
+    footprint: Footprint,
+    cutoff: u64,
+    is_cut_off: bool,
 }
 
 impl Default for Decompressor {
@@ -171,6 +204,9 @@ impl Decompressor {
             piece: Vec::new(),
             whole: Vec::new(),
             output_bytes: 0,
+            footprint: Footprint::NONE,
+            cutoff: u64::MAX,
+            is_cut_off: false,
         }
     }
 
@@ -182,6 +218,17 @@ impl Decompressor {
     /// Returns the total number of bytes decompressed so far.
     pub fn output_bytes(&self) -> u64 {
         self.output_bytes
+    }
+
+    /// Makes streams fail beyond this much output, so that the caller can repeat them on another thread.
+    pub fn set_cutoff(&mut self, bytes: u64) {
+        self.cutoff = bytes;
+        self.is_cut_off = false;
+    }
+
+    /// Returns whether a stream has exceeded the cutoff since that was set.
+    pub fn is_cut_off(&self) -> bool {
+        self.is_cut_off
     }
 
     /// Decompresses all of `bytes` into a buffer that the next call reuses. The output is limited to `bytes_max`.
@@ -206,8 +253,27 @@ impl Decompressor {
         &self.whole
     }
 
-    /// Decompresses `bytes` piece by piece. The total output is limited to `bytes_max`.
+    /// Decompresses `bytes` piece by piece. The total output is limited to `bytes_max`. May wait for [`memory`], so a
+    /// thread must run one stream at a time.
     pub fn pieces<'d>(&'d mut self, codec: Codec, bytes: &'d [u8], bytes_max: u64) -> Pieces<'d> {
+        self.pieces_with(codec, bytes, bytes_max, 0)
+    }
+
+    /// Like [`Decompressor::pieces`], and also reserves the memory of an encoder.
+    pub(crate) fn pieces_with<'d>(
+        &'d mut self,
+        codec: Codec,
+        bytes: &'d [u8],
+        bytes_max: u64,
+        encoder_bytes: u64,
+    ) -> Pieces<'d> {
+        let is_cut_off = (self.cutoff < bytes_max).then_some(&mut self.is_cut_off);
+        let bytes_max = bytes_max.min(self.cutoff);
+        let memory_bytes = Cost::of(codec, bytes).memory_bytes;
+        // Only LZ4 decodes a whole block before the limit applies.
+        let memory_bytes = if codec == Codec::Lz4 { memory_bytes } else { memory_bytes.min(bytes_max) };
+        let turn =
+            self.footprint.reserve(memory_bytes + encoder_bytes, bytes_max).map(|turn| (turn, &mut self.footprint));
         self.piece.truncate(KEPT_BYTES_MAX);
         self.piece.shrink_to(KEPT_BYTES_MAX);
         let source = match codec {
@@ -218,7 +284,7 @@ impl Decompressor {
             Codec::Zstd => Source::Zstd(self.zstd.open(bytes)),
         };
         let (buffer, output_bytes) = (&mut self.piece, &mut self.output_bytes);
-        Pieces { codec, source, buffer, piece: 0..0, bytes_max, bytes_left: bytes_max, output_bytes }
+        Pieces { codec, source, buffer, piece: 0..0, bytes_max, bytes_left: bytes_max, output_bytes, is_cut_off, turn }
     }
 }
 
@@ -231,6 +297,21 @@ pub struct Pieces<'d> {
     bytes_max: u64,
     bytes_left: u64,
     output_bytes: &'d mut u64,
+    /// Set if `bytes_max` is the cutoff.
+    is_cut_off: Option<&'d mut bool>,
+    turn: Option<(Turn, &'d mut Footprint)>,
+}
+
+impl Drop for Pieces<'_> {
+    /// Frees the memory of a turn before the next stream gets it.
+    fn drop(&mut self) {
+        let Some((_, footprint)) = &mut self.turn else { return };
+        if let Source::Zstd(frames) = &mut self.source {
+            frames.free_window();
+        }
+        *self.buffer = Vec::new();
+        **footprint = Footprint::NONE;
+    }
 }
 
 enum Source<'d> {
@@ -251,6 +332,14 @@ impl Pieces<'_> {
 
     /// Decompresses the next piece, which is never empty. Returns `false` at the end.
     pub fn advance(&mut self) -> Result<bool, DecompressError> {
+        self.decode().inspect_err(|error| {
+            if let Some(is_cut_off) = &mut self.is_cut_off {
+                **is_cut_off = matches!(error, DecompressError::TooLarge { .. });
+            }
+        })
+    }
+
+    fn decode(&mut self) -> Result<bool, DecompressError> {
         self.piece = 0..0;
         let piece = match &mut self.source {
             Source::None(bytes) => copy_piece(bytes, self.buffer),

@@ -5,7 +5,7 @@
 //! by `wire`, and interpreted by `metadata` and `groups`. The legacy formats, magic 0 and 1, are read only by
 //! [`stored_batches`] and [`BatchView::parse_stored`]. Everything else rejects them with a specific error.
 //!
-//! Reading order: [`batch`] (the 61-byte header), [`record`] (one record), [`view`] (iteration), [`builder`] and
+//! Reading order: [`batch`] (the 61-byte header), [`record`] (one record), [`view`] and [`stream`] (iteration), [`builder`] and
 //! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] and [`inspect`] (the produce checks),
 //! [`import`] (batches that keep their offsets), and [`compression`] (the four codecs). [`varint`] and [`crc`] are underneath.
 //!
@@ -39,6 +39,7 @@ mod legacy;
 pub mod owned;
 pub mod patch;
 pub mod record;
+pub mod stream;
 pub mod validate;
 pub mod varint;
 pub mod view;
@@ -47,7 +48,7 @@ mod walk;
 pub use aborted::AbortedFilter;
 pub use batch::{Attributes, BatchError, BatchHeader, HEADER_BYTES, PREFIX_BYTES, TimestampType};
 pub use builder::{BatchBuilder, BatchOptions, BuildError};
-pub use compression::{Codec, Compression, DecompressError, Decompressor};
+pub use compression::{Codec, Compression, Cost, DecompressError, Decompressor};
 pub use control::{ControlRecordType, EndTransactionMarker};
 pub use inspect::Inspector;
 pub use record::{Header, Headers, Record, RecordError};

@@ -440,7 +440,9 @@ fn rebuild<'a>(
     let failed = |error: CompressError| Problem::Rebuild { what: error.to_string() };
     let mut records = Vec::new();
     let mut encoder = Encoder::new(target, survey.plain_bytes, &mut records).map_err(failed)?;
-    let mut pieces = decompressor.pieces(codec, batch.records_bytes(), survey.plain_bytes);
+    let encoder_bytes = Encoder::memory_bytes(target, survey.plain_bytes);
+    let bytes_max = survey.plain_bytes.max(rules.decompressed_batch_bytes_max);
+    let mut pieces = decompressor.pieces_with(codec, batch.records_bytes(), bytes_max, encoder_bytes);
     while pieces.advance().map_err(|error| Problem::Unreadable(error.into()))? {
         check_size(HEADER_BYTES + encoder.write(pieces.piece()).map_err(failed)?, rules)?;
     }

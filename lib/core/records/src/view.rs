@@ -7,7 +7,7 @@
 use ottla_vocabulary::{Offset, Timestamp};
 
 use crate::batch::{ATTRIBUTES, BatchError, BatchHeader, HEADER_BYTES, MAGIC, MAGIC_AT};
-use crate::compression::{Codec, Decompressor};
+use crate::compression::{Codec, Cost, Decompressor};
 use crate::crc::crc32c;
 use crate::legacy;
 use crate::record::{Record, read_record, record_timestamp};
@@ -96,6 +96,12 @@ impl<'a> BatchView<'a> {
     pub fn records_bytes(&self) -> &'a [u8] {
         assert!(!self.is_legacy(), "a legacy message has no records in the format of a batch");
         &self.bytes[HEADER_BYTES..]
+    }
+
+    /// Returns the cost of decompressing the records. It is zero if they are uncompressed, or in a legacy format.
+    pub fn cost(&self) -> Cost {
+        let codec = self.header.attributes.codec().ok().filter(|codec| *codec != Codec::None && !self.is_legacy());
+        codec.map(|codec| Cost::of(codec, self.records_bytes())).unwrap_or_default()
     }
 
     /// Verifies the checksum.

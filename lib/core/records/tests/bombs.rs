@@ -8,13 +8,14 @@
 
 use std::time::Instant as Clock;
 
+use ottla_records::compression::memory::{reserved_bytes, set_budget};
 use ottla_records::validate::Problem;
 use ottla_records::varint::write_varint;
 use ottla_records::{
-    BatchBuilder, BatchError, BatchHeader, BatchOptions, Codec, Compression, DecompressError, Decompressor,
-    HEADER_BYTES, ProduceRules, Rejection, validate_produce,
+    BatchBuilder, BatchError, BatchHeader, BatchOptions, BatchView, Codec, Compression, Cost, DecompressError,
+    Decompressor, HEADER_BYTES, Header, ProduceRules, Rejection, validate_produce,
 };
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{Offset, Timestamp};
 
 const MIB: usize = 1 << 20;
 /// The memory that one validation may use in addition to the batch. The largest legitimate need is a Zstandard window
@@ -118,6 +119,65 @@ fn bombs_are_refused_within_bounds() {
     }
     a_window_of_128_mib_is_given_back();
     a_large_record_changes_its_codec_without_being_held();
+    large_windows_take_turns_and_a_quick_batch_passes_them();
+    a_high_level_stays_within_the_budget();
+    retained_records_equal_a_batch_built_from_them();
+}
+
+fn large_windows_take_turns_and_a_quick_batch_passes_them() {
+    set_budget(2 * MIB as u64, 4);
+    let bomb = zstd_bomb(23, 1000);
+    assert_eq!(Cost::of(Codec::Zstd, &bomb).memory_bytes, 8 * MIB as u64);
+    let mut decompressors = [(); 16].map(|()| Decompressor::new());
+    std::thread::scope(|scope| {
+        for decompressor in &mut decompressors {
+            scope.spawn(|| {
+                let mut pieces = decompressor.pieces(Codec::Zstd, &bomb, u64::MAX);
+                while pieces.advance().expect("a piece") {
+                    assert_eq!(reserved_bytes(), 8 * MIB as u64);
+                }
+                assert!(Decompressor::new().decompress(Codec::Zstd, &zstd_bomb(23, 50), MIB).is_ok());
+            });
+        }
+    });
+    assert_eq!(reserved_bytes(), 0);
+}
+
+fn a_high_level_stays_within_the_budget() {
+    let plain = vec![1; 4 * MIB];
+    let growth =
+        growth_of(|| Compression::with_level(Codec::Zstd, 22).compress(&plain, &mut Vec::new()).expect("compress"));
+    assert!(growth < 12 * MIB, "grew by {} MiB", growth / MIB);
+}
+
+#[cfg(test)]
+fn retained_records_equal_a_batch_built_from_them() {
+    for (codec, bytes) in Codec::ALL.into_iter().flat_map(|codec| [(codec, 10), (codec, 200_000)]) {
+        let build = |offsets: &[i64], delete_horizon| {
+            let compression = Compression::new(codec);
+            let mut builder =
+                BatchBuilder::new(BatchOptions { compression, delete_horizon, ..BatchOptions::default() });
+            for offset in offsets {
+                let field = vec![*offset as u8; bytes];
+                let headers = [Header { key: b"h", value: Some(&field) }];
+                builder.push_at(Offset(*offset), Timestamp(900 - offset), Some(&field), None, &headers).unwrap();
+            }
+            builder.finish_at(4).unwrap()
+        };
+        let whole = build(&[0, 1, 2, 3, 4], None);
+        let whole = BatchView::parse(&whole).unwrap();
+        assert!(codec == Codec::None || 10 * bytes as u64 <= whole.cost().output_bytes, "{codec:?}");
+        for horizon in [None, Some(Timestamp(1 << 40))] {
+            let retained = whole.retain(&mut Decompressor::new(), &[false, true, false, true, false], horizon).unwrap();
+            let [found, expected] = [retained, build(&[1, 3], horizon)].map(|bytes| {
+                let batch = BatchView::parse(&bytes).unwrap();
+                batch.check_crc().unwrap();
+                let records = Decompressor::new().decompress(codec, batch.records_bytes(), MIB).unwrap().to_vec();
+                (BatchHeader { crc: 0, batch_length: 0, ..*batch.header() }, records)
+            });
+            assert!(found == expected, "{codec:?}, {bytes} bytes");
+        }
+    }
 }
 
 fn a_large_record_changes_its_codec_without_being_held() {

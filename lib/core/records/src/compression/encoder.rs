@@ -40,6 +40,23 @@ impl<'o> Encoder<'o> {
         Ok(Encoder { compression, sink })
     }
 
+    /// Returns about the memory for compressing `plain_bytes`. Only that of Zstandard grows with its input.
+    pub(crate) fn memory_bytes(compression: Compression, plain_bytes: u64) -> u64 {
+        if compression.codec == Codec::Zstd { zstd::writer_bytes(compression.level, plain_bytes) } else { 0 }
+    }
+
+    /// Lets matches reach at least this far back, before the first write. Returns the memory that this adds.
+    pub(crate) fn widen(&mut self, window_bytes: u64) -> Result<u64, CompressError> {
+        let window_bytes = window_bytes.next_power_of_two();
+        match &mut self.sink {
+            Sink::Zstd(writer) if zstd::WINDOW_BYTES_DEFAULT < window_bytes => {
+                writer.window_log(window_bytes.ilog2()).map_err(|error| failed(Codec::Zstd, &error))?;
+                Ok(window_bytes - zstd::WINDOW_BYTES_DEFAULT)
+            }
+            _ => Ok(0),
+        }
+    }
+
     /// Compresses the next piece, and returns the length of the buffer. A codec may hold some output back until the end.
     pub(crate) fn write(&mut self, piece: &[u8]) -> Result<usize, CompressError> {
         let Compression { codec, level } = self.compression;

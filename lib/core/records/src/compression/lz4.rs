@@ -15,7 +15,7 @@ use lz4::block::{CompressionMode, compress_to_buffer};
 use lz4_flex::block::{compress_into, get_maximum_output_size};
 use twox_hash::XxHash32;
 
-use super::{Codec, DecompressError, grow};
+use super::{Codec, Cost, DecompressError, grow};
 
 /// Kafka's default, which selects the fast compressor. Every other level selects LZ4 HC at that level.
 pub const LEVEL_DEFAULT: i32 = 9;
@@ -86,6 +86,18 @@ fn compress_block(block: &[u8], level: i32, out: &mut [u8]) -> io::Result<usize>
         return compress_into(block, out).map_err(io::Error::other);
     }
     compress_to_buffer(block, Some(CompressionMode::HIGHCOMPRESSION(level.clamp(1, LEVEL_MAX))), false, out)
+}
+
+pub(super) fn cost(mut input: &[u8]) -> Cost {
+    let mut cost = Cost::default();
+    let Ok(blocks) = read_header(&mut input) else { return cost };
+    let sum_bytes = if blocks.flags & BLOCK_SUM == 0 { 0 } else { 4 };
+    while let Ok(length @ 1..) = take(&mut input).map(u32::from_le_bytes) {
+        let length = (length & !STORED) as usize;
+        cost.add_block(blocks.block_bytes_max.min(length.saturating_mul(EXPANSION_MAX)));
+        input = input.get(length + sum_bytes..).unwrap_or_default();
+    }
+    cost
 }
 
 /// A frame that is being read.

@@ -6,7 +6,7 @@
 
 use core::ops::Range;
 
-use super::{Codec, DecompressError, grow};
+use super::{Codec, Cost, DecompressError, grow};
 
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
 const HEADER_BYTES: usize = MAGIC.len() + 8;
@@ -38,6 +38,17 @@ pub(super) fn append(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), snap::Error>
     Ok(())
 }
 
+pub(super) fn cost(bytes: &[u8]) -> Cost {
+    let mut blocks = Blocks::open(bytes);
+    let mut cost = Cost::default();
+    while !blocks.input.is_empty()
+        && let Ok(block) = blocks.block()
+    {
+        cost.add_block(snap::raw::decompress_len(block).unwrap_or(0).min(block.len() * EXPANSION_MAX));
+    }
+    cost
+}
+
 /// The blocks of a stream.
 pub(super) struct Blocks<'d> {
     input: &'d [u8],
@@ -57,7 +68,7 @@ impl<'d> Blocks<'d> {
         bytes_left: u64,
     ) -> Result<Range<usize>, DecompressError> {
         while !self.input.is_empty() {
-            let block = if self.framed { self.framed_block()? } else { core::mem::take(&mut self.input) };
+            let block = self.block()?;
             let Some(block) = block.split_first().map(|_| block) else { continue };
             let claimed = snap::raw::decompress_len(block).map_err(|_| corrupt("invalid block length"))?;
             if claimed > block.len().saturating_mul(EXPANSION_MAX) {
@@ -79,7 +90,10 @@ impl<'d> Blocks<'d> {
 
     /// Returns the compressed bytes of the next block. They are empty at a header, which can recur in concatenated
     /// streams.
-    fn framed_block(&mut self) -> Result<&'d [u8], DecompressError> {
+    fn block(&mut self) -> Result<&'d [u8], DecompressError> {
+        if !self.framed {
+            return Ok(core::mem::take(&mut self.input));
+        }
         if self.input.starts_with(&MAGIC) {
             let (header, rest) = self.input.split_at_checked(HEADER_BYTES).ok_or(corrupt("the stream ends early"))?;
             let [.., v0, v1, v2, v3] = *header else { return Err(corrupt("the stream ends early")) };

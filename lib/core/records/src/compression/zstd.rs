@@ -1,17 +1,14 @@
 //! Zstandard: one or more concatenated frames.
 //!
 //! A frame declares its window size, and the library allocates that much memory (untouched until output fills it).
-//! Java's writers use up to 128 MiB at level 22, so that is our limit. Frames that need more than the usual 8 MiB are
-//! read one at a time in the whole process, and their context is dropped afterwards. Unusual producers therefore cost
-//! one large window at most, and only temporarily.
+//! Java's writers use up to 128 MiB at level 22, so that is our limit.
 
 use core::ops::Range;
 use std::io;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use zstd::zstd_safe::{self, DCtx, DParameter, InBuffer, OutBuffer, ResetDirective};
+use zstd::zstd_safe::{self, CParameter, DCtx, DParameter, InBuffer, OutBuffer, ResetDirective};
 
-use super::{Codec, DecompressError, PIECE_BYTES, grow};
+use super::{Codec, Cost, DecompressError, PIECE_BYTES, grow, memory};
 
 /// The default of both Zstandard and Kafka.
 pub const LEVEL_DEFAULT: i32 = 3;
@@ -19,14 +16,12 @@ const LEVEL_MIN: i32 = -131_072;
 const LEVEL_MAX: i32 = 22;
 /// 2^27 bytes, the largest window that Java's reader accepts.
 const WINDOW_LOG_MAX: u32 = 27;
-/// 2^23 bytes, the largest window that writers use up to level 19.
-const WINDOW_LOG_USUAL: u32 = 23;
-/// The library's error text for a window above the limit.
-const WINDOW_TOO_LARGE: &str = "Frame requires too much memory for decoding";
-
-/// Held while reading a frame with an unusually large window. A thread that waits for it can delay other work, like a
-/// slow disk.
-static LARGE_WINDOW: Mutex<()> = Mutex::new(());
+/// The window of the default level.
+pub(super) const WINDOW_BYTES_DEFAULT: u64 = 2 << 20;
+/// The two search tables of the default level fit into this.
+const TABLE_BYTES_DEFAULT: u64 = 1 << 20;
+const BLOCK_BYTES_MAX: u64 = 128 << 10;
+const MAGIC: u64 = 0xfd2f_b528;
 
 pub(super) type Writer<'o> = zstd::stream::write::Encoder<'static, &'o mut Vec<u8>>;
 
@@ -35,7 +30,71 @@ pub(super) type Writer<'o> = zstd::stream::write::Encoder<'static, &'o mut Vec<u
 pub(super) fn writer(level: i32, plain_bytes: u64, out: &mut Vec<u8>) -> io::Result<Writer<'_>> {
     let mut writer = Writer::new(out, level.clamp(LEVEL_MIN, LEVEL_MAX))?;
     writer.set_pledged_src_size(Some(plain_bytes))?;
+    if let Some(bytes) = table_bytes_max(level).filter(|bytes| *bytes < table_bytes(plain_bytes)) {
+        writer.window_log(WINDOW_BYTES_DEFAULT.ilog2())?;
+        writer.set_parameter(CParameter::HashLog((bytes / 8).ilog2()))?;
+        writer.set_parameter(CParameter::ChainLog((bytes / 8).ilog2()))?;
+    }
     Ok(writer)
+}
+
+/// Returns about the memory of a [`writer`] in a process with a budget.
+pub(super) fn writer_bytes(level: i32, plain_bytes: u64) -> u64 {
+    let tables = table_bytes(plain_bytes).min(table_bytes_max(level).unwrap_or(TABLE_BYTES_DEFAULT));
+    tables + plain_bytes.min(WINDOW_BYTES_DEFAULT)
+}
+
+/// Returns the most that any level spends on search tables for an input.
+fn table_bytes(plain_bytes: u64) -> u64 {
+    16 * plain_bytes.next_power_of_two()
+}
+
+/// Returns the limit for the search tables of a high level, which would otherwise take up to 640 MiB.
+fn table_bytes_max(level: i32) -> Option<u64> {
+    memory::budget().filter(|_| LEVEL_DEFAULT < level).map(|bytes| (bytes / 4).clamp(TABLE_BYTES_DEFAULT, 16 << 20))
+}
+
+pub(super) fn cost(mut input: &[u8]) -> Cost {
+    let mut cost = Cost::default();
+    while add_frame(&mut input, &mut cost).is_some() {}
+    cost
+}
+
+/// Adds the cost of the next frame (RFC 8878, section 3.1). Returns `None` at the end of the input.
+fn add_frame(input: &mut &[u8], cost: &mut Cost) -> Option<()> {
+    if take(input, 4)? != MAGIC {
+        let skipped = take(input, 4)?;
+        return input.split_off(..skipped as usize).map(drop);
+    }
+    let flags = take(input, 1)? as usize;
+    let is_single_segment = flags & 0x20 != 0;
+    let window =
+        if is_single_segment { u64::MAX } else { take(input, 1).map(|byte| (8 + (byte & 7)) << (7 + (byte >> 3)))? };
+    let _dictionary = take(input, [0, 1, 2, 4][flags & 3])?;
+    let content = match [usize::from(is_single_segment), 2, 4, 8][flags >> 6] {
+        0 => u64::MAX,
+        2 => take(input, 2)? + 256,
+        length => take(input, length)?,
+    };
+    let mut output = 0;
+    loop {
+        let header = take(input, 3)?;
+        let kind = header >> 1 & 3; // raw, one repeated byte, or compressed
+        let bytes = if kind < 2 { header >> 3 } else { BLOCK_BYTES_MAX }.min(content - output);
+        output += bytes;
+        cost.output_bytes += bytes;
+        cost.memory_bytes = cost.memory_bytes.max(output.min(window));
+        input.split_off(..if kind == 1 { 1 } else { header as usize >> 3 })?;
+        if header & 1 == 1 {
+            let checksum_bytes = flags & 4;
+            return take(input, checksum_bytes).map(drop);
+        }
+    }
+}
+
+/// Reads a little-endian number.
+fn take(input: &mut &[u8], length: usize) -> Option<u64> {
+    Some(input.split_off(..length)?.iter().rfold(0, |number, byte| number << 8 | u64::from(*byte)))
 }
 
 /// The library's context, allocated on first use.
@@ -47,7 +106,7 @@ impl Context {
     pub(super) const UNUSED: Context = Context { decoder: None };
 
     pub(super) fn open<'d>(&'d mut self, bytes: &'d [u8]) -> Frames<'d> {
-        Frames { context: self, input: bytes, at: 0, started: false, frame_ended: true, large_window: None }
+        Frames { context: self, input: bytes, at: 0, started: false, frame_ended: true }
     }
 
     /// Creates the context, or resets it for a new stream.
@@ -57,7 +116,7 @@ impl Context {
         }
         let mut decoder = DCtx::create();
         decoder.init()?;
-        decoder.set_parameter(DParameter::WindowLogMax(WINDOW_LOG_USUAL))?;
+        decoder.set_parameter(DParameter::WindowLogMax(WINDOW_LOG_MAX))?;
         self.decoder = Some(decoder);
         Ok(())
     }
@@ -70,7 +129,6 @@ pub(super) struct Frames<'d> {
     at: usize,
     started: bool,
     frame_ended: bool,
-    large_window: Option<MutexGuard<'static, ()>>,
 }
 
 impl Frames<'_> {
@@ -88,19 +146,7 @@ impl Frames<'_> {
         while output.pos() < PIECE_BYTES && !(self.frame_ended && self.at == self.input.len()) {
             let before = (self.at, output.pos());
             let mut input = InBuffer { src: self.input, pos: self.at };
-            let hint = match decoder.decompress_stream(&mut output, &mut input) {
-                Ok(hint) => hint,
-                Err(error) if self.large_window.is_none() && zstd_safe::get_error_name(error) == WINDOW_TOO_LARGE => {
-                    self.large_window = Some(LARGE_WINDOW.lock().unwrap_or_else(PoisonError::into_inner));
-                    // Only the frame header was read so far, so start the frame again.
-                    let again = decoder.reset(ResetDirective::SessionOnly);
-                    again
-                        .and_then(|_| decoder.set_parameter(DParameter::WindowLogMax(WINDOW_LOG_MAX)))
-                        .map_err(|_| corrupt("no context"))?;
-                    continue;
-                }
-                Err(_) => return Err(corrupt("invalid frame")),
-            };
+            let hint = decoder.decompress_stream(&mut output, &mut input).map_err(|_| corrupt("invalid frame"))?;
             self.at = input.pos;
             self.frame_ended = hint == 0;
             if before == (self.at, output.pos()) {
@@ -109,13 +155,9 @@ impl Frames<'_> {
         }
         Ok(0..output.pos())
     }
-}
 
-impl Drop for Frames<'_> {
-    fn drop(&mut self) {
-        if self.large_window.is_some() {
-            self.context.decoder = None; // free the window before the lock is released
-        }
+    pub(super) fn free_window(&mut self) {
+        self.context.decoder = None;
     }
 }
 
