@@ -19,11 +19,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 /// The number of cached tokens. With a few kilobytes for each, this bounds the cache to about 100 MiB.
-const TOKENS_MAX: usize = 20_000;
+const TOKENS_MAX: u64 = 20_000;
+/// Under a memory limit, one token is cached for this many of its bytes. That takes about 3 % of the limit.
+const LIMIT_BYTES_PER_TOKEN: u64 = 128 << 10;
 
 pub(crate) struct Keycloak {
     config: KeycloakConfig,
     http: Http,
+    tokens_max: usize,
     /// The grants of each token, and when they were last used.
     cache: Mutex<HashMap<Arc<str>, (Grants, Instant)>>,
 }
@@ -43,11 +46,13 @@ struct Grant {
 impl Keycloak {
     pub(crate) fn start(
         config: &KeycloakConfig,
+        memory_limit: Option<u64>,
         connector: &Connector,
         tasks: &mut JoinSet<()>,
     ) -> Result<Arc<Keycloak>> {
         let http = connector.client(&config.http)?;
-        let keycloak = Arc::new(Keycloak { config: config.clone(), http, cache: Mutex::default() });
+        let tokens_max = TOKENS_MAX.min(memory_limit.unwrap_or(u64::MAX) / LIMIT_BYTES_PER_TOKEN) as usize;
+        let keycloak = Arc::new(Keycloak { config: config.clone(), http, tokens_max, cache: Mutex::default() });
         tasks.spawn(Arc::clone(&keycloak).keep_sweeping());
         if !config.refresh.is_zero() {
             tasks.spawn(Arc::clone(&keycloak).keep_refreshing());
@@ -131,7 +136,7 @@ impl Policy for Keycloak {
             let grants = self.fetch(token).await.map_err(|_| without)?;
             let ruling = self.decide(grants.as_deref(), action);
             let mut cache = self.cache.lock();
-            if TOKENS_MAX <= cache.len() {
+            if self.tokens_max <= cache.len() {
                 let oldest = cache.values().map(|(_, used)| *used).min();
                 cache.retain(|_, (_, used)| Some(*used) != oldest);
             }

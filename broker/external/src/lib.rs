@@ -77,7 +77,7 @@ impl Services {
         match config.authorization.as_ref().and_then(|authorization| authorization.policy.as_ref()) {
             Some(PolicyConfig::Opa(opa)) => services.policy = Some(Opa::start(opa, &connector, &mut services.tasks)?),
             Some(PolicyConfig::Keycloak(keycloak)) => {
-                let keycloak = Keycloak::start(keycloak, &connector, &mut services.tasks)?;
+                let keycloak = Keycloak::start(keycloak, config.ottla.memory_limit, &connector, &mut services.tasks)?;
                 services.keycloak = Some(Arc::clone(&keycloak));
                 services.policy = Some(keycloak);
             }

@@ -9,18 +9,20 @@
 
 use std::io;
 use std::os::fd::AsFd;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ottla_api::{Reply, Splice};
 use ottla_commit_log::{Descriptor, FileError, prefetch};
-use ottla_waiting::{Disks, Work};
+use ottla_waiting::Disks;
 use rustix::net::SendFlags;
 use tokio::io::{AsyncWriteExt, Interest};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
+use crate::scheduler::has_had_its_turn;
 use crate::socket::Socket;
 use crate::stream::Stream;
+use crate::threads::step_back;
 
 /// Spans of at most this many bytes are sent from memory. Measured on loopback: below this size, the extra system call
 /// of `sendfile` costs more than reading the bytes.
@@ -106,6 +108,7 @@ async fn make_room(stream: &mut TlsStream<Socket>, piece: &mut Vec<u8>) -> io::R
         encrypt(stream, piece).await?;
         in_time(stream.flush()).await?;
         piece.clear();
+        take_turns().await;
     }
     Ok(())
 }
@@ -114,6 +117,9 @@ async fn encrypt(stream: &mut TlsStream<Socket>, mut bytes: &[u8]) -> io::Result
     while !bytes.is_empty() {
         let sent = in_time(stream.write(bytes)).await?;
         bytes = &bytes[sent..];
+        if !bytes.is_empty() {
+            take_turns().await;
+        }
     }
     Ok(())
 }
@@ -131,6 +137,7 @@ async fn send_copying(stream: &TcpStream, disks: &Disks, reply: &Reply, copied_m
         if !is_copied(&splice) || GATHERED_BYTES < gathered.len() + splice.length as usize {
             send_bytes(stream, &gathered, SendFlags::MORE).await?;
             gathered.clear();
+            take_turns().await;
         }
         if is_copied(&splice) {
             read_onto(&mut gathered, disks, splice, splice.position, splice.length as usize).await?;
@@ -175,7 +182,7 @@ async fn on_disk<T: Send + 'static>(
     read: impl FnOnce(&dyn Descriptor) -> Result<T, FileError> + Send + 'static,
 ) -> io::Result<T> {
     let file = splice.descriptor.clone();
-    let reading = disks.run_cancellable(splice.disk, Work::Read, move || read(&*file));
+    let reading = disks.run_cancellable(splice.disk, splice.work, move || read(&*file));
     let hangs = |_elapsed| io::Error::new(io::ErrorKind::TimedOut, "the disk did not return the records for a minute");
     tokio::time::timeout(STALL_MAX, reading).await.map_err(hangs)?.map_err(io::Error::other)
 }
@@ -205,6 +212,9 @@ async fn send_bytes(stream: &TcpStream, mut bytes: &[u8], flags: SendFlags) -> i
     while !bytes.is_empty() {
         let sent = writing(stream, || Ok(rustix::net::send(stream.as_fd(), bytes, flags)?)).await?;
         bytes = &bytes[sent..];
+        if !bytes.is_empty() {
+            take_turns().await;
+        }
     }
     Ok(())
 }
@@ -214,6 +224,7 @@ async fn send_file(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Re
     let (mut position, mut cached_to) = (splice.position, splice.position);
     let end = splice.position + u64::from(splice.length);
     while position < end {
+        take_turns().await;
         if cached_to <= position {
             let length = ((end - position) as usize).min(FETCHED_BYTES);
             if !is_cached(splice, position, length)? {
@@ -238,11 +249,19 @@ async fn send_file(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Re
 async fn send_in_pieces(stream: &TcpStream, disks: &Disks, splice: &Splice) -> io::Result<()> {
     let end = splice.position + u64::from(splice.length);
     for position in (splice.position..end).step_by(GATHERED_BYTES) {
+        take_turns().await;
         let mut piece = Vec::new();
         read_onto(&mut piece, disks, splice, position, GATHERED_BYTES.min((end - position) as usize)).await?;
         send_bytes(stream, &piece, SendFlags::empty()).await?;
     }
     Ok(())
+}
+
+/// Keeps a fast consumer from holding a worker for a whole response.
+async fn take_turns() {
+    if has_had_its_turn(Instant::now()) {
+        step_back().await;
+    }
 }
 
 /// Performs a write, and retries it when the socket becomes writable if it would block.

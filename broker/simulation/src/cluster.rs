@@ -252,6 +252,11 @@ impl Cluster {
         self.members[place].hang_directory(directory, hang);
     }
 
+    /// Stops the threads that read old records for consumers.
+    pub fn hang_consumers(&mut self, place: usize) {
+        self.members[place].hang_consumers();
+    }
+
     /// Stops or resumes the background work on a log directory.
     pub fn hang_upkeep(&mut self, place: usize, directory: usize, hang: bool) {
         self.members[place].hang_upkeep(directory, hang);

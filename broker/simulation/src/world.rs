@@ -174,7 +174,8 @@ impl World {
         }
         let stall_ms = 1 + self.random.below(self.scenario.stall_ms);
         let disk = Disk(self.random.below(2) as u16);
-        let work = Work::ALL[self.random.index(Work::ALL.len())];
+        // The later kinds need sockets, followers or huge batches, and a world has none.
+        let work = Work::ALL[self.random.index(Work::Read as usize + 1)];
         self.hangs_until = Some(self.now.instant + Duration::from_millis(stall_ms));
         self.runtime.hang(disk, work, true);
         self.trace.record(format_args!("{work:?} on {disk:?} hangs for {stall_ms} ms"));

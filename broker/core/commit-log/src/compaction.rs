@@ -173,6 +173,11 @@ impl Compaction {
         CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
     }
 
+    /// Returns the memory of the key map and of the buffers for reading and writing.
+    pub fn memory_bytes(&self) -> u64 {
+        (self.filter.memory_bytes() + self.buffer.capacity() + self.buffer_bytes) as u64
+    }
+
     /// Keeps the tombstones and markers that a reader at this offset still needs, from the next step on.
     pub fn keep_from(&mut self, offset: Option<Offset>) {
         self.kept_from = offset;

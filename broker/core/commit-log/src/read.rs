@@ -85,6 +85,9 @@ pub enum ReadError {
         /// The limit.
         bytes_max: i32,
     },
+    /// A lookup by time must be repeated after [`Scans::run_deferred`](crate::times::Scans::run_deferred).
+    #[error("a batch takes too long to search while the log is locked")]
+    Deferred,
     /// CORRUPT_MESSAGE: the file is corrupt, and the data must come from another replica.
     #[error("segment {base} of {folder} is corrupt {what}")]
     Corrupt {

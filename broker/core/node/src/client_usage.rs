@@ -2,19 +2,21 @@
 //! in the configuration. The crate `quotas` does the arithmetic.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_config::BrokerConfig;
 use ottla_config::broker::shared_quotas::SharedQuotaConfig;
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_quotas::{Kind, Limit, Meters, Reading, Totals, Windows};
 use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::{Lock, ranks};
+use ottla_waiting::{Charge, Lock, Usage, ranks};
 
 /// The meters of all kinds of quotas. A client without a quota has no meter and takes no lock.
 #[derive(Debug)]
 pub struct ClientUsage {
-    meters: [Lock<Meters>; Kind::ALL.len()],
+    meters: [CountedMeters; Kind::ALL.len()],
     shared: SharedQuotaConfig,
     /// The bits of the factor for the shared produce rate, which follows from the cluster's free space.
     produce_factor: AtomicU64,
@@ -24,15 +26,28 @@ pub struct ClientUsage {
 /// One kind of quota for one client, who must keep both limits.
 #[derive(Clone, Copy, Debug)]
 pub struct Quota<'a> {
-    meters: &'a Lock<Meters>,
+    meters: &'a CountedMeters,
     own: Option<Limit<'a>>,
     /// Only bytes and request time have shared limits.
     shared: Option<Limit<'a>>,
 }
 
+#[derive(Debug)]
+struct CountedMeters(Lock<(Meters, Charge)>);
+
+impl CountedMeters {
+    fn with<T>(&self, act: impl FnOnce(&mut Meters) -> T) -> T {
+        self.0.with(|(meters, charge)| {
+            let result = act(meters);
+            charge.resize(meters.memory_bytes() as u64);
+            result
+        })
+    }
+}
+
 impl ClientUsage {
     /// Returns meters without any usage.
-    pub fn new(config: &BrokerConfig) -> ClientUsage {
+    pub fn new(config: &BrokerConfig, memory: &Arc<Usage>) -> ClientUsage {
         let meters = Kind::ALL.map(|kind| {
             let windows = match kind {
                 Kind::Mutation => {
@@ -40,7 +55,15 @@ impl ClientUsage {
                 }
                 _ => Windows { count: config.quotas.windows, length: config.quotas.window },
             };
-            Lock::new(ranks::TABLE, Meters::new(kind, windows))
+            // These add up to three quarters. Telemetry has the rest.
+            let percent = match kind {
+                Kind::Produce | Kind::Fetch | Kind::Request => 22,
+                Kind::Connection => 6,
+                Kind::Mutation => 3,
+            };
+            let meters =
+                Meters::new(kind, windows).within((config.memory_budget(Part::Meters) / 100 * percent) as usize);
+            CountedMeters(Lock::new(ranks::TABLE, (meters, memory.charge(0))))
         });
         let (produce_factor, low_volumes) = (AtomicU64::new(1.0_f64.to_bits()), AtomicU64::new(0));
         ClientUsage { meters, shared: config.shared_quotas.clone(), produce_factor, low_volumes }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
 use ottla_controller::{CommitPoint, ControllerThread};
 use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareGroups, ShareStates, Transactions};
 use ottla_metadata::Image;
@@ -75,6 +76,7 @@ impl Node {
             peers.another(),
             broker.disks.clone(),
         );
+        broker.telemetry.set_budget(&broker.view);
         Node {
             controller: Arc::clone(&broker.controller),
             replicas: Arc::clone(&broker.replicas),
@@ -86,7 +88,7 @@ impl Node {
             fetch_sessions: Arc::new(fetch_sessions),
             queues: Arc::new(queues),
             stand_ins,
-            usage: ClientUsage::new(&broker.view.config()),
+            usage: ClientUsage::new(&broker.view.config(), broker.view.usage(Part::Meters)),
             requests: AtomicU64::new(0),
             broker,
         }

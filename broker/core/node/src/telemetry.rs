@@ -3,18 +3,20 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_metadata::image::ResourceType;
+use ottla_peers::ClusterView;
 use ottla_telemetry::{Client, Counts, Instances, Push, Series, Subscription, Subscriptions};
 use ottla_vocabulary::{Instant, Uuid};
-use ottla_waiting::{Entropy, Lock, ranks};
+use ottla_waiting::{Charge, Entropy, Lock, ranks};
 use ottla_wire::{ErrorCode, PushTelemetryRequest};
 
 /// The telemetry of a broker. Matching clients and reading their pushes take no lock.
 #[derive(Debug)]
 pub struct Telemetry {
     subscriptions: ArcSwap<Subscriptions>,
-    instances: Lock<Instances>,
+    instances: Lock<(Instances, Option<Charge>)>,
     entropy: Arc<Entropy>,
 }
 
@@ -22,9 +24,15 @@ impl Telemetry {
     pub(crate) fn new(entropy: Arc<Entropy>) -> Telemetry {
         Telemetry {
             subscriptions: ArcSwap::default(),
-            instances: Lock::new(ranks::TABLE, Instances::default()),
+            instances: Lock::new(ranks::TABLE, (Instances::default(), None)),
             entropy,
         }
+    }
+
+    /// Limits and counts the memory of the clients' metrics. Call it before the first request.
+    pub(crate) fn set_budget(&self, view: &ClusterView) {
+        let instances = Instances::within((view.config().memory_budget(Part::Meters) / 4) as usize);
+        self.instances.with(|state| *state = (instances, Some(view.usage(Part::Meters).charge(0))));
     }
 
     /// Reloads the subscriptions from the image.
@@ -51,7 +59,7 @@ impl Telemetry {
     /// Kafka's code if the client asks too often.
     pub fn subscribe(&self, client: &Client<'_>, now: Instant) -> Result<Subscription, ErrorCode> {
         let subscription = self.subscriptions.load().of(client);
-        self.instances.with(|instances| instances.on_get(client, &subscription, now))?;
+        self.with_instances(|instances| instances.on_get(client, &subscription, now))?;
         Ok(subscription)
     }
 
@@ -73,17 +81,25 @@ impl Telemetry {
             compression_type: request.compression_type,
             is_too_large: bytes_max < request.metrics.len(),
         };
-        let codec = self.instances.with(|instances| instances.on_push(client, &subscription, push, now))?;
+        let codec = self.with_instances(|instances| instances.on_push(client, &subscription, push, now))?;
         // Without a subscription nothing would be kept, so nothing is decompressed.
         if request.metrics.is_empty() || subscription.metrics.is_empty() {
             return Ok(());
         }
         let read = Series::read(client, &subscription, codec, &request.metrics, bytes_max);
-        self.instances.with(|instances| instances.on_read(client, read))
+        self.with_instances(|instances| instances.on_read(client, read))
     }
 
     /// Returns the counters, and the series of each client.
     pub fn measure(&self, now: Instant) -> (Counts, Vec<Arc<Series>>) {
-        self.instances.with(|instances| instances.measure(now))
+        self.with_instances(|instances| instances.measure(now))
+    }
+
+    fn with_instances<T>(&self, act: impl FnOnce(&mut Instances) -> T) -> T {
+        self.instances.with(|(instances, charge)| {
+            let result = act(instances);
+            charge.iter_mut().for_each(|charge| charge.resize(instances.memory_bytes() as u64));
+            result
+        })
     }
 }

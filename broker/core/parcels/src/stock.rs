@@ -31,8 +31,8 @@ pub enum Stocked {
 
 impl Stock {
     /// Reserves room for a batch. If this returns true, [`Stock::fill`] must follow.
-    pub fn reserve(&mut self, pointer: &Pointer) -> bool {
-        let is_new = self.bytes < BYTES_MAX && !self.slots.contains_key(&key(pointer));
+    pub fn reserve(&mut self, pointer: &Pointer, budget_bytes: u64) -> bool {
+        let is_new = self.bytes < BYTES_MAX.min(budget_bytes) && !self.slots.contains_key(&key(pointer));
         if is_new {
             self.bytes += u64::from(pointer.length);
             self.slots.insert(key(pointer), (pointer.length, None));
@@ -74,12 +74,12 @@ mod tests {
     fn batches_are_taken_together_and_once_and_free_their_room() {
         let (mut stock, parcel, length) = (Stock::default(), ids()(), BYTES_MAX as u32 / 2);
         let pointers = [0, 1, 2].map(|position| Pointer { parcel, position, length, checksum: 0, header: None });
-        assert_eq!([0, 0, 1, 2].map(|one| stock.reserve(&pointers[one])), [true, false, true, false]);
+        assert_eq!([0, 0, 1, 2].map(|one| stock.reserve(&pointers[one], u64::MAX)), [true, false, true, false]);
         stock.fill(&pointers[0], Some("batch".into()));
         assert_eq!(stock.take(&pointers), None);
         stock.fill(&pointers[1], None);
         assert_eq!(stock.take(&pointers), Some(vec![Stocked::Here("batch".into()), Stocked::Lost, Stocked::Absent]));
         assert_eq!(stock.take(&pointers), Some(vec![Stocked::Absent; 3]));
-        assert!(stock.reserve(&pointers[2]));
+        assert_eq!([2, 1].map(|one| stock.reserve(&pointers[one], 1000)), [true, false]);
     }
 }

@@ -1,11 +1,12 @@
 //! Builds a batch of dead letters, with Kafka's headers (KIP-1191).
 
 use ottla_delivery::{Cause, DeadLetters};
-use ottla_records::{BatchBuilder, BatchOptions, BatchView, Decompressor, Header, Record};
+use ottla_records::stream::RecordStart;
+use ottla_records::{BatchBuilder, BatchError, BatchOptions, BatchView, Decompressor, Header};
 use ottla_vocabulary::{Offset, Timestamp, TopicPartition};
 
 /// A batch that is larger than this when decompressed is not copied.
-const DECOMPRESSED_BYTES_MAX: usize = 128 << 20;
+const DECOMPRESSED_BYTES_MAX: u64 = 128 << 20;
 
 /// More than the lengths and deltas in the encoding of a record and of its six headers.
 const FRAMING_BYTES: usize = 64;
@@ -38,7 +39,7 @@ impl<'a> Letters<'a> {
         let first = failed.partition_point(|run| run.offsets.end <= self.end.0);
         failed[first..].iter().take_while(|run| run.offsets.start < end.0).all(|run| {
             (run.offsets.start.max(self.end.0)..run.offsets.end.min(end.0))
-                .all(|offset| self.add(run, Offset(offset), None))
+                .all(|offset| self.add(run, Offset(offset), None, None))
         })
     }
 
@@ -50,23 +51,35 @@ impl<'a> Letters<'a> {
         batch: &BatchView<'_>,
         decompressor: &mut Decompressor,
     ) -> bool {
-        let next = |offset: Offset| failed.get(failed.partition_point(|run| run.offsets.end <= offset.0));
         let header = batch.header();
-        if next(header.base_offset).is_some_and(|run| run.offsets.start <= header.last_offset().0) {
-            let records = batch.check_crc().and_then(|()| batch.records(decompressor, DECOMPRESSED_BYTES_MAX));
-            for record in records.into_iter().flatten().map_while(Result::ok) {
-                if let Some(run) = next(record.offset).filter(|run| run.offsets.contains(&record.offset.0))
-                    && self.end <= record.offset
-                    && !(self.add_bare(failed, record.offset) && self.add(run, record.offset, Some(&record)))
-                {
-                    return false;
-                }
-            }
-        }
-        self.add_bare(failed, header.next_offset())
+        let has_failed =
+            next_run(failed, header.base_offset).is_some_and(|run| run.offsets.start <= header.last_offset().0);
+        let is_full = has_failed && self.copy(failed, batch, decompressor) == Ok(false);
+        !is_full && self.add_bare(failed, header.next_offset())
     }
 
-    fn add(&mut self, run: &DeadLetters, offset: Offset, record: Option<&Record<'_>>) -> bool {
+    fn copy(
+        &mut self,
+        failed: &[DeadLetters],
+        batch: &BatchView<'_>,
+        decompressor: &mut Decompressor,
+    ) -> Result<bool, BatchError> {
+        batch.check_crc()?;
+        let mut records = batch.stream(decompressor, DECOMPRESSED_BYTES_MAX)?;
+        while let Some(RecordStart { offset, .. }) = records.next_record()? {
+            let run = next_run(failed, offset).filter(|run| run.offsets.contains(&offset.0) && self.end <= offset);
+            let Some(run) = run else { continue };
+            // A field that is cut short fits no letter.
+            let key = records.field_up_to(self.bytes_max)?;
+            let value = records.field_up_to(self.bytes_max)?;
+            if !(self.add_bare(failed, offset) && self.add(run, offset, key.as_deref(), value.as_deref())) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn add(&mut self, run: &DeadLetters, offset: Offset, mut key: Option<&[u8]>, mut value: Option<&[u8]>) -> bool {
         let message = match run.cause {
             Cause::Rejected => "Offset rejected by client.",
             Cause::Exhausted => "Offset delivery count exceeded the threshold.",
@@ -81,7 +94,6 @@ impl<'a> Letters<'a> {
             ("__dlq.errors.delivery.count", &count),
             ("__dlq.errors.message", message),
         ];
-        let (mut key, mut value) = record.map_or((None, None), |record| (record.key, record.value));
         let header_bytes: usize = texts.iter().map(|(name, text)| name.len() + text.len()).sum();
         let bytes = FRAMING_BYTES + header_bytes + key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len);
         if self.bytes_max < self.builder.bytes() + bytes {
@@ -96,4 +108,9 @@ impl<'a> Letters<'a> {
         self.end = offset.next();
         true
     }
+}
+
+/// Returns the first run that ends after an offset.
+fn next_run(failed: &[DeadLetters], offset: Offset) -> Option<&DeadLetters> {
+    failed.get(failed.partition_point(|run| run.offsets.end <= offset.0))
 }

@@ -13,7 +13,7 @@ use crate::kind::Kind;
 use crate::rate::{Rate, Windows};
 use crate::table::Limit;
 
-/// The size of one generation: about 15,000 clients with names of a usual length.
+/// The largest size of one generation: about 15,000 clients with names of a usual length.
 const GENERATION_BYTES_MAX: usize = 16 << 20;
 /// The size of a meter with all of the default windows in use, without its names.
 const METER_BYTES: usize = 1024;
@@ -30,6 +30,7 @@ pub struct Meters {
     young: Generation,
     old: Generation,
     totals: Totals,
+    generation_bytes_max: usize,
 }
 
 /// Counters since the start of the node.
@@ -76,7 +77,25 @@ struct Meter {
 impl Meters {
     /// Returns meters without any usage.
     pub fn new(kind: Kind, windows: Windows) -> Meters {
-        Meters { kind, windows, young: Generation::default(), old: Generation::default(), totals: Totals::default() }
+        Meters {
+            kind,
+            windows,
+            young: Generation::default(),
+            old: Generation::default(),
+            totals: Totals::default(),
+            generation_bytes_max: GENERATION_BYTES_MAX,
+        }
+    }
+
+    /// Lowers the limit on the memory of the meters.
+    #[must_use]
+    pub fn within(self, budget_bytes: usize) -> Meters {
+        Meters { generation_bytes_max: GENERATION_BYTES_MAX.min(budget_bytes / 2), ..self }
+    }
+
+    /// Returns the memory of the meters.
+    pub fn memory_bytes(&self) -> usize {
+        self.young.bytes + self.old.bytes
     }
 
     /// Records an amount without checking the limit.
@@ -175,7 +194,7 @@ impl Meters {
     fn meter(&mut self, limit: Limit<'_>, now: Instant) -> &mut Meter {
         if self.young.get(limit).is_none() {
             let meter = self.old.meters.get_mut(limit.user).and_then(|meters| meters.remove(limit.client_id));
-            if GENERATION_BYTES_MAX <= self.young.bytes || GENERATION_AGE_MAX <= now.since(self.young.began) {
+            if self.generation_bytes_max <= self.young.bytes || GENERATION_AGE_MAX <= now.since(self.young.began) {
                 self.old = std::mem::replace(&mut self.young, Generation { began: now, ..Generation::default() });
             }
             self.young.insert(limit, meter.unwrap_or_default());

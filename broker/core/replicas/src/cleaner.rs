@@ -108,6 +108,7 @@ impl Replicas {
         let (this, of, limits) = (Arc::clone(self), Arc::clone(partition), limits(&self.view.config()));
         let mut pass = self.disks.later(partition.disk(), Work::Upkeep, move || this.begin_pass(&of, limits)).await?;
         let mut charged = 0;
+        let mut memory = self.view.usage(Part::Compaction).charge(0);
         loop {
             let (of, volumes) = (Arc::clone(partition), self.volumes.clone());
             let lag_max = self.view.config().replication.lag_max;
@@ -121,6 +122,7 @@ impl Replicas {
             let (progress, unfinished) = self.disks.later(partition.disk(), Work::Compact, step).await?;
             let Some(unfinished) = unfinished else { return Ok(progress) };
             pass = unfinished;
+            memory.resize(pass.memory_bytes());
             let bytes = progress.mapped_bytes + progress.read_bytes + progress.written_bytes;
             self.throttle_pass(partition, bytes - std::mem::replace(&mut charged, bytes)).await;
         }

@@ -12,16 +12,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use bytes::Bytes;
 use ottla_config::diskless::DisklessConfig;
 use ottla_parcels::{Allowance, Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, Stock, is_abandoned};
 use ottla_peers::ClusterView;
 use ottla_store::{ObjectStore, StoreError, Stored};
 use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
-use ottla_waiting::{Disks, Entropy, MaybeReady, Watched, before, ranks};
+use ottla_waiting::{Charge, Disks, Entropy, MaybeReady, Usage, Watched, before, ranks};
 use parking_lot::Mutex;
 
 use crate::partition::Partition;
 use crate::replicas::Replicas;
+use crate::tiered::Budget;
 
 /// The pause between two probes of a store that is bypassed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
@@ -60,6 +62,9 @@ pub struct Courier {
     listed: Mutex<Option<Vec<Arc<Partition>>>>,
     /// The bytes of the parcels that are being uploaded.
     uploading_bytes: AtomicU64,
+    budget: Budget,
+    /// The bytes that routed fetches are reading from leaders.
+    referred: Arc<Usage>,
     stock: Watched<Stock>,
     /// Since when each leader has owed an answer to the lane of diskless topics.
     unanswered: Mutex<BTreeMap<NodeId, Instant>>,
@@ -97,6 +102,8 @@ impl Courier {
             disks: replicas.disks.clone(),
             view: Arc::clone(&replicas.view),
             entropy: Arc::clone(&replicas.entropy),
+            budget: Budget::new(&replicas.view),
+            referred: Arc::default(),
             listed: Mutex::default(),
             uploading_bytes: AtomicU64::new(0),
             stock: Watched::new(ranks::TABLE, Stock::default(), Offset::ZERO),
@@ -112,6 +119,20 @@ impl Courier {
     pub fn admits(&self) -> bool {
         let now = self.now().instant;
         !self.is_retired.load(Ordering::Relaxed) && self.breaker.lock().admit(now)
+    }
+
+    /// Copies a batch, which counts against the store's memory until it is dropped.
+    pub fn copy(&self, batch: &[u8]) -> Bytes {
+        self.budget.count(batch.to_vec())
+    }
+
+    /// Reserves memory for records that a routed fetch reads from a leader, unless too many such fetches are running.
+    pub fn reserve_referral(&self, bytes: u64) -> Option<[Charge; 2]> {
+        if self.budget.bytes / 4 < self.referred.bytes() {
+            self.budget.usage.count_refusal();
+            return None;
+        }
+        Some([&self.referred, &self.budget.usage].map(|usage| usage.charge(bytes)))
     }
 
     /// Returns whether this many bytes may skip their window, and counts them if so.

@@ -35,8 +35,10 @@ const RELOAD_AFTER: Duration = Duration::from_secs(3600);
 /// How long a batch waits for a round. A round that takes longer goes on, and serves the producer's retry.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// The limit for one decompressed batch of the topic. A schema has 1 MiB at most.
-const BATCH_BYTES_MAX: usize = 64 << 20;
+/// The limit for one decompressed batch of the topic.
+const BATCH_BYTES_MAX: u64 = 64 << 20;
+/// A longer key or value is cut short, and then skipped as malformed. A schema has 1 MiB at most, before it is escaped.
+const FIELD_BYTES_MAX: usize = 8 << 20;
 
 /// The copy of the registry's topic, and the progress of reading it.
 #[derive(Debug)]
@@ -188,10 +190,12 @@ fn replay(chunk: Chunk, mut next: Offset, schemas: &Schemas) -> Result<Offset, B
             batch => batch?,
         };
         if filter.shows(&batch, &mut decompressor)? {
-            for record in batch.records(&mut decompressor, BATCH_BYTES_MAX)? {
-                let record = record?;
+            let mut records = batch.stream(&mut decompressor, BATCH_BYTES_MAX)?;
+            while let Some(record) = records.next_record()? {
+                let key = records.field_up_to(FIELD_BYTES_MAX)?;
+                let value = records.field_up_to(FIELD_BYTES_MAX)?;
                 if next <= record.offset
-                    && let Err(skipped) = schemas.replay(record.key.unwrap_or_default(), record.value)
+                    && let Err(skipped) = schemas.replay(&key.unwrap_or_default(), value.as_deref())
                 {
                     tracing::debug!("skipped record {} of the schema registry's topic: {}", record.offset, skipped.0);
                 }

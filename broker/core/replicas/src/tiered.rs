@@ -6,6 +6,7 @@
 //! `memory`, and learn the `outcomes` of transactions. A new replica skips to the end of a remote segment (`follow`).
 //! `sweep` deletes the objects of deleted topics. Leaders `inherit` the segments of Kafka's plug-in.
 
+mod budget;
 mod cache;
 mod copy;
 mod follow;
@@ -33,6 +34,7 @@ use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Times
 use ottla_waiting::{Disk, Disks, Work, before};
 use parking_lot::Mutex;
 
+pub(crate) use self::budget::Budget;
 use self::cache::Cache;
 pub(crate) use self::cache::{Miss, Notify};
 pub(crate) use self::read::Batches;
@@ -56,6 +58,7 @@ pub(crate) struct Tier {
     files: Arc<dyn Files>,
     disks: Disks,
     view: Arc<ClusterView>,
+    budget: Budget,
     cache: Mutex<Cache>,
     /// The size of the chunks that are in memory because their disks were full.
     memory_bytes: Arc<AtomicU64>,
@@ -139,13 +142,15 @@ impl Replicas {
     #[must_use]
     pub fn with_store(mut self, store: Option<Arc<dyn ObjectStore>>) -> Replicas {
         self.tier = store.zip(self.view.config().tiered.as_ref()).map(|(store, config)| {
+            let budget = Budget::new(&self.view);
             Arc::new(Tier {
                 store,
                 root: format!("{}{}", config.store.key_prefix, self.view.identity.cluster_id),
                 files: self.files.clone(),
                 disks: self.disks.clone(),
                 view: Arc::clone(&self.view),
-                cache: Mutex::new(Cache::new(config.store.cache_bytes)),
+                cache: Mutex::new(Cache::new(config.store.cache_bytes, &budget)),
+                budget,
                 memory_bytes: Arc::default(),
                 topics: Mutex::default(),
                 copying: Throttle::default(),
@@ -182,6 +187,16 @@ impl Tier {
 
     fn now(&self) -> Now {
         self.disks.runtime().now()
+    }
+
+    /// Returns how many chunks all turns together may have in memory.
+    fn chunks_max(&self) -> usize {
+        (self.budget.bytes / 2 / u64::from(self.config(|config| config.store.chunk_bytes))).max(1) as usize
+    }
+
+    /// Returns how many chunks of one partition are in memory and in flight at a time.
+    fn chunks_at_once(&self) -> usize {
+        self.chunks_max().min(2)
     }
 
     /// Runs a job on a thread of a disk. Stops waiting if it is overdue, and refuses more such work until it finishes.

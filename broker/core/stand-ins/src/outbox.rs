@@ -87,11 +87,16 @@ pub(crate) struct Starts {
 
 impl Outbox {
     /// Spares the connections below the average, so that a stalled partition slows only its own producers.
-    pub(crate) fn room(&self, connection: u32) -> Room {
+    pub(crate) fn room(&self, connection: u32, budget_bytes: usize) -> Room {
         let is_heavy = self.connections.get(&connection).is_some_and(|own| self.bytes <= own * self.connections.len());
-        match if is_heavy { self.bytes } else { self.bytes / 2 } {
-            ..PAUSE_BYTES => Room::Plenty,
-            PAUSE_BYTES..REFUSAL_BYTES => Room::Little,
+        let limits = [
+            PAUSE_BYTES.min(budget_bytes / 2),
+            REFUSAL_BYTES.min(budget_bytes / 4 * 3),
+            (2 * REFUSAL_BYTES).min(budget_bytes),
+        ];
+        match limits.iter().skip(usize::from(!is_heavy)).filter(|limit| **limit <= self.bytes).count() {
+            0 => Room::Plenty,
+            1 => Room::Little,
             _ => Room::None,
         }
     }
@@ -309,13 +314,15 @@ mod tests {
 
     #[test]
     fn the_connections_that_hold_the_most_are_held_back_first() {
-        let room = |mebibytes: usize| {
+        let room = |mebibytes: usize, budget_bytes| {
             let connections = BTreeMap::from([(0, (mebibytes - 1) << 20), (1, 1 << 20)]);
             let outbox = Outbox { connections, bytes: mebibytes << 20, ..Outbox::default() };
-            [0, 1].map(|connection| outbox.room(connection))
+            [0, 1].map(|connection| outbox.room(connection, budget_bytes))
         };
         use Room::{Little, None, Plenty};
-        assert_eq!([63, 64, 128, 256].map(room), [[Plenty, Plenty], [Little, Plenty], [None, Little], [None, None]]);
+        let expected = [[Plenty, Plenty], [Little, Plenty], [None, Little], [None, None]];
+        assert_eq!([63, 64, 128, 256].map(|held| room(held, usize::MAX)), expected);
+        assert_eq!([7, 8, 12, 16].map(|held| room(held, 16 << 20)), expected);
     }
 
     #[test]

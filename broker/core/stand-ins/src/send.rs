@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_channel::oneshot;
+use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_replicas::partition::{Acks, NotWritten};
 use ottla_replicas::produce::Relayed;
@@ -56,7 +56,7 @@ impl StandIns {
         fields: &RequestFields,
         batches: &[(TopicId, PartitionIndex, &[u8])],
     ) -> Held {
-        let room = self.outbox.read(|outbox| outbox.room(fields.connection));
+        let room = self.room(fields);
         let (mut by_leader, mut may_overlap) = (BTreeMap::<_, Vec<_>>::new(), room == Room::Plenty);
         let take = |&(topic, index, bytes): &(TopicId, PartitionIndex, &[u8])| -> Option<BoxFuture<Outcome>> {
             let Destination { leader, epoch, is_queued_only } = self.destination(image, fields, topic, index)?;
@@ -67,7 +67,7 @@ impl StandIns {
                 return Some(Box::pin(ready(Err(refusal))));
             }
             let ((reply, outcome), relayed) = (oneshot::channel(), Relayed { pointer: None, follows_refusal: false });
-            let batch = Batch { topic, index, epoch, bytes: Bytes::copy_from_slice(bytes), relayed };
+            let batch = Batch { topic, index, epoch, bytes: self.courier.copy(bytes), relayed };
             by_leader.entry(leader).or_default().push((batch, reply));
             Some(Box::pin(async { outcome.await.unwrap_or_else(|_| Err(stream::LOST.into())) }))
         };
@@ -97,6 +97,17 @@ impl StandIns {
         let deadline = self.now() + self.replicas.diskless_delay_max();
         while self.outbox.read(&condition) && self.now() < deadline {
             self.disks.sleep(SETTLE_INTERVAL).await;
+        }
+    }
+
+    fn room(&self, fields: &RequestFields) -> Room {
+        let within = |bytes| self.outbox.read(|outbox| outbox.room(fields.connection, bytes));
+        match within(self.budget_bytes()) {
+            // A refused batch would be lost. Beyond the budget, its request keeps its memory, which holds producers back.
+            Room::None if fields.acks == Acks::None && within(self.budget_bytes().saturating_mul(4)) != Room::None => {
+                Room::Little
+            }
+            room => room,
         }
     }
 
@@ -137,7 +148,10 @@ impl StandIns {
             let message = Some(format!("{key}: a batch may have {limit} bytes (got {bytes})"));
             return Some(NotWritten { message, ..ErrorCode::MessageTooLarge.into() });
         }
-        (room == Room::None).then(|| ErrorCode::RequestTimedOut.into())
+        (room == Room::None).then(|| {
+            self.view.usage(Part::Store).count_refusal();
+            ErrorCode::RequestTimedOut.into()
+        })
     }
 
     /// Adds the batches for one leader to the outbox, as produces that each fit a delivery. `only` is the partition of
@@ -172,7 +186,11 @@ impl StandIns {
     }
 
     fn delivery_bytes_max(&self) -> usize {
-        DELIVERY_BYTES_MAX.min(self.view.config().network.request_bytes_max as usize)
+        DELIVERY_BYTES_MAX.min(self.view.config().network.request_bytes_max as usize).min(self.budget_bytes() / 8)
+    }
+
+    fn budget_bytes(&self) -> usize {
+        self.view.config().memory_budget(Part::Store) as usize
     }
 
     fn push(self: &Arc<Self>, leader: NodeId, entry: Entry, is_blocked: bool) {

@@ -21,6 +21,9 @@ const LIFETIME_MIN: Duration = Duration::from_secs(60);
 /// most bytes.
 const SERIES_BYTES_MAX: usize = 16 << 20;
 
+/// About the memory of an instance without its series.
+const INSTANCE_BYTES: usize = 512;
+
 /// The client instances of one broker.
 #[derive(Debug, Default)]
 pub struct Instances {
@@ -29,6 +32,8 @@ pub struct Instances {
     shares: BTreeMap<Arc<str>, Share>,
     series_bytes: usize,
     counts: Counts,
+    /// A quarter is for instances, and half for the text of series.
+    budget_bytes: Option<usize>,
 }
 
 /// One user's part of the bounded resources.
@@ -91,6 +96,16 @@ struct Turn {
 }
 
 impl Instances {
+    /// Creates an empty set with a limit on its memory.
+    pub fn within(budget_bytes: usize) -> Instances {
+        Instances { budget_bytes: Some(budget_bytes), ..Instances::default() }
+    }
+
+    /// Returns the memory of the instances. A series takes about half as much again as its text.
+    pub fn memory_bytes(&self) -> usize {
+        self.by_key.len() * INSTANCE_BYTES + self.series_bytes / 2 * 3
+    }
+
     /// Handles a client's request for its subscription.
     ///
     /// # Errors
@@ -184,7 +199,7 @@ impl Instances {
     }
 
     fn make_room_for_instance(&mut self, user: &Arc<str>) {
-        if self.by_key.len() < INSTANCES_MAX {
+        if self.by_key.len() < INSTANCES_MAX.min(self.budget_bytes.unwrap_or(usize::MAX) / 4 / INSTANCE_BYTES) {
             return;
         }
         let heaviest = self.shares.iter().max_by_key(|(other, share)| (share.instances, *other == user));
@@ -196,7 +211,8 @@ impl Instances {
 
     /// Drops series of the heaviest user until `bytes` more fit, unless `user` would then be the heaviest. Returns whether they fit.
     fn make_room_for_series(&mut self, user: &str, bytes: usize) -> bool {
-        let mut excess = (self.series_bytes + bytes).saturating_sub(SERIES_BYTES_MAX);
+        let bytes_max = SERIES_BYTES_MAX.min(self.budget_bytes.unwrap_or(usize::MAX) / 2);
+        let mut excess = (self.series_bytes + bytes).saturating_sub(bytes_max);
         if excess == 0 {
             return true;
         }

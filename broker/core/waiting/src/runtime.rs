@@ -50,11 +50,17 @@ pub enum Work {
     Sweep,
     /// Reading records that are not in the page cache. Runs concurrently.
     Read,
+    /// The same at the end of a log. These records are usually cached, but some file systems cannot tell.
+    Tail,
+    /// The same for followers, who must not wait behind consumers.
+    Replicate,
+    /// Validating or searching a batch that takes long to decompress. Runs concurrently.
+    Decompress,
 }
 
 impl Work {
     /// All kinds.
-    pub const ALL: [Work; 9] = [
+    pub const ALL: [Work; 12] = [
         Work::Serve,
         Work::Arrange,
         Work::Sync,
@@ -64,6 +70,9 @@ impl Work {
         Work::Load,
         Work::Sweep,
         Work::Read,
+        Work::Tail,
+        Work::Replicate,
+        Work::Decompress,
     ];
 
     /// Returns how many jobs of this kind may run at once on a disk.
@@ -73,11 +82,11 @@ impl Work {
             // The controller waits for the syncs of the metadata log by queueing behind them.
             Work::Sync if disk == Disk(0) => 1,
             // Handed-over requests mostly use the page cache. One large coordinator must not delay all others.
-            Work::Serve | Work::Load => 4,
+            Work::Serve | Work::Load | Work::Decompress => 4,
             // Further passes take turns, whatever `log.cleaner.threads` says.
             Work::Compact => 8,
             // A network disk needs many requests in flight, and concurrent syncs share a commit of its journal.
-            Work::Sync | Work::Read => 32,
+            Work::Sync | Work::Read | Work::Tail | Work::Replicate => 32,
             Work::Sweep => 128,
         }
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
 use ottla_commit_log::{FileError, Files};
-use ottla_waiting::Disk;
+use ottla_waiting::{Disk, Work};
 use tokio::io::AsyncReadExt;
 
 use crate::shell::Clocks;
@@ -37,8 +37,14 @@ async fn bytes_and_spans_arrive_in_order_copied_encrypted_or_sent_from_the_file(
     file.write_at(0, &[io::IoSlice::new(&content)]).unwrap();
     for length in [10u32, 65_536 - 4, 150_000] {
         for (mut near, mut far) in both_pairs().await {
-            let splice =
-                |at, position| Splice { at, descriptor: file.descriptor().unwrap(), position, length, disk: Disk(1) };
+            let splice = |at, position| Splice {
+                at,
+                descriptor: file.descriptor().unwrap(),
+                position,
+                length,
+                disk: Disk(1),
+                work: Work::Read,
+            };
             let reply = Reply {
                 bytes: b"headmiddletail".to_vec(),
                 splices: vec![splice(4, 5), splice(10, 50_000)],
@@ -97,7 +103,7 @@ async fn spans_that_are_not_cached_are_read_before_they_are_sent() {
             let read_bytes = Arc::new(AtomicUsize::new(0));
             let descriptor =
                 Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes), has_fd });
-            let splice = Splice { at: 0, descriptor, position: 0, length, disk: Disk(1) };
+            let splice = Splice { at: 0, descriptor, position: 0, length, disk: Disk(1), work: Work::Read };
             let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
             let sending = async move {
                 send(&mut near, &disks(), reply).await.unwrap();
@@ -120,8 +126,14 @@ async fn a_file_that_ends_early_ends_the_connection() {
     file.write_at(0, &[io::IoSlice::new(&[1; 20_000])]).unwrap();
     for (mut near, _far) in both_pairs().await {
         for length in [100u32, 30_000] {
-            let splice =
-                Splice { at: 0, descriptor: file.descriptor().unwrap(), position: 19_950, length, disk: Disk(1) };
+            let splice = Splice {
+                at: 0,
+                descriptor: file.descriptor().unwrap(),
+                position: 19_950,
+                length,
+                disk: Disk(1),
+                work: Work::Read,
+            };
             let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
             assert_eq!(send(&mut near, &disks(), reply).await.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
         }
@@ -150,7 +162,7 @@ async fn a_response_that_waits_for_a_hanging_disk_is_given_up_and_releases_its_f
         let read_bytes = Arc::new(AtomicUsize::new(0));
         let descriptor =
             Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes), has_fd: true });
-        let splice = Splice { at: 0, descriptor, position: 0, length: 100_000, disk: Disk(1) };
+        let splice = Splice { at: 0, descriptor, position: 0, length: 100_000, disk: Disk(1), work: Work::Read };
         let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
         let sent = tokio::time::timeout(2 * STALL_MAX, send(&mut near, &hanging, reply)).await;
         assert_eq!(sent.expect("it gives up").unwrap_err().kind(), io::ErrorKind::TimedOut);
@@ -174,10 +186,16 @@ async fn sending_from_memory_and_from_the_file_compared() {
                 while matches!(far.read(&mut buffer).await, Ok(1..)) {}
             });
             let rounds = (256 << 20) / length.max(16 << 10);
-            let start = std::time::Instant::now();
+            let start = Instant::now();
             for _ in 0..rounds {
-                let splice =
-                    Splice { at: 60, descriptor: file.descriptor().unwrap(), position: 0, length, disk: Disk(1) };
+                let splice = Splice {
+                    at: 60,
+                    descriptor: file.descriptor().unwrap(),
+                    position: 0,
+                    length,
+                    disk: Disk(1),
+                    work: Work::Read,
+                };
                 let reply = Reply { bytes: vec![1; 80], splices: vec![splice], mute_ms: 0 };
                 send_copying(&near, &disks(), &reply, copied_max).await.unwrap();
             }

@@ -325,6 +325,10 @@ impl Member {
         self.runtime.hang(DISKS[1 + directory], Work::Serve, hang);
     }
 
+    pub(super) fn hang_consumers(&self) {
+        DISKS[1..].iter().for_each(|disk| self.runtime.hang(*disk, Work::Read, true));
+    }
+
     pub(super) fn hang_opening(&self, hang: bool) {
         DISKS[1..].iter().for_each(|disk| self.runtime.hang(*disk, Work::Arrange, hang));
     }

@@ -7,6 +7,7 @@ mod defaults;
 mod outcomes;
 mod progress;
 
+use ottla_config::memory::Part;
 use ottla_records::{BatchOptions, batches};
 use ottla_simulation::cluster::records::Ledger;
 use ottla_simulation::cluster::{DIRECTORIES, Death};
@@ -355,4 +356,25 @@ fn no_mix_of_faults_loses_a_record() {
             );
         }
     }
+}
+
+#[test]
+fn records_are_offloaded_and_read_with_less_memory_than_one_chunk() {
+    let mut archive = Archive::start(1, "", "ottla.memory.limit.bytes=67108864\nrsm.config.chunk.size=8388608\n");
+    archive.write(60);
+    assert_eq!(archive.offset(EARLIEST_LOCAL), 96);
+    archive.check_from(0);
+    assert!(0 < archive.cluster.node(1).unwrap().view().usage(Part::Store).bytes());
+}
+
+#[test]
+fn a_follower_catches_up_while_consumers_of_old_records_occupy_their_threads() {
+    let mut archive = Archive::start(1, "remote.storage.enable=false", "");
+    archive.cluster.end(3, Death::Kill);
+    archive.until(|archive| archive.described().isr.len() == 2);
+    archive.write(30);
+    archive.cluster.disk(1).set_cold(true);
+    archive.cluster.hang_consumers(1);
+    archive.settle();
+    assert_eq!(archive.leader(), Some(1));
 }

@@ -85,7 +85,9 @@ fn readers_of_old_records_wait_for_the_disk_on_threads_of_their_own() {
     world.runtime.resume_all();
     world.pass(1);
     for fetched in fetches {
-        assert!(matches!(fetched.take(), Some(Answer::Reply(reply)) if reply.splices.len() == 1));
+        assert!(
+            matches!(fetched.take(), Some(Answer::Reply(reply)) if reply.splices.iter().map(|one| one.work).eq([Work::Read]))
+        );
     }
 }
 

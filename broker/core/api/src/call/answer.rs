@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::{Descriptor, Span};
-use ottla_waiting::{Disk, MaybeReady};
+use ottla_waiting::{Disk, MaybeReady, Work};
 use ottla_wire::ErrorCode;
 
 use super::response::{Encoded, Failure, Head};
@@ -39,6 +39,8 @@ pub struct Splice {
     pub length: u32,
     /// The disk that holds the file. Sending the span may block on it.
     pub disk: Disk,
+    /// The threads that read the span unless it is known to be cached.
+    pub work: Work,
 }
 
 impl Reply {
@@ -66,7 +68,8 @@ impl Encoded {
         let mut spans: Vec<Option<(Disk, Span)>> = spans.into_iter().map(Some).collect();
         let splices = self.splices.iter().map(|splice| {
             let (disk, span) = spans[splice.tag as usize].take().expect("an answer names each span once");
-            Splice { at: splice.at, descriptor: span.file, position: span.position, length: span.length, disk }
+            let work = if span.has_more { Work::Read } else { Work::Tail };
+            Splice { at: splice.at, descriptor: span.file, position: span.position, length: span.length, disk, work }
         });
         let splices = splices.collect();
         Reply { bytes: self.bytes, splices, mute_ms: self.mute_ms }

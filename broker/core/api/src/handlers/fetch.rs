@@ -21,7 +21,7 @@ use ottla_replicas::partition::{Follower, Isolation, PartitionRequest, Place, Re
 use ottla_vocabulary::{
     BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, TopicId, Uuid,
 };
-use ottla_waiting::{MaybeReady, before};
+use ottla_waiting::{MaybeReady, Work, before};
 use ottla_wire::fetch_response::PartitionLoad;
 use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse};
 
@@ -228,13 +228,11 @@ impl Fetch {
             let held = self.held_since.map(|since| context.now.instant.since(since).as_micros());
             let held_micros = held.map_or(-1, |micros| i32::try_from(micros).unwrap_or(i32::MAX));
             let head = FetchResponse { held_micros, loads: self.loads.clone().into(), ..head(session.id) };
-            return MaybeReady::Now(answer(
-                context,
-                head,
-                self.take_answers(apis, context, session),
-                &Copied::new(),
-                None,
-            ));
+            let mut answer = answer(context, head, self.take_answers(apis, context, session), &Copied::new(), None);
+            if let Answer::Reply(reply) = &mut answer {
+                reply.splices.iter_mut().for_each(|splice| splice.work = Work::Replicate);
+            }
+            return MaybeReady::Now(answer);
         }
         if let Err(throttle_ms) = admit_fetch(context, progress.bytes) {
             session.withhold();

@@ -13,10 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use ottla_records::{
-    BatchBuilder, BatchHeader, BatchOptions, BatchView, Codec, Compression, HEADER_BYTES, PREFIX_BYTES, Records,
-    TimestampType,
-};
+use ottla_records::{BatchHeader, BatchView, Codec, HEADER_BYTES, PREFIX_BYTES};
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use super::offset_map::{Fingerprint, OffsetMap};
@@ -150,6 +147,10 @@ impl Filter {
         self.map.utilization()
     }
 
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.map.memory_bytes() + self.stays.capacity() + self.is_tombstone.capacity()
+    }
+
     pub(super) fn begin_mapping(&mut self, segment: Offset) {
         self.places.insert(segment, self.map.next_place());
     }
@@ -180,13 +181,13 @@ impl Filter {
     fn map_batch(&mut self, batch: &BatchView<'_>) -> Result<(), CompactionError> {
         let place = self.map.begin_batch();
         self.keys.clear();
-        self.unpacker.visit(batch, |record| {
-            self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
+        self.unpacker.visit(batch, &self.map.hasher(), |key, is_tombstone| {
+            self.keys.push(key);
             if self.keys.len() == KEYS_AT_ONCE {
                 self.map.add_records(&self.keys);
                 self.keys.clear();
             }
-            if record.value.is_none() {
+            if is_tombstone {
                 self.map.mark_tombstones(place);
             }
         })?;
@@ -235,7 +236,7 @@ impl Filter {
             return Ok(self.emptied(header));
         }
         match self.horizon().filter(|_| header.delete_horizon().is_none()) {
-            Some(horizon) => rebuild(header, self.unpacker.visit(batch, |_| ())?, &[true], Some(horizon)),
+            Some(horizon) => self.unpacker.retain(batch, &[true], Some(horizon)).map(Disposition::Replace),
             None => Ok(Disposition::Keep),
         }
     }
@@ -257,6 +258,9 @@ impl Filter {
             if !has_tombstones && !self.stays.contains(&false) {
                 return Ok(Disposition::Keep);
             }
+            if !has_tombstones {
+                return self.unpacker.retain(batch, &self.stays, header.delete_horizon()).map(Disposition::Replace);
+            }
         }
         // A horizon in the dirty part was copied from a leader. This log has served the older values until now, so their
         // readers need the whole retention.
@@ -264,15 +268,15 @@ impl Filter {
         let new_horizon = self.horizon().filter(|_| is_mapped || header.delete_horizon().is_none());
         self.keys.clear();
         self.is_tombstone.clear();
-        let records = self.unpacker.visit(batch, |record| {
+        self.unpacker.visit(batch, &self.map.hasher(), |key, is_tombstone| {
             if !is_mapped {
-                self.keys.push(record.key.map(|key| self.map.fingerprint(key)));
+                self.keys.push(key);
             }
             if self.keys.len() == KEYS_AT_ONCE {
                 self.map.look_up(&self.keys, &mut self.stays);
                 self.keys.clear();
             }
-            self.is_tombstone.push(record.value.is_none());
+            self.is_tombstone.push(is_tombstone);
         })?;
         self.map.look_up(&self.keys, &mut self.stays);
         let has_tombstone = self.stays.iter().zip(&self.is_tombstone).any(|(stays, is_tombstone)| stays & is_tombstone);
@@ -287,7 +291,7 @@ impl Filter {
         if new_horizon.is_none() && !self.stays.contains(&false) {
             return Ok(Disposition::Keep);
         }
-        rebuild(header, records, &self.stays, new_horizon.or(header.delete_horizon()))
+        self.unpacker.retain(batch, &self.stays, new_horizon.or(header.delete_horizon())).map(Disposition::Replace)
     }
 
     fn has_expired(&self, header: &BatchHeader) -> bool {
@@ -324,37 +328,10 @@ impl Filter {
     }
 }
 
-/// Builds a batch of the retained records, which were already validated. Like Kafka, uses the batch's codec at the
-/// default level.
-fn rebuild(
-    header: &BatchHeader,
-    records: Records<'_>,
-    stays: &[bool],
-    delete_horizon: Option<Timestamp>,
-) -> Result<Disposition, CompactionError> {
-    let (attributes, offset) = (header.attributes, header.base_offset);
-    let codec = attributes.codec().map_err(|error| CompactionError::batch(offset, error))?;
-    let mut builder = BatchBuilder::new(BatchOptions {
-        base_offset: offset,
-        partition_leader_epoch: header.partition_leader_epoch,
-        compression: Compression::new(codec),
-        append_time: (attributes.timestamp_type() == TimestampType::LogAppendTime).then_some(header.max_timestamp),
-        producer_id: header.producer_id,
-        producer_epoch: header.producer_epoch,
-        base_sequence: header.base_sequence,
-        is_transactional: attributes.is_transactional(),
-        is_control: attributes.is_control(),
-        delete_horizon,
-    });
-    for (record, _) in records.flatten().zip(stays).filter(|(_, stays)| **stays) {
-        builder.push_record(&record).map_err(|error| CompactionError::batch(offset, error))?;
-    }
-    let rebuilt = builder.finish_at(header.last_offset_delta);
-    rebuilt.map(Disposition::Replace).map_err(|error| CompactionError::batch(offset, error))
-}
-
 #[cfg(test)]
 mod tests {
+    use ottla_records::{BatchBuilder, BatchOptions};
+
     use super::*;
     use crate::settings::LogSettings;
 

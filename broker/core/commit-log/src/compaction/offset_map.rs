@@ -7,7 +7,7 @@
 //! A fingerprint collision would lose a record. A fingerprint is 100 bits of SipHash with a new secret for each pass,
 //! so producers cannot construct a collision, and a random one occurs once in 10¹⁶ passes over ten million keys.
 
-use std::hash::{BuildHasher, Hasher, RandomState};
+use std::hash::{BuildHasher, DefaultHasher, Hasher, RandomState};
 
 /// The table grows one shard at a time, so growing needs little temporary memory.
 const SHARDS: usize = 32;
@@ -21,6 +21,10 @@ const EMPTY: u128 = u128::MAX;
 /// The hash of a key. The upper 95 bits are stored, and the lowest choose the shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Fingerprint(u128);
+
+/// Computes the fingerprint of a key that arrives in chunks.
+#[derive(Clone)]
+pub(super) struct KeyHasher(DefaultHasher);
 
 /// The keys and records of the dirty part.
 pub(super) struct OffsetMap {
@@ -43,6 +47,18 @@ struct Shard {
     slots: Vec<u128>,
     homes: usize,
     entries: usize,
+}
+
+impl KeyHasher {
+    pub(super) fn write(&mut self, chunk: &[u8]) {
+        self.0.write(chunk);
+    }
+
+    pub(super) fn finish(mut self) -> Fingerprint {
+        let high = self.0.finish();
+        self.0.write_u8(1);
+        Fingerprint(u128::from(high) << 64 | u128::from(self.0.finish()))
+    }
 }
 
 impl Fingerprint {
@@ -74,12 +90,12 @@ impl OffsetMap {
         }
     }
 
-    pub(super) fn fingerprint(&self, key: &[u8]) -> Fingerprint {
-        let mut hasher = self.secret.build_hasher();
-        hasher.write(key);
-        let high = hasher.finish();
-        hasher.write_u8(1);
-        Fingerprint(u128::from(high) << 64 | u128::from(hasher.finish()))
+    pub(super) fn hasher(&self) -> KeyHasher {
+        KeyHasher(self.secret.build_hasher())
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        size_of_val(&*self.bits) + self.shards.iter().map(|shard| size_of_val(&*shard.slots)).sum::<usize>()
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -220,6 +236,14 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
+
+    impl OffsetMap {
+        fn fingerprint(&self, key: &[u8]) -> Fingerprint {
+            let mut hasher = self.hasher();
+            hasher.write(key);
+            hasher.finish()
+        }
+    }
 
     fn bytes(map: &OffsetMap) -> usize {
         map.shards.iter().map(|shard| shard.slots.capacity() * 16).sum::<usize>() + map.bits.capacity() * 8

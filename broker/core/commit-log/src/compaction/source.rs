@@ -4,11 +4,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_records::varint::VARINT_BYTES_MAX;
-use ottla_records::{BatchError, BatchHeader, BatchView, Codec, Decompressor, HEADER_BYTES, Record, Records};
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_records::varint::VARLONG_BYTES_MAX;
+use ottla_records::{BatchError, BatchHeader, BatchView, Codec, Decompressor, HEADER_BYTES};
+use ottla_vocabulary::{Offset, ProducerId, Timestamp};
 
 use super::CompactionError;
+use super::offset_map::{Fingerprint, KeyHasher};
 use crate::files::Descriptor;
 use crate::log::Log;
 use crate::settings::LogSettings;
@@ -104,7 +105,7 @@ impl Source {
 pub(super) struct Unpacker {
     decompressor: Decompressor,
     record_bytes_max: usize,
-    batch_bytes_max: usize,
+    batch_bytes_max: u64,
 }
 
 impl Unpacker {
@@ -112,29 +113,43 @@ impl Unpacker {
         Unpacker {
             decompressor: Decompressor::new(),
             record_bytes_max: settings.decompressed_record_bytes_max.unsigned_abs() as usize,
-            batch_bytes_max: usize::try_from(settings.decompressed_batch_bytes_max).unwrap_or(usize::MAX),
+            batch_bytes_max: settings.decompressed_batch_bytes_max,
         }
     }
 
-    /// Validates and visits each record of a batch. Returns the records for a second iteration.
-    pub(super) fn visit<'s>(
-        &'s mut self,
-        batch: &BatchView<'s>,
-        mut visit: impl FnMut(&Record<'s>),
-    ) -> Result<Records<'s>, CompactionError> {
+    /// Visits each record of a batch with the fingerprint of its key, and whether it is a tombstone.
+    pub(super) fn visit(
+        &mut self,
+        batch: &BatchView<'_>,
+        hasher: &KeyHasher,
+        mut visit: impl FnMut(Option<Fingerprint>, bool),
+    ) -> Result<(), CompactionError> {
         let offset = batch.header().base_offset;
         let corrupt = |error| CompactionError::batch(offset, error);
         let (is_compressed, limit) = (batch.header().attributes.codec() != Ok(Codec::None), self.record_bytes_max);
-        let records = batch.records(&mut self.decompressor, self.batch_bytes_max).map_err(corrupt)?;
-        for record in records.clone() {
-            let record = record.map_err(corrupt)?;
-            // The limit does not count the length that precedes a record.
-            if is_compressed && limit + VARINT_BYTES_MAX < record.bytes {
+        let mut records = batch.stream(&mut self.decompressor, self.batch_bytes_max).map_err(corrupt)?;
+        while let Some(record) = records.next_record().map_err(corrupt)? {
+            // A delete horizon lengthens the timestamp deltas of records that were within the limit.
+            if is_compressed && limit + VARLONG_BYTES_MAX < record.bytes {
                 let reason = format!("max.decompressed.message.bytes is {limit}, and a record has {}", record.bytes);
                 return Err(CompactionError::batch(offset, reason));
             }
-            visit(&record);
+            let mut hasher = hasher.clone();
+            let has_key = records.field(|chunk| hasher.write(chunk)).map_err(corrupt)?;
+            let has_value = records.field(|_| ()).map_err(corrupt)?;
+            visit(has_key.then(|| hasher.finish()), !has_value);
         }
-        Ok(records)
+        Ok(())
+    }
+
+    /// Builds a batch of the retained records, which were already validated.
+    pub(super) fn retain(
+        &mut self,
+        batch: &BatchView<'_>,
+        stays: &[bool],
+        delete_horizon: Option<Timestamp>,
+    ) -> Result<Vec<u8>, CompactionError> {
+        let retained = batch.retain(&mut self.decompressor, stays, delete_horizon);
+        retained.map_err(|error| CompactionError::batch(batch.header().base_offset, error))
     }
 }

@@ -33,7 +33,11 @@ impl Courier {
 
     /// Begins to download batches that a stand-in has announced. The future ends with the downloads, and may be dropped.
     pub fn prefetch(self: &Arc<Self>, mut pointers: Vec<Pointer>) -> BoxFuture<()> {
-        self.stock.update(|stock| pointers.retain(|pointer| stock.reserve(pointer)));
+        let mut free_bytes = self.budget.free_bytes();
+        pointers.retain(|pointer| {
+            free_bytes.checked_sub(pointer.length.into()).inspect(|left| free_bytes = *left).is_some()
+        });
+        self.stock.update(|stock| pointers.retain(|pointer| stock.reserve(pointer, self.budget.bytes / 2)));
         let this = Arc::clone(self);
         let (running, ended) = oneshot::channel::<()>();
         self.disks.runtime().spawn(Box::pin(async move {
@@ -46,7 +50,7 @@ impl Courier {
 
     /// Keeps batches that this broker has uploaded as a stand-in, and will need as a follower.
     pub fn keep(self: &Arc<Self>, mut batches: Vec<(Pointer, Bytes)>) {
-        self.stock.update(|stock| batches.retain(|(pointer, _)| stock.reserve(pointer)));
+        self.stock.update(|stock| batches.retain(|(pointer, _)| stock.reserve(pointer, self.budget.bytes / 2)));
         let (pointers, runs) = batches.into_iter().map(|(pointer, bytes)| (pointer, Some(bytes))).unzip();
         self.fill(pointers, runs);
     }
@@ -83,9 +87,11 @@ impl Courier {
     /// Reads a range, and fails unless the runs of all its pointers are intact.
     async fn get(&self, parcel: ParcelId, range: Range<u64>, pointers: &[Pointer]) -> Result<Vec<Bytes>, StoreError> {
         let (key, start) = (parcel.key(&self.root), range.start);
+        let expected = self.budget.usage.charge(range.end - start);
         let bytes = self.in_time(&key, self.store.get_range(&key, range)).await?;
+        drop(expected);
         let missing = || StoreError(format!("{key} is missing; all brokers need the same bucket and key.prefix"));
-        let download = Download { parcel, start, bytes: bytes.ok_or_else(missing)?.into() };
+        let download = Download { parcel, start, bytes: self.budget.count(bytes.ok_or_else(missing)?) };
         let corrupt = || StoreError(format!("{key} is corrupt"));
         pointers.iter().map(|pointer| download.verified(pointer).ok_or_else(corrupt)).collect()
     }

@@ -30,7 +30,7 @@ impl Courier {
     /// Uploads producers' batches in this order. Returns the pointer of each that is in the store.
     pub async fn ship(self: &Arc<Self>, batches: Vec<Bytes>) -> Vec<Option<Pointer>> {
         let mut pointers = vec![None; batches.len()];
-        if UPLOADING_BYTES_MAX <= self.uploading_bytes() || !self.admits() {
+        if self.upload_room() == 0 || !self.admits() {
             return pointers;
         }
         let runs = batches.into_iter().enumerate().filter_map(|(index, bytes)| Some((index, Run::produced(bytes)?)));
@@ -105,7 +105,7 @@ impl Courier {
 
     /// Reads the new batches. A slow disk delays the others by one window at most, and its records travel as bytes.
     async fn read(&self, packed: &[Arc<Packed>]) -> Vec<(Arc<Packed>, Run)> {
-        let room = Arc::new(AtomicU64::new(UPLOADING_BYTES_MAX.saturating_sub(self.uploading_bytes())));
+        let room = Arc::new(AtomicU64::new(self.upload_room()));
         let deadline = self.now().instant + self.config().window;
         let read = |one: &Arc<Packed>| -> BoxFuture<Vec<Run>> {
             let (epoch, offsets, room) = (one.epoch, one.from..one.end, Arc::clone(&room));
@@ -121,12 +121,20 @@ impl Courier {
         packed.iter().zip(runs).flat_map(|(one, runs)| runs.into_iter().map(|run| (Arc::clone(one), run))).collect()
     }
 
+    /// Returns how many more bytes may be uploaded now. Packing holds them twice.
+    fn upload_room(&self) -> u64 {
+        let room = |bytes_max: u64| bytes_max.saturating_sub(self.uploading_bytes());
+        room(UPLOADING_BYTES_MAX).min(room(self.budget.bytes / 8).max(self.budget.free_bytes() / 2))
+    }
+
     /// Counts a parcel as being uploaded. The future must run to its end, and returns whether the parcel is stored.
     fn upload(self: &Arc<Self>, id: ParcelId, bytes: Vec<u8>) -> BoxFuture<bool> {
         let (this, length) = (Arc::clone(self), bytes.len() as u64);
         self.uploading_bytes.fetch_add(length, Ordering::Relaxed);
+        let charge = self.budget.usage.charge(length);
         Box::pin(async move {
             let written = this.put(id, bytes).await;
+            drop(charge);
             this.uploading_bytes.fetch_sub(length, Ordering::Relaxed);
             this.on_result(Direction::Upload, written.as_ref().map(|()| length));
             written.is_ok()

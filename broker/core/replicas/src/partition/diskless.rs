@@ -139,8 +139,9 @@ impl Partition {
     /// Reads offsets as the leader of an epoch, and takes their bytes from `room`. Stops when that is used up, and at an
     /// error, which the read of the follower's fetch then reports. Blocks on the disk.
     pub(crate) fn read_runs(&self, epoch: LeaderEpoch, offsets: Range<Offset>, room: &AtomicU64) -> Vec<Run> {
-        let limits = ReadLimits { upper_bound: offsets.end, bytes_max: PARCEL_BYTES_MAX, at_least_one: true };
         let read = |from: Offset| {
+            let bytes_max = room.load(Ordering::Relaxed).min(PARCEL_BYTES_MAX.into()) as u32;
+            let limits = ReadLimits { upper_bound: offsets.end, bytes_max, at_least_one: true };
             let span = self.serve(epoch, |state, _| Ok::<_, ErrorCode>(state.log.read(from, limits))).ok()?.ok()??;
             room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(span.length.into()))
                 .ok()?;

@@ -12,7 +12,7 @@ use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Account, BoxFuture, Disks, Inbox, Work};
 use parking_lot::Mutex;
 
-use super::{Fetched, Partition, PartitionRequest, Scope};
+use super::{Fetched, Isolation, Partition, PartitionRequest, Scope};
 
 /// The reads of one partition, oldest first. Exactly one job is on its way to the disk unless this is empty.
 pub(super) type QueuedReads = VecDeque<Weak<QueuedRead>>;
@@ -59,7 +59,8 @@ impl QueuedRead {
             return self.run(&partition, disks);
         };
         let (read, later) = (Arc::downgrade(&self), disks.clone());
-        let loading = disks.run_cancellable(partition.disk(), Work::Read, move || {
+        let work = if self.scope.isolation == Isolation::Replicate { Work::Replicate } else { Work::Read };
+        let loading = disks.run_cancellable(partition.disk(), work, move || {
             prefetch.load();
             if let Some(read) = read.upgrade() {
                 read.run(&partition, &later);

@@ -1,9 +1,12 @@
 //! Reading a partition's log for clients: records, offsets, epochs and producers.
 
+mod search;
+
 use std::sync::Arc;
 
 use ottla_commit_log::compaction::Removals;
 use ottla_commit_log::producer_state::ProducerEntry;
+use ottla_commit_log::times::Scans;
 use ottla_commit_log::{Log, ReadError, ReadLimits, Span};
 use ottla_parcels::Pointer;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, Timestamp, TopicPartition, Uuid};
@@ -313,12 +316,13 @@ impl Partition {
         if self.may_be_offloaded(spec) { Err(ErrorCode::OffsetMovedToTieredStorage) } else { Ok(found) }
     }
 
-    /// Like [`Partition::list_offset`], but a search by time ignores offloaded records.
-    pub(crate) fn list_local_offset(
+    /// Looks up an offset in the local log. Fails if it leaves a slow scan in `scans`.
+    fn try_local_offset(
         &self,
         isolation: Isolation,
         known: LeaderEpoch,
         spec: OffsetSpec,
+        scans: &mut Scans,
     ) -> Result<ListedOffset, ErrorCode> {
         self.serve(known, |state, role| {
             let found_end = state.found_end;
@@ -356,11 +360,11 @@ impl Partition {
                         .map_or(ListedOffset::NOTHING, |offset| at(offset, log.epoch_of(offset).unwrap_or(role.epoch))))
                 }
                 OffsetSpec::Time(time) => {
-                    let found = log.offset_for_time(time).map_err(|error| read_code(&error, &self.name))?;
+                    let found = log.search_time(time, scans).map_err(|error| read_code(&error, &self.name))?;
                     of_record(log, found)
                 }
                 OffsetSpec::MaxTimestamp => {
-                    let found = log.offset_of_max_timestamp().map_err(|error| read_code(&error, &self.name))?;
+                    let found = log.search_max_timestamp(scans).map_err(|error| read_code(&error, &self.name))?;
                     of_record(log, found)
                 }
             }
@@ -463,6 +467,7 @@ fn read(
 pub(super) fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
     match error {
         ReadError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        ReadError::Deferred => ErrorCode::OffsetNotAvailable,
         ReadError::RecordTooLarge { .. } => ErrorCode::InvalidRecord,
         ReadError::Storage(error) => {
             tracing::error!(partition = %name, "{error}");

@@ -11,15 +11,15 @@ use ottla_commit_log::Descriptor;
 use ottla_records::BatchHeader;
 use ottla_tiering::Index;
 use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::{Disk, Inbox, Work};
+use ottla_waiting::{Charge, Disk, Inbox, Work};
 use ottla_wire::ErrorCode;
 
-use super::{Failure, RETRY, Tier, Tiered};
+use super::{Budget, Failure, RETRY, Tier, Tiered};
 
 /// Each chunk holds a file descriptor.
 const ENTRIES_MAX: u64 = 512;
-/// The memory for indexes, the headers of chunks, and the chunks of full disks.
-pub(super) const MEMORY_MAX: u64 = 64 << 20;
+/// The most memory for indexes, the headers of chunks, and the chunks of full disks.
+const MEMORY_MAX: u64 = 64 << 20;
 /// How long an unused entry keeps its space.
 const IDLE_MAX: Duration = Duration::from_secs(600);
 /// How long after its last use an entry is protected from reading ahead.
@@ -60,6 +60,7 @@ pub(super) struct CachedChunk {
 
 pub(super) struct Cache {
     bytes_max: u64,
+    memory_max: u64,
     entries: BTreeMap<String, Entry>,
     /// The running loads, each with its disk and its expected share.
     loading: BTreeMap<String, (Disk, u64)>,
@@ -74,20 +75,32 @@ struct Entry {
     used: Instant,
     /// Its last reader has moved on, so it is evicted first.
     is_spent: bool,
+    _charge: Charge,
 }
 
 /// The sum of the shares in a full cache.
 const FULL: u64 = 1 << 20;
 
 impl Cache {
-    pub(super) fn new(bytes_max: u64) -> Cache {
+    pub(super) fn new(bytes_max: u64, budget: &Budget) -> Cache {
         Cache {
             bytes_max,
+            memory_max: MEMORY_MAX.min(budget.bytes / 4),
             entries: BTreeMap::new(),
             loading: BTreeMap::new(),
             waiters: Vec::new(),
             waiting: BTreeSet::new(),
         }
+    }
+
+    /// Returns the limit for the chunks in memory when one of this length is added. It exceeds the cache, because responses
+    /// to slow consumers keep evicted chunks.
+    pub(super) fn memory_files_max(&self, length: u64) -> u64 {
+        let cached = self.entries.values().map(|entry| match &entry.loaded {
+            Loaded::Chunk(chunk) if chunk.disk.is_none() => u64::from(chunk.positions[chunk.headers.len()]),
+            _ => 0,
+        });
+        (2 * self.memory_max).max(cached.sum::<u64>() + 2 * length)
     }
 
     pub(super) fn on_spent(&mut self, key: &str) {
@@ -99,7 +112,8 @@ impl Cache {
     /// Returns an entry's share of the resource of which it takes most: disk, memory or descriptors. A chunk and its
     /// index must always fit together, or their reader would never get both.
     fn share(&self, disk_bytes: u32, memory_bytes: usize) -> u64 {
-        let (disk, memory) = (u64::from(disk_bytes) * FULL / self.bytes_max, memory_bytes as u64 * FULL / MEMORY_MAX);
+        let (disk, memory) =
+            (u64::from(disk_bytes) * FULL / self.bytes_max, memory_bytes as u64 * FULL / self.memory_max);
         disk.max(memory).clamp(FULL / ENTRIES_MAX, FULL / 4)
     }
 
@@ -119,14 +133,19 @@ impl Cache {
     }
 
     /// Stores the outcome of a load, and returns the evicted entries.
-    fn insert(&mut self, key: String, loaded: Loaded, now: Instant) -> Vec<Entry> {
+    fn insert(&mut self, key: String, loaded: Loaded, mut charge: Charge, now: Instant) -> Vec<Entry> {
+        let memory_bytes = match &loaded {
+            Loaded::Chunk(chunk) => size_of_val(&*chunk.headers),
+            Loaded::Index(index) => index.memory_bytes(),
+            Loaded::Nothing => 0,
+        };
+        charge.resize(memory_bytes as u64);
         let share = match &loaded {
             Loaded::Chunk(chunk) => {
                 let bytes = chunk.positions[chunk.headers.len()];
-                self.share(bytes, size_of_val(&*chunk.headers) + chunk.disk.map_or(bytes as usize, |_| 0))
+                self.share(bytes, memory_bytes + chunk.disk.map_or(bytes as usize, |_| 0))
             }
-            Loaded::Index(index) => self.share(0, index.memory_bytes()),
-            Loaded::Nothing => self.share(0, 0),
+            Loaded::Index(_) | Loaded::Nothing => self.share(0, memory_bytes),
         };
         let mut evicted = Vec::new();
         while FULL < share + self.entries.values().map(|entry| entry.share).sum::<u64>() {
@@ -134,7 +153,7 @@ impl Cache {
             evicted.extend(oldest.map(|(key, _)| key.clone()).and_then(|key| self.entries.remove(&key)));
         }
         self.loading.remove(&key);
-        self.entries.insert(key, Entry { loaded, share, used: now, is_spent: false });
+        self.entries.insert(key, Entry { loaded, share, used: now, is_spent: false, _charge: charge });
         evicted
     }
 }
@@ -183,11 +202,14 @@ impl Tiered {
         }
         // Reading ahead leaves one load to readers that wait. Each disk gets one, in case another hangs with all others.
         let disk = self.partition.disk();
-        let has_turn = cache.loading.len() + usize::from(notify.is_none()) < reads_max
+        // The headers of tiny batches take as much memory as their chunk.
+        let fits = 2 * u64::from(bytes) <= self.tier.budget.free_bytes();
+        let has_turn = (fits && cache.loading.len() + usize::from(notify.is_none()) < reads_max)
             || (notify.is_some() && cache.loading.values().all(|(other, _)| *other != disk));
         if has_turn && !cache.loading.contains_key(&key) && (notify.is_some() || cache.has_room(now)) {
             let share = cache.share(bytes, 0);
             cache.loading.insert(key.clone(), (disk, share));
+            let charge = self.tier.budget.usage.charge(bytes.into());
             drop(cache);
             let (this, load) = (self.clone(), load(self.clone()));
             self.tier.disks.runtime().spawn(Box::pin(async move {
@@ -196,17 +218,17 @@ impl Tiered {
                     // A replica may have copied the records again, under another name.
                     drop(this.remote.list().await);
                 }
-                this.on_loaded(key, loaded);
+                this.on_loaded(key, loaded, charge);
             }));
         }
         Err(Miss::Loading)
     }
 
-    fn on_loaded(&self, key: String, loaded: Result<Loaded, Failure>) {
+    fn on_loaded(&self, key: String, loaded: Result<Loaded, Failure>, charge: Charge) {
         let loaded = loaded.inspect_err(|failure| self.report("read from", failure)).unwrap_or(Loaded::Nothing);
         let now = self.tier.now().instant;
         let mut cache = self.tier.cache.lock();
-        let evicted = cache.insert(key, loaded, now);
+        let evicted = cache.insert(key, loaded, charge, now);
         cache.waiting.clear();
         let waiters = std::mem::take(&mut cache.waiters);
         drop(cache);

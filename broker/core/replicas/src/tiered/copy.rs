@@ -15,9 +15,6 @@ use ottla_waiting::all;
 use super::upkeep::committed;
 use super::{Failure, Tiered};
 
-/// How many chunks of a partition are in memory and in flight at a time.
-pub(super) const CHUNKS_AT_ONCE: usize = 2;
-
 impl Tiered {
     /// Copies the next segment in a leader epoch, and returns whether there was one.
     pub(super) async fn copy_next(&self, epoch: LeaderEpoch, leads: bool) -> Result<bool, Failure> {
@@ -180,15 +177,18 @@ impl Tiered {
 
     async fn copy_chunks(&self, run: Run, epoch: LeaderEpoch) -> Result<Vec<Chunk>, Failure> {
         let (tier, mut chunks, mut puts, mut base) = (&self.tier, Vec::new(), Vec::new(), run.base);
+        let mut charges = Vec::new();
         while base < run.end {
             let (chunk, bytes) = self.on_disk(move |this| this.read_chunk(Run { base, ..run }, epoch)).await?;
+            charges.push(tier.budget.usage.charge(chunk.bytes.into()));
             tier.pace(&tier.copying, |config| config.copy_rate_max.min(config.store.upload_rate_max), chunk.bytes)
                 .await;
             puts.push(tier.store.put(&self.remote.folder.chunk(run, &chunk), bytes));
             chunks.push(chunk);
             base = chunk.end;
-            if puts.len() == CHUNKS_AT_ONCE || run.end <= base {
+            if puts.len() == tier.chunks_at_once() || run.end <= base {
                 all(std::mem::take(&mut puts)).await.into_iter().collect::<Result<(), _>>()?;
+                charges.clear();
             }
         }
         Ok(chunks)

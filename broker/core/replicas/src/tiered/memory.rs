@@ -4,25 +4,27 @@ use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use bytes::Bytes;
 use ottla_commit_log::{Descriptor, FileError};
 
-use super::cache::MEMORY_MAX;
+use super::Tier;
 
 #[derive(Debug)]
 pub(super) struct MemoryFile {
-    bytes: Vec<u8>,
+    bytes: Bytes,
     /// The size of all such files.
     total: Arc<AtomicU64>,
 }
 
 impl MemoryFile {
-    /// Copies a chunk, unless too many are in memory. Responses to slow consumers keep chunks that the cache has evicted,
-    /// and may take as much again as the cache, which has room for at least four.
-    pub(super) fn hold(bytes: &[u8], total: &Arc<AtomicU64>) -> Option<Arc<dyn Descriptor>> {
+    /// Copies a chunk, unless too many are in memory.
+    pub(super) fn hold(bytes: &[u8], tier: &Tier) -> Option<Arc<dyn Descriptor>> {
         let length = bytes.len() as u64;
+        let total = &tier.memory_bytes;
         let others = total.fetch_add(length, Ordering::Relaxed);
-        let file: Arc<dyn Descriptor> = Arc::new(MemoryFile { bytes: bytes.to_vec(), total: Arc::clone(total) });
-        (others + length <= 2 * MEMORY_MAX.max(4 * length)).then_some(file)
+        let file: Arc<dyn Descriptor> =
+            Arc::new(MemoryFile { bytes: tier.budget.count(bytes.to_vec()), total: Arc::clone(total) });
+        (others + length <= tier.cache.lock().memory_files_max(length)).then_some(file)
     }
 }
 

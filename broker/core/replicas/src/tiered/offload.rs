@@ -5,7 +5,6 @@ use ottla_tiering::{Catalog, Index, Lineage, Piece, Retention};
 use ottla_vocabulary::{Offset, Timestamp};
 use ottla_waiting::all;
 
-use super::copy::CHUNKS_AT_ONCE;
 use super::upkeep::committed;
 use super::{Failure, Tiered};
 
@@ -127,11 +126,13 @@ impl Tiered {
         let count = chunks.len().min(1 + chunks.partition_point(|chunk| chunk.end < end.min(offsets.end)));
         if let Some(source) = &index.source {
             for chunk in &chunks[..count] {
+                let _charge = self.tier.budget.usage.charge(chunk.bytes.into());
                 self.read_inherited(segment.run, &index.chunks, source, *chunk).await?;
             }
             return Ok(index);
         }
-        for group in chunks[..count].chunks(CHUNKS_AT_ONCE) {
+        for group in chunks[..count].chunks(self.tier.chunks_at_once()) {
+            let _charge = self.tier.budget.usage.charge(group.iter().map(|chunk| u64::from(chunk.bytes)).sum());
             let keys: Vec<_> = group.iter().map(|chunk| self.remote.folder.chunk(segment.run, chunk)).collect();
             let gets = keys.iter().map(|key| self.tier.store.get(key)).collect();
             for ((bytes, chunk), key) in all(gets).await.into_iter().zip(group).zip(keys) {

@@ -160,9 +160,7 @@ impl Tiered {
             headers.push(header);
         }
         let (file, disk) = match self.write_unnamed(name, bytes) {
-            Err(error) if error.may_be_transient() => {
-                (MemoryFile::hold(bytes, &self.tier.memory_bytes).ok_or(error)?, None)
-            }
+            Err(error) if error.may_be_transient() => (MemoryFile::hold(bytes, &self.tier).ok_or(error)?, None),
             file => (file?, Some(self.partition.disk())),
         };
         Ok(CachedChunk { file, disk, headers, positions })

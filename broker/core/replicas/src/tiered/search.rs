@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::times::first_in;
 use ottla_commit_log::{Span, TimestampOffset};
+use ottla_records::{Codec, Decompressor};
 use ottla_tiering::{Lineage, Piece};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_waiting::{Inbox, Work, before};
@@ -58,7 +59,8 @@ impl Search {
                 !self.may_improve(header.max_timestamp, record.offset)
             };
             let bytes = span.read().map_err(|_| ErrorCode::KafkaStorageError)?;
-            first_in(&bytes, record_bytes_max, visit).map_err(|_| ErrorCode::CorruptMessage)?;
+            first_in(&bytes, &mut Decompressor::new(), record_bytes_max, visit)
+                .map_err(|_| ErrorCode::CorruptMessage)?;
         }
         Ok(self)
     }
@@ -74,7 +76,7 @@ impl Tiered {
     ) -> Result<ListedOffset, ErrorCode> {
         let searched = async {
             // The disk comes first, so that a segment which is offloaded meanwhile is searched twice, and not skipped.
-            let local = self.partition.soon(&self.tier.disks, move |one| one.list_local_offset(isolation, known, spec));
+            let local = self.partition.search(&self.tier.disks, isolation, known, spec);
             let (local, offloaded) = (local.get().await?, self.remote.offloaded());
             let search = match spec {
                 OffsetSpec::Time(from) => Search { from, wants_highest: false, found: None },
@@ -118,8 +120,10 @@ impl Tiered {
                 if first < offsets.end && search.may_improve(chunk.latest, first) {
                     let (chunk, offsets) =
                         (loaded(|notify| self.chunk(segment.run, &index, chunk, Some(notify))).await?, offsets.clone());
+                    let is_plain = chunk.headers.iter().all(|header| header.attributes.codec() == Ok(Codec::None));
+                    let work = if is_plain { Work::Serve } else { Work::Decompress };
                     let scan = move || search.scan(&chunk, &offsets, record_bytes_max);
-                    search = self.tier.disks.run_cancellable(self.partition.disk(), Work::Serve, scan).await?;
+                    search = self.tier.disks.run_cancellable(self.partition.disk(), work, scan).await?;
                 }
             }
         }

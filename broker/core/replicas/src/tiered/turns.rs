@@ -49,7 +49,8 @@ impl Replicas {
                 tier.remember(tiered.remote.topic, &tiered.partition.name.topic);
                 by_disk.entry(tiered.partition.disk()).or_default().push(tiered);
             }
-            let workers_max = (tier.config(|config| config.copies_max) / by_disk.len().max(1)).max(1);
+            let copies_max = tier.config(|config| config.copies_max).min(tier.chunks_max() / tier.chunks_at_once());
+            let workers_max = (copies_max / by_disk.len().max(1)).max(1);
             for (disk, partitions) in by_disk {
                 let queue = queues.entry(disk).or_default();
                 let waiting = std::mem::take(&mut queue.lock().others);

@@ -1,8 +1,9 @@
 //! Steady producers in every zone: what stand-ins save, what they cost, and what happens when the store fails.
 
+use ottla_config::memory::Part;
 use ottla_simulation::store::{Bucket, Damage, Requests};
 
-use super::zones::{ANY_PARCEL, Flow, LAG_MS_MAX, Zones};
+use super::zones::{ANY_PARCEL, BROKERS, Flow, LAG_MS_MAX, Zones};
 use super::{APART, HEAVY, LIGHT, percent_between_brokers};
 
 const LARGE: Flow = Flow { zone: Some("b"), batch_bytes: 64 << 10, interval_ms: 97, ..HEAVY };
@@ -83,4 +84,25 @@ fn a_failing_store_fails_no_routed_send_and_the_saving_returns() {
         let percent = percent_between_brokers(&mut zones, LARGE, 400);
         assert!(percent < 2.0, "{percent} % still cross zones");
     }
+}
+
+#[test]
+fn a_burst_stays_near_the_budget_and_its_memory_is_returned() {
+    let mut zones = Zones::start(APART, 3, "ottla.memory.limit.bytes=33554432");
+    zones.produce(&[LIGHT], 1);
+    zones.outcome("diskless");
+    let used =
+        |zones: &Zones| BROKERS.map(|place| zones.cluster.node(place).unwrap().view().usage(Part::Store).bytes());
+    let mut peak = 0;
+    for _ in 0..50 {
+        zones.produce(&[Flow { interval_ms: 3, ..LARGE }], 10);
+        peak = used(&zones).into_iter().fold(peak, u64::max);
+    }
+    let budget = Part::Store.share_of(32 << 20);
+    assert!((budget / 2..2 * budget).contains(&peak), "{peak} bytes");
+    let outcome = zones.outcome("diskless");
+    zones.check_logs(&outcome);
+    assert!(!outcome.acknowledged.is_empty() && 0 < zones.store.bucket().parcel_requests.puts);
+    zones.cluster.pass(32_000).unwrap();
+    assert_eq!(used(&zones), [0; 3]);
 }

@@ -3,6 +3,7 @@
 //! Such a consumer resets its position when it hears that its offset is out of range, or that the log has diverged. A
 //! follower can be wrong about both, so it fetches these partitions from the leader, and passes the result on.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_metadata::image::Topic;
@@ -74,14 +75,21 @@ impl Routed {
         mut answers: Vec<PartitionAnswer>,
     ) -> MaybeReady<Answer> {
         let mut referrals = Referrals::new(apis, context);
+        // The records are in memory twice: in the leader's response, and in their copy.
+        let reserve =
+            || apis.node.replicas.courier()?.reserve_referral(2 * u64::from(self.bytes_max.min(COPIED_BYTES_MAX)));
+        let mut reserved = BTreeMap::new();
         for (position, PartitionAnswer { place, read, .. }) in answers.iter_mut().enumerate() {
             let Some(topic) = topics::of_key(context, &place.topic) else { continue };
             if matches!(read.code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch) {
                 read.leader = apis.leaders(context).hint(context, topic, place.partition);
             } else if is_in_doubt(apis, context, (topic, place.partition), read) {
-                // This stays if the leader does not answer.
+                // This stays if the leader does not answer, or memory is short.
                 *read = Read::failed(ErrorCode::NotLeaderOrFollower);
-                if let Some(asked) = session.asked(place) {
+                let leader = topic.partition(place.partition).and_then(|partition| partition.leader);
+                if let Some(asked) = session.asked(place)
+                    && reserved.entry(leader).or_insert_with(reserve).is_some()
+                {
                     referrals.add(position, topic.id, place.partition, asked);
                 }
             }
@@ -92,6 +100,7 @@ impl Routed {
         };
         let (apis, late) = (Arc::clone(apis), OwnedContext::of(context));
         MaybeReady::Later(Box::pin(async move {
+            let _reserved = reserved;
             for (position, (read, records)) in referred.await {
                 answers[position].read = read;
                 copied.insert(position, records);
