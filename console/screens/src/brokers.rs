@@ -4,6 +4,7 @@
 //! Facts from Kubernetes are shown only to visitors who may describe the cluster.
 
 mod actions;
+mod memory;
 mod nodes;
 mod work;
 mod zones;
@@ -60,6 +61,7 @@ struct BrokerPage {
 
 pub(crate) fn types(types: &mut Types) {
     types.add::<BrokerList>().add::<BrokerPage>().add::<actions::LeaderChange>().add::<actions::RestartInput>();
+    types.add::<memory::BrokerMemory>();
 }
 
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
@@ -67,6 +69,7 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
         (Verb::Get, []) => list(call).await,
         (Verb::Get, [id]) => page(call, id).await,
         (Verb::Get, [id, "settings"]) => Box::pin(settings_of(call, id)).await,
+        (Verb::Get, [id, "memory"]) => Box::pin(memory::read(call, id)).await,
         (Verb::Post, ["elect"]) => Box::pin(actions::elect(call)).await,
         (Verb::Post, ["restart"]) => Box::pin(actions::restart(call)).await,
         _ => Err(call.unknown()),

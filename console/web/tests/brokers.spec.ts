@@ -3,7 +3,8 @@
 import { expect, resource, test } from "./rig";
 
 test("a broker leaves and returns, and gets its partitions back", async ({ journey, page, start }) => {
-  const cluster = await start.cluster({ nodes: 3, config: { "auto.leader.rebalance.enable": false } });
+  const config = { "auto.leader.rebalance.enable": false, "ottla.memory.limit.bytes": 256 << 20 };
+  const cluster = await start.cluster({ nodes: 3, config });
   const server = await start.server([cluster]);
   journey.keyboardOnly();
   await journey.open("topics", server);
@@ -43,9 +44,12 @@ test("a broker leaves and returns, and gets its partitions back", async ({ journ
     await expect(journey.announcement).toContainText("The preferred leaders are elected.");
     await expect(page.getByRole("button", { name: "Elect preferred leaders" })).toHaveCount(0);
   });
-  await journey.step("its page has its settings, and says who restarts it", async () => {
+  await journey.step("its page has its memory and its settings, and says who restarts it", async () => {
     await journey.press(row.getByRole("link"));
     await expect(page.getByRole("main")).toContainText(/It holds \d+ replicas and leads [1-9]/);
+    const memory = page.getByRole("region", { name: "Memory" });
+    await expect(memory).toContainText(/limited to 256\sMiB/);
+    await expect(memory.getByRole("row", { name: /^Partitions/ })).toContainText(/[1-9][\d.]*\sKiB/);
     await expect(page.getByRole("row", { name: /auto\.leader\.rebalance\.enable/ })).toContainText("false");
     await expect(page.getByRole("button", { name: "Restart" })).toHaveAccessibleDescription(/Only the operator/);
   });

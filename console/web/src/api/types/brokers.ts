@@ -25,6 +25,15 @@ hidden: Refusal | null,
 refusal: Refusal | null, freshness: Freshness, };
 
 /**
+ * The answer to `brokers/<id>/memory`.
+ */
+export type BrokerMemory = { limitBytes: Exact | null,
+/**
+ * Empty if the broker does not report them, or the visitor may not describe the cluster.
+ */
+parts: Array<MemoryRow>, };
+
+/**
  * The answer to `brokers/<id>`.
  */
 export type BrokerPage = { opening: Opening, node: NodeRow,
@@ -43,6 +52,12 @@ export type EventRow = { at: Time, isWarning: boolean, reason: string, message: 
  * The number of partitions that a broker leads before and after an election.
  */
 export type LeaderChange = { broker: number, before: number, after: number, };
+
+export type MemoryRow = {
+/**
+ * The label `part` of the metrics.
+ */
+name: string, bytes: Exact, budgetBytes: Exact | null, refusals: Exact, };
 
 /**
  * A partition that moves between brokers, or a replica that moves between the volumes of one broker.

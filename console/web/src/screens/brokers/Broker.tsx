@@ -21,6 +21,7 @@ import {
   useApi,
 } from "../../parts";
 import { Settings } from "../topics/Settings";
+import { Memory } from "./Memory";
 import { VOTES } from "./Node";
 import { Volumes } from "./Volumes";
 
@@ -74,6 +75,7 @@ export function Broker({ id }: { id: string }) {
                 />
               </Section>
             )}
+            {node.isBroker && !node.isAway && <Memory id={id} />}
             {node.isBroker && !node.isAway && (
               <Section title="Settings">
                 <Settings path={["brokers", id, "settings"]} />
