@@ -62,6 +62,6 @@ fn log_failures<'a>(topics: impl Iterator<Item = CreatableTopicResult<'a>>) {
     let mut failed = topics.filter(|topic| ![0, ErrorCode::TopicAlreadyExists.code()].contains(&topic.error_code));
     if let Some(topic) = failed.next() {
         let why = topic.error_message.as_deref().unwrap_or_default();
-        tracing::warn!(topic = %topic.name, others = failed.count(), "cannot auto-create the topic: {why}");
+        tracing::warn!(topic = %topic.name, count = 1 + failed.count(), "cannot auto-create the topic: {why}");
     }
 }
