@@ -14,10 +14,11 @@ impl Log {
     /// If a snapshot cannot be replaced. The producers are forgotten nevertheless.
     pub fn forget_idle_producers(&mut self, wall: Timestamp, idle_ms: i64) -> Result<(), FileError> {
         // This also estimates the arrival of the batches that were loaded.
-        self.forgotten_producers += self.expire_producers(wall);
+        let expired = self.expire_producers(wall);
+        self.forgotten_producers += expired;
         let forgotten = self.forget_committed(|entry| idle_ms <= wall.0.saturating_sub(entry.last_active().0));
         // Until the log grows, neither a shutdown nor a resume point supersedes this snapshot.
-        if 0 < forgotten && self.snapshots.last() == Some(&self.log_end) && self.failure().is_none() {
+        if 0 < expired + forgotten && self.snapshots.last() == Some(&self.log_end) && self.failure().is_none() {
             let bytes = producer_snapshot::render(&self.producers);
             let replaced = replace_whole(&*self.files, &self.snapshot_path(self.log_end), &bytes, Durability::Synced);
             return replaced.map_err(|error| self.noted(error));
