@@ -26,12 +26,14 @@ pub struct Connection {
     socket: Option<Socket>,
     /// The end of the throttle time, until which the broker does not read from this connection (KIP-219).
     muted_until: Option<Instant>,
+    /// The size of the last response to [`Connection::call_if`], which predicts the next.
+    pub(crate) expected_bytes: usize,
 }
 
 impl Connection {
     /// Creates the connection without opening it.
     pub fn new(addresses: Vec<String>, settings: Settings) -> Connection {
-        Connection { addresses, settings, socket: None, muted_until: None }
+        Connection { addresses, settings, socket: None, muted_until: None, expected_bytes: 0 }
     }
 
     /// Returns the addresses to try, in order.
@@ -87,6 +89,26 @@ impl Connection {
     ) -> Result<Answer<'_>, ClientError> {
         let asked = self.exchange(bounds, request).await?;
         Ok(Answer { socket: self.socket.as_mut().expect("it is connected"), asked })
+    }
+
+    /// Like [`Connection::call_up_to_version`], but discards the response unless `admit` accepts its size.
+    pub(crate) async fn call_if<'a, Request: Message<'a>>(
+        &mut self,
+        version_max: i16,
+        request: &Request,
+        admit: impl FnOnce(usize) -> bool,
+    ) -> Result<Option<Answer<'_>>, ClientError> {
+        self.expected_bytes = 0;
+        self.socket().await?;
+        let mut socket = self.socket.take().expect("it is connected");
+        let bounds = Bounds { version_max, timeout: self.settings.timeout };
+        let admit = |bytes| {
+            self.expected_bytes = bytes;
+            admit(bytes)
+        };
+        let asked = socket.call_if(bounds, request, admit).await?;
+        let socket = self.socket.insert(socket);
+        Ok(asked.map(|asked| Answer { socket, asked }))
     }
 
     /// Sends an idempotent request, and retries once if the socket was already open: the broker may have closed it as

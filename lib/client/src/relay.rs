@@ -207,7 +207,7 @@ impl Link {
         wanted: &[(Route, Position)],
         limits: FetchLimits,
     ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
-        self.send_fetch(wanted, limits, false).await
+        self.send_fetch(wanted, limits, false, |_| true).await.map(Option::unwrap_or_default)
     }
 
     /// Like [`Link::fetch`], but also asks for [`Fetched::removals`].
@@ -219,7 +219,25 @@ impl Link {
         wanted: &[(Route, Position)],
         limits: FetchLimits,
     ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
-        self.send_fetch(wanted, limits, true).await
+        self.send_fetch(wanted, limits, true, |_| true).await.map(Option::unwrap_or_default)
+    }
+
+    /// Like [`Link::fetch`], but returns `None` without buffering the response unless `admit` accepts its size.
+    ///
+    /// # Errors
+    /// If the whole request fails.
+    pub async fn fetch_if(
+        &mut self,
+        wanted: &[(Route, Position)],
+        limits: FetchLimits,
+        admit: impl FnOnce(usize) -> bool,
+    ) -> Result<Option<Vec<Result<Found, ClientError>>>, ClientError> {
+        self.send_fetch(wanted, limits, false, admit).await
+    }
+
+    /// Returns the size of the broker's response to the last fetch, whether it was admitted or not.
+    pub fn last_fetch_bytes(&self) -> usize {
+        self.connection.expected_bytes
     }
 
     async fn send_fetch(
@@ -227,7 +245,8 @@ impl Link {
         wanted: &[(Route, Position)],
         limits: FetchLimits,
         include_removals: bool,
-    ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
+        admit: impl FnOnce(usize) -> bool,
+    ) -> Result<Option<Vec<Result<Found, ClientError>>>, ClientError> {
         self.connection.wait_until_unmuted(THROTTLE_MAX).await;
         let topics = wanted.chunk_by(|(one, _), (other, _)| one.partition.0 == other.partition.0).map(|chunk| {
             let partitions = chunk.iter().map(|(route, position)| FetchPartition {
@@ -257,7 +276,7 @@ impl Link {
             ..FetchRequest::default()
         };
         let index = Index::new(wanted.iter().map(|(route, _)| route));
-        let answer = self.connection.call_up_to_version(index.version_max, &request).await?;
+        let Some(answer) = self.connection.call_if(index.version_max, &request, admit).await? else { return Ok(None) };
         let response: FetchResponse<'_> = answer.read()?;
         check("Fetch", response.error_code, None)?;
         // A consumer over its quota gets only a throttle time.
@@ -276,7 +295,7 @@ impl Link {
         drop(response);
         drop(answer);
         self.connection.on_throttle(throttle_time_ms);
-        Ok(results.into_iter().map(|result| result.unwrap_or_else(absent)).collect())
+        Ok(Some(results.into_iter().map(|result| result.unwrap_or_else(absent)).collect()))
     }
 
     /// Produces batches with acks=all, and returns the first offset of each. A request carries one batch per partition,

@@ -200,6 +200,32 @@ impl Socket {
         Ok(asked)
     }
 
+    /// Like [`Socket::call_within`], but discards the response while it arrives unless `admit` accepts its size.
+    pub(crate) async fn call_if<'a, Request: Message<'a>>(
+        &mut self,
+        bounds: Bounds,
+        request: &Request,
+        admit: impl FnOnce(usize) -> bool,
+    ) -> Result<Option<Asked>, ClientError> {
+        self.renew_login().await?;
+        let (frame, asked) = self.frame(bounds, request)?;
+        let sent = Instant::now();
+        let exchange = async {
+            self.write_from(&frame, &mut 0).await?;
+            self.read_if(admit).await
+        };
+        let exchanged = tokio::time::timeout(bounds.timeout, exchange).await;
+        let millis = bounds.timeout.as_millis();
+        let late = |_| ClientError::Timeout { address: self.address.clone(), request: Request::NAME, millis };
+        let broken = |error| ClientError::Broken { address: self.address.clone(), error };
+        if !exchanged.map_err(late)?.map_err(broken)? {
+            return Ok(None);
+        }
+        self.counted.on_answered(Request::KEY, sent.elapsed());
+        asked.body(&self.answer).map_err(|error| self.garbled(Request::NAME, error))?;
+        Ok(Some(asked))
+    }
+
     /// Sends several requests without waiting in between, and passes each response to `read`, in order. `read` returns
     /// the response's throttle time. The broker reads no request during that time, so it does not count as a delay.
     pub(crate) async fn call_all<'a, Request: Message<'a>>(
@@ -310,6 +336,11 @@ impl Socket {
     }
 
     async fn read(&mut self) -> std::io::Result<()> {
+        self.read_if(|_| true).await.map(drop)
+    }
+
+    /// Reads a response, and returns whether it was kept.
+    async fn read_if(&mut self, admit: impl FnOnce(usize) -> bool) -> std::io::Result<bool> {
         let length = self.stream.read_u32().await? as usize;
         let most = self.answer_bytes_max;
         if most < length {
@@ -321,12 +352,17 @@ impl Socket {
         }
         // Grow the buffer as bytes arrive instead of trusting the announced length.
         self.answer.clear();
-        let received = (&mut self.stream).take(length as u64).read_to_end(&mut self.answer).await?;
+        let mut body = (&mut self.stream).take(length as u64);
+        let is_kept = admit(length);
+        let received = match is_kept {
+            true => body.read_to_end(&mut self.answer).await?,
+            false => tokio::io::copy(&mut body, &mut tokio::io::sink()).await? as usize,
+        };
         self.counted.on_received(size_of::<u32>() + received);
         if received < length {
             return Err(std::io::ErrorKind::UnexpectedEof.into());
         }
-        Ok(())
+        Ok(is_kept)
     }
 
     fn garbled(&self, request: &'static str, error: ReadError) -> ClientError {

@@ -8,6 +8,7 @@ use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{FetchResponse, Records};
 
 use super::batches::Fetched;
+use super::memory::Memory;
 use super::{ConsumerSettings, by_topic};
 use crate::admin::members::PartitionName;
 use crate::admin::{check, millis};
@@ -55,9 +56,12 @@ pub(super) async fn call(
     positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>,
     settings: &ConsumerSettings,
     turn: usize,
+    memory: &Memory,
 ) -> Result<Answers, ClientError> {
     /// The first version that has the epoch of the last fetched batch, from Kafka 2.7.
     const VERSION_WITH_EPOCHS: i16 = 12;
+    // Without a reservation, all consumers that wait for room would fetch at once.
+    let mut reserved = memory.hold(connection.expected_bytes);
     let has_epochs = connection.socket().await?.serves::<FetchRequest<'_>>(VERSION_WITH_EPOCHS);
     let request = FetchRequest {
         replica_id: NodeId::NONE.0,
@@ -70,7 +74,10 @@ pub(super) async fn call(
         ..FetchRequest::default()
     };
     let (throttle_time_ms, answers) = {
-        let answer = connection.call_up_to_version(VERSION_WITH_NAMES, &request).await?;
+        let admit = |bytes| memory.try_resize(&mut reserved, bytes);
+        let Some(answer) = connection.call_if(VERSION_WITH_NAMES, &request, admit).await? else {
+            return Ok(empty_answers(positions.keys()));
+        };
         let response: FetchResponse<'_> = answer.read()?;
         (response.throttle_time_ms, answers(&response, positions.keys()))
     };
@@ -85,8 +92,7 @@ fn answers<'a>(
     check("Fetch", response.error_code, None)?;
     // A consumer over its quota gets only a throttle time.
     if 0 < response.throttle_time_ms && response.responses.is_empty() {
-        let nothing = || Answer::Found(Found::Batches(Fetched::default()));
-        return Ok(asked.map(|name| (name.clone(), Ok(nothing()))).collect());
+        return Ok(empty_answers(asked));
     }
     let mut answers = Answers::new();
     for topic in &response.responses {
@@ -99,6 +105,10 @@ fn answers<'a>(
         }
     }
     Ok(answers)
+}
+
+fn empty_answers<'a>(asked: impl Iterator<Item = &'a PartitionName>) -> Answers {
+    asked.map(|name| (name.clone(), Ok(Answer::Found(Found::Batches(Fetched::default()))))).collect()
 }
 
 /// Lists the partitions, rotated by `turn`. A broker fills its response in request order, so without rotation busy

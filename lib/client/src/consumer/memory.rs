@@ -46,6 +46,13 @@ impl Memory {
         }
     }
 
+    /// Resizes a reservation to the response that has begun to arrive. Returns false if that does not fit.
+    pub(super) fn try_resize(&self, reserved: &mut Held, bytes: usize) -> bool {
+        let fits = bytes <= reserved.1 || self.has_room(reserved.1);
+        *reserved = self.hold(if fits { bytes } else { 0 });
+        fits
+    }
+
     /// Counts the batches of a response. If the pool has filled up during the fetch, it drops them, to be fetched again.
     pub(super) fn admit(&self, answers: &mut Answers) -> Held {
         let (has_room, mut bytes) = (self.has_room(0), 0);

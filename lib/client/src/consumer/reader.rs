@@ -477,7 +477,7 @@ async fn round(
         if memory.is_pooled() && PAUSE_MAX < since.elapsed() {
             return Round { leader, connection, answer: Ok(Answer::Paused), _held: held };
         }
-        let mut answers = fetch::call(&mut connection, &positions, &settings, turn).await;
+        let mut answers = fetch::call(&mut connection, &positions, &settings, turn, &memory).await;
         if let Ok(answers) = &mut answers {
             held = memory.admit(answers);
         }

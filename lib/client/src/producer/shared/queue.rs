@@ -84,6 +84,7 @@ impl Queue {
         for (pending, delta) in self.records.drain(..count).zip(0..) {
             pending.settle(Ok(Written { partition, offset: offset.map(|offset| Offset(offset.0 + delta)) }));
         }
+        self.shrink();
         if let Some(numbering) = &mut self.numbering {
             numbering.next = numbering.next.plus(count as i32);
         }
@@ -149,6 +150,7 @@ impl Queue {
     fn give_up(&mut self, count: usize, error: &Arc<ClientError>) {
         self.take_batch();
         self.records.drain(..count).for_each(|pending| pending.settle(Err(Arc::clone(error))));
+        self.shrink();
         if std::mem::take(&mut self.is_in_doubt) {
             self.numbering = self.numbering.and_then(|Numbering { id, epoch, .. }| {
                 Some(Numbering { id, epoch: ProducerEpoch(epoch.0.checked_add(1)?), next: Sequence(0) })
@@ -156,6 +158,13 @@ impl Queue {
             if self.numbering.is_none() {
                 (self.has_run_out, self.state) = (true, State::Failed);
             }
+        }
+    }
+
+    /// Frees the room of a burst, which every partition would otherwise keep.
+    fn shrink(&mut self) {
+        if 4 * self.records.len().max(4) < self.records.capacity() {
+            self.records.shrink_to_fit();
         }
     }
 
