@@ -1,5 +1,7 @@
 //! Reads the memory limit of a container from its control group, of version 1 or 2.
 
+pub mod budget;
+
 use std::fs;
 use std::path::Path;
 

@@ -22,6 +22,9 @@ use crate::tls::Tls;
 
 /// What a handshake is charged. rustls buffers at most 64 KiB of a client's messages.
 const HANDSHAKE_BYTES: usize = 64 * 1024;
+/// The unsent bytes at which a socket stops taking more. By default it takes megabytes for a client that does not read,
+/// and the container is charged for them. Bytes in flight do not count, so distant clients are not slowed.
+const UNSENT_BYTES_MAX: u32 = 32 * 1024;
 /// How long the input of a closing connection is discarded. Closing with unread input resets the connection, which can
 /// destroy the response on its way.
 const LINGER_MAX: Duration = Duration::from_secs(2);
@@ -43,8 +46,9 @@ enum End {
 /// Serves a connection until it closes. This future is the memory of an idle connection, so larger ones are boxed.
 pub(crate) async fn serve(listener: Arc<Listener>, place: Place, socket: TcpStream, client: SocketAddr) {
     let link = &place.link;
-    // It fails only if the connection is gone already, which the first read reports.
+    // These fail only if the connection is gone already, which the first read reports.
     let _ = socket.set_nodelay(true);
+    let _ = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
     let (socket, subject): (Box<dyn Socket>, _) = match &listener.server.tls {
         None => (Box::new(socket), None),
         Some(tls) => {

@@ -167,23 +167,34 @@ async fn handle(connection: &Connection, request: hyper::Request<Incoming>) -> R
     *link.caller.lock() = Caller::behind(client.ip(), &head.headers, "");
     let body = match receive_body(link, body).await {
         Ok(body) => body,
-        Err((status, message)) => {
-            let mut response = error(status, server.error_type, &message);
-            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-            if status == StatusCode::SERVICE_UNAVAILABLE {
-                response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
-            }
-            return response;
-        }
+        Err((status, message)) => return refusal(status, server.error_type, &message),
     };
     link.work();
     link.hold(body.len());
     let (client, is_tls, subject) = (*client, server.tls.is_some(), subject.clone());
     let request = Request { method: head.method, uri: head.uri, headers: head.headers, body, client, is_tls, subject };
-    match &server.cors {
+    let is_repeatable = request.method.is_safe();
+    let response = match &server.cors {
         Some(cors) => cors.apply(request, server.error_type, &listener.handler).await,
         None => (listener.handler)(request).await,
+    };
+    // Many requests may have been admitted before the first of them had its response.
+    let is_large = matches!(response.body(), Body::Whole(bytes) if BUFFER_BYTES_MAX < bytes.len());
+    if is_repeatable && is_large && !link.set.has_room(link) {
+        let limit = Limit::BufferedBytes;
+        link.set.on_limit(limit);
+        return refusal(limit.status(), server.error_type, &limit.describe(&link.set.limits));
     }
+    response
+}
+
+fn refusal(status: StatusCode, content_type: &'static str, message: &str) -> Response {
+    let mut response = error(status, content_type, message);
+    response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    if status == StatusCode::SERVICE_UNAVAILABLE {
+        response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    }
+    response
 }
 
 /// Reads a request's body. Its memory grows with the bytes that arrive, whatever length was announced.
@@ -205,6 +216,7 @@ async fn receive_body(link: &Link, mut body: Incoming) -> Result<Bytes, (StatusC
     }
     link.wait();
     link.hold(REQUEST_BYTES);
+    let capacity_max = body.size_hint().exact().map_or(limits.body_bytes_max, |bytes| bytes as usize);
     let receiving = async {
         let mut whole = Vec::new();
         while let Some(frame) = body.frame().await {
@@ -213,6 +225,8 @@ async fn receive_body(link: &Link, mut body: Incoming) -> Result<Bytes, (StatusC
             if limits.body_bytes_max < whole.len() + chunk.len() {
                 return refuse(Limit::BodyBytes, "");
             }
+            let capacity = (whole.len() + chunk.len()).next_power_of_two().min(capacity_max);
+            whole.reserve_exact(capacity.saturating_sub(whole.len()));
             whole.extend_from_slice(&chunk);
             link.hold(REQUEST_BYTES + whole.capacity());
             if !link.set.has_room(link) {

@@ -37,6 +37,7 @@ mod tls;
 pub use bytes::Bytes;
 pub use hyper::header::{self, HeaderMap, HeaderValue};
 pub use hyper::{Method, StatusCode, Uri};
+pub use ottla_cgroup::budget;
 pub use ottla_config::Properties;
 pub use ottla_config::broker::tls::ClientAuth;
 pub use ottla_endpoint::Endpoint;

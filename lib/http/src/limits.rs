@@ -2,6 +2,13 @@
 
 use std::time::Duration;
 
+use crate::budget;
+
+/// The memory of a connection with a request in progress, apart from the bodies.
+const CONNECTION_BYTES: usize = 24 * 1024;
+/// The share of the memory limit for `buffered_bytes_max`.
+const BUFFERED_PERCENT: u64 = 10;
+
 /// The limits of one listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -29,14 +36,22 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Limits {
+        // A record or a schema of 1 MiB, with room for base64 or JSON escapes.
+        Limits::with_bodies(4 * 1024 * 1024)
+    }
+}
+
+impl Limits {
+    /// Returns the default limits for bodies up to a size. They follow the memory limit, but one such body always fits.
+    pub fn with_bodies(body_bytes_max: usize) -> Limits {
+        let buffered_bytes_max = (4 * body_bytes_max).max(64 * 1024 * 1024).min(budget::share(BUFFERED_PERCENT));
         Limits {
             // About 20 MiB if all are idle and plaintext.
-            connections_max: 16_384,
+            connections_max: budget::slots(15, CONNECTION_BYTES).min(16_384),
             // Twice the default of Jetty and Vert.x, because access tokens can be large.
             head_bytes_max: 16 * 1024,
-            // A record or a schema of 1 MiB, with room for base64 or JSON escapes.
-            body_bytes_max: 4 * 1024 * 1024,
-            buffered_bytes_max: 64 * 1024 * 1024,
+            body_bytes_max,
+            buffered_bytes_max: buffered_bytes_max.max(body_bytes_max + 1024 * 1024),
             // Longer than load balancers keep connections, so that they never send a request into a closing one.
             idle_time_max: Duration::from_secs(11 * 60),
             head_time_max: Duration::from_secs(10),

@@ -26,6 +26,7 @@ use tokio::time::Instant;
 use self::credentials::{Credentials, Fingerprint};
 pub use self::listener::SaslListener;
 pub use self::settings::LoginSettings;
+use crate::budget;
 use crate::fair::{Caller, Shares, Turns};
 use crate::message::{Request, Response, error};
 
@@ -38,6 +39,8 @@ const OUTAGE_MAX: Duration = Duration::from_secs(15 * 60);
 const IDLE_MAX: Duration = Duration::from_secs(5 * 60);
 /// The number of sessions. At this limit a new one replaces the longest idle one of the user with the most.
 const SESSIONS_MAX: usize = 1024;
+/// The memory of a session with its connections to the brokers.
+const SESSION_BYTES: usize = 32 * 1024;
 /// The number of first logins in progress. Each costs milliseconds of hashing here, and a connection to a broker.
 const CHECKS_MAX: usize = 16;
 /// The number of logins that wait for a turn, which is enough for all clients of a large application to start at once.
@@ -233,7 +236,7 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         let clients = (self.new_clients)(&endpoint);
         let session = Arc::new(Session { principal, is_own: false, endpoint, clients, delegation });
         let (mut sessions, now) = (self.sessions.lock(), Instant::now());
-        if SESSIONS_MAX <= sessions.len()
+        if SESSIONS_MAX.min(budget::slots(10, SESSION_BYTES)) <= sessions.len()
             && let Some(loser) = least_needed(&sessions)
         {
             sessions.remove(&loser);

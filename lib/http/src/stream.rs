@@ -120,6 +120,9 @@ impl AsyncWrite for Stream {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let outcome = Pin::new(&mut self.socket).poll_write_vectored(context, slices);
+        if outcome.is_pending() {
+            self.link.hold_at_least(slices.iter().map(|slice| slice.len()).sum());
+        }
         let count = ready!(self.limit(context, outcome))?;
         self.link.set.counters.bytes_written.fetch_add(count as u64, Relaxed);
         Poll::Ready(Ok(count))

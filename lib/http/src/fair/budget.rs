@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::{Caller, Shares};
@@ -21,6 +22,12 @@ pub struct Portion {
     bytes: usize,
 }
 
+/// A buffer that counts against a budget.
+struct Charged {
+    buffer: Vec<u8>,
+    _portion: Portion,
+}
+
 impl Budget {
     /// Creates an unused budget.
     pub fn new(bytes_max: usize) -> Arc<Budget> {
@@ -36,6 +43,28 @@ impl Budget {
         }
         used.add(caller, bytes);
         Some(Portion { budget: Arc::clone(self), caller, bytes })
+    }
+
+    /// Like [`Budget::try_take`], but counts all bytes, and lets only one large portion at a time exceed the budget.
+    pub fn try_take_exact(self: &Arc<Self>, caller: Caller, bytes: usize) -> Option<Portion> {
+        let mut used = self.used.lock();
+        let total = used.total();
+        let small = self.bytes_max / 4;
+        let fits = total + bytes <= self.bytes_max
+            || total <= small
+            || (bytes <= small && used.is_crowded_out(caller, total, self.bytes_max));
+        fits.then(|| {
+            used.add(caller, bytes);
+            Portion { budget: Arc::clone(self), caller, bytes }
+        })
+    }
+
+    /// Counts a buffer until it is dropped, whether there is room or not.
+    pub fn charge(self: &Arc<Self>, caller: Caller, mut buffer: Vec<u8>) -> Bytes {
+        buffer.shrink_to_fit();
+        let bytes = buffer.len();
+        self.add(caller, bytes);
+        Bytes::from_owner(Charged { buffer, _portion: Portion { budget: Arc::clone(self), caller, bytes } })
     }
 
     /// Returns whether a caller may begin work whose size is not known yet. `ignored_bytes` of those in use do not count.
@@ -65,6 +94,12 @@ impl Budget {
 impl Drop for Portion {
     fn drop(&mut self) {
         self.budget.remove(self.caller, self.bytes);
+    }
+}
+
+impl AsRef<[u8]> for Charged {
+    fn as_ref(&self) -> &[u8] {
+        &self.buffer
     }
 }
 

@@ -1,10 +1,12 @@
 //! Clients that send too much, too little or too slowly, or do not read. The memory of 10,000 idle connections is measured
 //! on the registry's process.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_http::Limits;
+use ottla_http::{Limits, Server, StatusCode, response};
 use tokio::io::AsyncWriteExt;
+use tokio::sync::Barrier;
 
 use crate::rig::{LARGE_BYTES, PATIENCE, Rig, read_until, rest, socket};
 
@@ -167,4 +169,24 @@ async fn a_stream_of_events_ends_if_its_client_does_not_acknowledge_them() {
     let stream = rig.send_from(small, "GET /events HTTP/1.1\r\n\r\n").await;
     stream.readable().await.unwrap();
     rig.await_connections(0).await;
+}
+
+#[tokio::test]
+async fn requests_that_were_admitted_together_do_not_all_get_large_responses() {
+    let limits = Limits { buffered_bytes_max: 100_000, ..without_time_limits() };
+    let admitted = Arc::new(Barrier::new(2));
+    let rig = Rig::serving(Server { limits, ..Server::default() }, move |_| {
+        let admitted = Arc::clone(&admitted);
+        async move {
+            admitted.wait().await;
+            // A socket with the kernel's defaults would take all of this.
+            response(StatusCode::OK, "text/plain", vec![b'x'; 1 << 20])
+        }
+    });
+    let mut clients = [rig.send(GET).await, rig.send(GET).await];
+    let mut heads = String::new();
+    for client in &mut clients {
+        heads += &read_until(client, "\r\n\r\n").await;
+    }
+    assert!(heads.contains(" 200 ") && heads.contains(" 503 ") && heads.contains("retry-after: 1"), "{heads}");
 }
