@@ -202,13 +202,20 @@ impl Config {
     /// # Errors
     /// The first invalid value, with its key.
     pub fn read(properties: &BTreeMap<String, String>) -> Result<Config, String> {
-        let mut config = Config::default();
+        Config::default().with(properties)
+    }
+
+    /// Like [`Config::read`], with these settings as the defaults.
+    ///
+    /// # Errors
+    /// The first invalid value, with its key.
+    pub fn with(mut self, properties: &BTreeMap<String, String>) -> Result<Config, String> {
         // A key for one kind of client overrides the same key for all.
         let (specific, general): (Vec<_>, Vec<_>) = properties.iter().partition(|(key, _)| client_kind(key).is_some());
         for (key, value) in general.into_iter().chain(specific) {
-            config.set(key, value.trim()).map_err(|why| format!("{key}: {why}"))?;
+            self.set(key, value.trim()).map_err(|why| format!("{key}: {why}"))?;
         }
-        Ok(config)
+        Ok(self)
     }
 
     /// Applies a property, and returns whether its key is known.

@@ -109,6 +109,9 @@ impl Cursor {
             }
             count += 1;
         }
+        if self.backlog.is_empty() {
+            self.backlog.shrink_to_fit();
+        }
         offer.body.push(b']');
         Ok(offer)
     }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use ottla_bridge_api::call::{self, Call};
 use ottla_bridge_api::route::{self, Operation, Target};
 use ottla_bridge_api::{Failure, V2_JSON, openapi};
+use ottla_http::fair::Turns;
 use ottla_http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER};
-use ottla_http::{HeaderValue, Request, Response, Route, StatusCode, empty, response};
+use ottla_http::{HeaderValue, Request, Response, Route, StatusCode, budget, empty, response};
 use serde_json::{Value, json};
 
 use crate::traces::Trace;
@@ -14,6 +15,13 @@ use crate::{Bridge, VERSION, consumers, produce, replicas, topics};
 
 /// The size from which a body is read on a thread that may block, because it takes a millisecond or more.
 const INLINE_BYTES_MAX: usize = 256 * 1024;
+/// The memory of the records of one large body.
+const PARSED_BYTES_MAX: usize = 24 * 1024 * 1024;
+
+/// Returns the turns for parsing large bodies. The server's memory for bodies bounds their queue.
+pub(crate) fn turns() -> Turns {
+    Turns::new(budget::slots(15, PARSED_BYTES_MAX), usize::MAX)
+}
 
 /// Handles a request on the API port.
 pub(crate) async fn handle(bridge: Arc<Bridge>, request: Request) -> Response {
@@ -60,8 +68,10 @@ async fn respond(
     let call = if request.body.len() <= INLINE_BYTES_MAX {
         read(bridge, target, request)
     } else {
+        let turn = bridge.parsing.take(session.caller(request)).await;
         let (bridge, request) = (Arc::clone(bridge), request.clone());
-        joined(tokio::task::spawn_blocking(move || read(&bridge, target, &request)).await)
+        let parsing = tokio::task::spawn_blocking(move || (read(&bridge, target, &request), turn));
+        joined(parsing.await.map(|(call, _turn)| call))
     };
     let plain = |body: Value| Ok(response(StatusCode::OK, "application/json", body.to_string()));
     // The rarer calls are boxed, so that a send's future stays small.

@@ -29,6 +29,7 @@ use ottla_bridge_api::config::Config;
 use ottla_client::Admin;
 use ottla_client::backoff::Backoff;
 use ottla_config::log4j::Counterparts;
+use ottla_http::fair::Turns;
 use ottla_http::login::Logins;
 pub use ottla_http::program::Arguments;
 use ottla_http::{Properties, Stop, bind, management, program};
@@ -57,6 +58,8 @@ struct Bridge {
     /// The time after which the server closes a stream of events that its client's TCP has not acknowledged.
     acknowledgement_max: Duration,
     logins: Arc<Logins<Clients>>,
+    /// The turns for parsing large bodies.
+    parsing: Turns,
     producers: Producers,
     consumers: Consumers,
     replicas: Replicas,
@@ -85,7 +88,8 @@ async fn serve(properties: Properties, stop: Stop) -> Result<()> {
         is_precise: config.is_precise.unwrap_or(logins.is_required()),
         cors_guards_sockets: server.cors.as_ref().is_some_and(|cors| !(logins.is_required() && cors.allows_any())),
         acknowledgement_max: server.limits.write_stall_max,
-        producers: Producers::new(&endpoint),
+        producers: Producers::new(&endpoint, config.producer.buffer_bytes),
+        parsing: handler::turns(),
         logins: Logins::start(logins, endpoint, |_| Clients::default()),
         consumers: Consumers::new(config.fetched_bytes_max),
         replicas: Replicas::new(address, server.tls.clone()),

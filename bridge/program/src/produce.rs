@@ -11,13 +11,14 @@ use ottla_client::{
     SharedProducer,
 };
 use ottla_http::fair::{Budget, Caller};
-use ottla_http::{Endpoint, Response, StatusCode, empty};
+use ottla_http::{Endpoint, Response, StatusCode, budget, empty};
 use tokio::sync::RwLock;
 
 use crate::Bridge;
 use crate::handler::joined;
 use crate::kafka::{Session, failure};
 use crate::metrics::Meter;
+use crate::settings::PRODUCERS_PERCENT;
 use crate::traces::{TRACEPARENT, Trace};
 
 /// How long the records of an asynchronous send wait for their topic, which is as long as a broker tries to create one.
@@ -32,12 +33,15 @@ pub(crate) struct Producers {
     pub(crate) failed: AtomicU64,
     /// Each asynchronous send holds a read lock until its records have an outcome.
     unanswered: Arc<RwLock<()>>,
+    /// The memory for the waiting records of all identities.
+    memory: Arc<Budget>,
 }
 
 impl Producers {
-    pub(crate) fn new(own: &Endpoint) -> Producers {
+    pub(crate) fn new(own: &Endpoint, buffer_bytes: u32) -> Producers {
+        let memory = Budget::new(budget::share(PRODUCERS_PERCENT).max(buffer_bytes as usize));
         let client_id = own.settings.client_id.clone();
-        Producers { client_id, meter: Meter::new(), failed: AtomicU64::new(0), unanswered: Arc::default() }
+        Producers { client_id, meter: Meter::new(), failed: AtomicU64::new(0), unanswered: Arc::default(), memory }
     }
 
     /// Waits for the outcomes of all asynchronous sends.
@@ -82,7 +86,12 @@ pub(crate) async fn send(
         let remedy = "try again later, or raise kafka.producer.buffer.memory";
         Failure::new(503, format!("{}; {remedy}", BufferFull(buffer_bytes)))
     };
-    let room = buffer.try_take(caller, SharedProducer::waiting_bytes(&records)).ok_or_else(full)?;
+    let bytes = SharedProducer::waiting_bytes(&records);
+    let own_room = buffer.try_take(caller, bytes).ok_or_else(full)?;
+    let shared_room = bridge.producers.memory.try_take_exact(caller, bytes).ok_or_else(|| {
+        Failure::new(503, "the memory for waiting records is full; try again later, or raise the bridge's memory limit")
+    })?;
+    let room = [own_room, shared_room];
     let queued = if is_async {
         producer.send_with_topic_wait(&topic, records, ASYNC_TOPIC_WAIT)
     } else {

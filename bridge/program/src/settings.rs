@@ -8,9 +8,13 @@ use anyhow::{Context, Result, anyhow, ensure};
 use ottla_bridge_api::V2_JSON;
 use ottla_bridge_api::config::{self, ALLOW_LIST, Config, Metrics};
 use ottla_http::login::LoginSettings;
-use ottla_http::{ClientAuth, Cors, Endpoint, Keys, Limits, Properties, Server, Tls, TlsSettings};
+use ottla_http::{ClientAuth, Cors, Endpoint, Keys, Limits, Properties, Server, Tls, TlsSettings, budget};
 use ottla_metrics::{AllowList, Rules, Spelling};
 
+/// The share of the memory limit for the waiting records of all producers. Batches and requests copy some of them.
+pub(crate) const PRODUCERS_PERCENT: u64 = 10;
+/// The memory of a consumer without records.
+const CONSUMER_BYTES: usize = 64 * 1024;
 const CLIENT_ID: &str = "ottla-bridge";
 const RULES: &str = "bridge.metrics.exporter.config.path";
 /// The headers that Strimzi's bridge allows, and those for logins and streams.
@@ -45,7 +49,7 @@ impl Settings {
     /// Reads the properties, and warns of those without effect.
     pub(crate) fn read(properties: Properties) -> Result<Settings> {
         let all: BTreeMap<_, _> = properties.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let config = Config::read(&all).map_err(|why| anyhow!(why))?;
+        let config = defaults().with(&all).map_err(|why| anyhow!(why))?;
         let keys = Keys::new(properties);
         let kafka = keys.under("kafka.", Endpoint::honors);
         let is_tls = keys.flag("http.ssl.enable")?.unwrap_or(false);
@@ -54,10 +58,8 @@ impl Settings {
         let is_anonymous = logins.is_required() && !kafka.contains("sasl.jaas.config");
         let endpoint = if is_anonymous { Endpoint::without_login } else { Endpoint::read }(&kafka, CLIENT_ID);
         let endpoint = endpoint.map_err(|why| anyhow!("kafka.{why}"))?;
-        let limits = Limits::default();
-        let buffered_bytes_max = limits.buffered_bytes_max.max(4 * config.body_bytes_max);
         let server = Server {
-            limits: Limits { body_bytes_max: config.body_bytes_max, buffered_bytes_max, ..limits },
+            limits: Limits::with_bodies(config.body_bytes_max),
             tls: is_tls.then(|| tls(&keys, logins.wants_certificates())).transpose()?,
             cors: cors(&keys)?,
             error_type: V2_JSON,
@@ -78,6 +80,18 @@ impl Settings {
         }
         Ok(Settings { config, server, endpoint, logins, spelling })
     }
+}
+
+/// Returns the default settings, lowered to fit the memory limit.
+fn defaults() -> Config {
+    let mut config = Config::default();
+    config.body_bytes_max = config.body_bytes_max.min(budget::share(8));
+    config.consumers_max = config.consumers_max.min(budget::slots(15, CONSUMER_BYTES));
+    // More than the server's share, which disconnects stalled clients before their responses take all of this.
+    config.fetched_bytes_max = config.fetched_bytes_max.min(budget::share(15));
+    config.consumer.fetch_bytes_max = config.consumer.fetch_bytes_max.min(config.fetched_bytes_max / 32);
+    config.producer.buffer_bytes = budget::share(PRODUCERS_PERCENT).min(config.producer.buffer_bytes as usize) as u32;
+    config
 }
 
 fn tls(keys: &Keys, wants_certificates: bool) -> Result<Arc<Tls>> {

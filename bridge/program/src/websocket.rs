@@ -19,6 +19,8 @@ use ottla_http::header::{self, HeaderValue};
 use ottla_http::{Request, Response, Stream, upgrade};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinSet;
+use tungstenite::protocol::frame::FrameHeader;
+use tungstenite::protocol::frame::coding::{Data, OpCode};
 use tungstenite::protocol::{Role, WebSocketConfig};
 use tungstenite::{Error, Message, WebSocket};
 
@@ -126,7 +128,7 @@ async fn speak(peer: Arc<Peer>, mut stream: Stream, mut events: BoxStream<'stati
                 socket.write(joined(done).map_or_else(|why| error(&why), |()| Message::text(r#"{"committed":true}"#)))?;
             }
             event = events.next() => match event {
-                Some(Event::Records(array, _)) => socket.write(Message::text(String::from_utf8(array)?))?,
+                Some(Event::Records(array)) => write_text(&mut stream, &array).await?,
                 Some(Event::Silence) if peer.has_answered.swap(false, Relaxed) => socket.write(Message::Ping(PING.into()))?,
                 Some(Event::Silence) => {}
                 Some(Event::Failure(failure)) => socket.write(error(&failure))?,
@@ -134,6 +136,14 @@ async fn speak(peer: Arc<Peer>, mut stream: Stream, mut events: BoxStream<'stati
             },
         }
     }
+}
+
+/// Writes a message directly. tungstenite would keep a buffer as large as the largest one for every socket.
+async fn write_text(stream: &mut Stream, text: &[u8]) -> anyhow::Result<()> {
+    let mut head = Vec::new();
+    FrameHeader { opcode: OpCode::Data(Data::Text), ..FrameHeader::default() }.format(text.len() as u64, &mut head)?;
+    stream.write_all(&head).await?;
+    Ok(stream.write_all(text).await?)
 }
 
 impl Peer {

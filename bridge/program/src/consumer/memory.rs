@@ -1,4 +1,4 @@
-//! A consumer's part of the memory for fetched records: what its client holds, and the backlog of its cursor.
+//! A consumer's part of the memory for fetched records: what its client holds, its backlog, and its unsent responses.
 //!
 //! A consumer fetches ahead only while its caller has room in the budget. Consumers that are not polled would keep that
 //! room for ever, so they are parked when it runs out: they drop their records, and fetch nothing until the next poll.
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use ottla_client::MemoryPool;
+use ottla_http::Bytes;
 use ottla_http::fair::{Budget, Caller};
 use tokio::sync::watch;
 
@@ -43,6 +44,11 @@ impl Account {
         } else if bytes < before {
             self.release(before - bytes);
         }
+    }
+
+    /// Counts a response until it is written. Parking cannot free it, so it is not among the held bytes.
+    pub(super) fn charge(&self, body: Vec<u8>) -> Bytes {
+        self.budget.charge(self.caller, body)
     }
 
     pub(super) fn set_parked(&self, is_parked: bool) {

@@ -35,8 +35,8 @@ const STREAM_INTERVAL: Duration = Duration::from_secs(5);
 
 /// An item of a stream.
 pub(crate) enum Event {
-    /// A JSON array of records, and the positions after it.
-    Records(Vec<u8>, Offsets),
+    /// A JSON array of records, which for server-sent events is framed as an event.
+    Records(Bytes),
     /// It is time for a sign of life.
     Silence,
     /// The last item of a stream that has failed.
@@ -110,7 +110,7 @@ pub(crate) async fn respond(
 
 fn send_events(stream: BoxStream<'static, Event>, is_precise: bool) -> Response {
     let chunks = futures::stream::iter([Event::Silence]).chain(stream).map(move |event| match event {
-        Event::Records(array, positions) => Bytes::from(events::records(&array, &positions)),
+        Event::Records(event) => event,
         Event::Silence => Bytes::from_static(events::KEEP_ALIVE),
         Event::Failure(failure) => Bytes::from(events::failure(&failure, is_precise)),
     });
@@ -127,7 +127,8 @@ impl Reader {
         let Some(mut state) = self.wait(Instant::now() + wait).await?.filter(|state| state.cursor.has_records()) else {
             return Ok(response(StatusCode::OK, media_type, "[]"));
         };
-        let mut response = response(StatusCode::OK, media_type, self.take(&mut state)?);
+        let array = self.take(&mut state)?;
+        let mut response = response(StatusCode::OK, media_type, state.source.memory.charge(array));
         state.written = Some(if hop == Hop::Client {
             when_written(&mut response)
         } else {
@@ -186,7 +187,11 @@ impl Reader {
             return Ok(Some(Event::Silence));
         }
         let array = self.take(&mut state)?;
-        Ok(Some(Event::Records(array, state.cursor.sent(state.source.fetched()))))
+        let message = match has_answered {
+            Some(_) => array,
+            None => events::records(&array, &state.cursor.sent(state.source.fetched())),
+        };
+        Ok(Some(Event::Records(state.source.memory.charge(message))))
     }
 
     fn take(&self, state: &mut State) -> Result<Vec<u8>, Failure> {
@@ -208,6 +213,8 @@ impl Reader {
             }
             let started = Instant::now();
             (state.last_read, state.is_expelled) = (started, false);
+            // This applies if the client disconnects during the wait.
+            state.park_after = PARK_AFTER;
             state.source.memory.set_parked(false);
             let filled = state.fill(self, deadline, &self.consumer.interrupt).await;
             state.last_read = Instant::now();

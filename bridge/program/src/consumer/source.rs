@@ -13,7 +13,7 @@ use ottla_client::{
     ClientError, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation, OffsetQuery,
     Record, Settings, Start, Subscription,
 };
-use ottla_http::Endpoint;
+use ottla_http::{Endpoint, budget};
 
 use super::login::OwnerLogin;
 use super::memory::Account;
@@ -73,6 +73,7 @@ impl Source {
             fetch_bytes_min: config.fetch_bytes_min,
             fetch_bytes_max: config.fetch_bytes_max,
             fetch_wait_max: config.fetch_wait_max,
+            batch_bytes_max: ConsumerSettings::default().batch_bytes_max.min(budget::share(25)),
             ..ConsumerSettings::default()
         };
         let settings = GroupSettings {

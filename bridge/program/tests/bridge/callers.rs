@@ -102,3 +102,31 @@ fn a_consumer_that_waits_for_a_missing_topic_gives_up_its_memory_too() {
     bridge.send("late", [0]);
     assert_eq!(bridge.read(TEXT, &first, "", 1)[0]["topic"], "late");
 }
+
+#[test]
+fn many_consumers_and_large_sends_stay_within_the_memory_limit() {
+    const LIMIT_BYTES: usize = 64 << 20;
+    let rig = Rig::start("");
+    rig.bridge("").send("t", vec!["x".repeat(10_000); 200]);
+    let variables = [("OTTLA_MEMORY_LIMIT_BYTES", &*LIMIT_BYTES.to_string()), ("MALLOC_ARENA_MAX", "2")];
+    let mut bridge = rig.bridge_with(ports::free::<1>().unwrap()[0], "kafka.consumer.max.poll.records=1", &variables);
+    let paths = Vec::from_iter((0..40).map(|number| assigned(&bridge, &format!("g{number}"), &["t"])));
+    std::thread::scope(|scope| {
+        for path in &paths {
+            let bridge = &bridge;
+            scope.spawn(move || {
+                assert_eq!(offsets(&bridge.read(TEXT, path, "", 2)), [0, 1]);
+                let bytes = resident_bytes(bridge);
+                assert!(bytes < LIMIT_BYTES / 2, "the bridge has {bytes} bytes");
+                bridge.expect(204, &format!("DELETE {path}"), "");
+            });
+        }
+    });
+    // The records wait half a minute for their partition. Each large send alone exceeds the budget.
+    let statuses = [(1, 30_000), (2, 30_000), (3, 1)].map(|(host, count)| {
+        call_from(&mut bridge, host);
+        let body = json!({ "records": vec![json!({ "value": "x" }); count] }).to_string();
+        bridge.call_as(TEXT, "POST /topics/t/partitions/9?async=true", &body).0
+    });
+    assert_eq!(statuses, [204, 503, 204]);
+}
