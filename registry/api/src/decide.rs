@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::quota;
 use crate::request::Call;
-use crate::response::{MEDIA_TYPES, Response};
+use crate::response::{Code, MEDIA_TYPES, Response};
 use crate::rights::{Guard, Rights};
 
 /// The settings of a registry's process.
@@ -37,6 +37,12 @@ pub struct Settings {
     pub limits: Limits,
     /// The memory that the subjects of one topic may take through callers who are not administrators.
     pub topic_quota_bytes: usize,
+    /// The largest schema, with its references, that several calls have the memory to parse at once.
+    pub small_bytes_max: usize,
+    /// The largest one that a single call has the memory to parse.
+    pub parsed_bytes_max: usize,
+    /// The size of a response with many schemas, which is built in memory.
+    pub list_bytes_max: usize,
 }
 
 /// All that a decision depends on, apart from the request.
@@ -103,6 +109,9 @@ impl Default for Settings {
             limits: Limits::default(),
             // About 10,000 ordinary versions, or 1,000 contexts.
             topic_quota_bytes: 64 << 20,
+            small_bytes_max: usize::MAX,
+            parsed_bytes_max: usize::MAX,
+            list_bytes_max: 64 << 20,
         }
     }
 }
@@ -110,13 +119,19 @@ impl Default for Settings {
 impl Registry<'_> {
     /// Answers a call.
     pub fn decide(&self, call: &Call, body: &[u8], rights: &Rights) -> Outcome {
-        self.decide_within(call, body, rights, usize::MAX).expect("no schema is that large")
+        let bytes_max = self.settings.parsed_bytes_max;
+        self.decide_within(call, body, rights, bytes_max).unwrap_or_else(|| {
+            let message = format!(
+                "A schema with its references may have at most {bytes_max} bytes; raise the registry's memory limit"
+            );
+            Outcome::Respond(Response::error(Code::SchemaTooLarge, &message))
+        })
     }
 
-    /// Answers a call, unless references make one of its schemas larger than a single text may be. Parsing that can take
+    /// Answers a call, unless one of its schemas is large together with its references. Parsing that can take
     /// hundreds of megabytes, so the shell lets such calls take turns.
     pub fn decide_if_small(&self, call: &Call, body: &[u8], rights: &Rights) -> Option<Outcome> {
-        self.decide_within(call, body, rights, self.settings.limits.schema_bytes_max)
+        self.decide_within(call, body, rights, self.settings.limits.schema_bytes_max.min(self.settings.small_bytes_max))
     }
 
     fn decide_within(&self, call: &Call, body: &[u8], rights: &Rights, parsed_bytes_max: usize) -> Option<Outcome> {

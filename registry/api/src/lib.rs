@@ -38,6 +38,7 @@ mod openapi;
 pub use decide::{Outcome, Registry, Settings};
 pub use openapi::openapi;
 pub use ottla_schema_log::subject::topic_of;
+pub use quota::{check_memory, record_memory_max};
 pub use request::{Call, Request, route};
 pub use response::{Code, Response};
 pub use rights::{Access, Rights};

@@ -1,25 +1,67 @@
-//! Bounds what the right to write one topic can store. Every replica keeps all of it in memory, as do the brokers that
-//! validate schemas.
+//! Bounds what the right to write one topic can store, and what all callers can. Every replica keeps all of it in memory,
+//! as do the brokers that validate schemas.
 //!
 //! Usage is computed from the state, so all replicas agree on it, and it survives compaction. Deleting always makes room.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use ottla_schema_log::subject::{self, DEFAULT_CONTEXT, topic_of};
-use ottla_schema_log::{Config, Record, Schema};
+use ottla_schema_log::{Config, Entry, Record, Schema, State};
 use serde::Serialize;
 
 use crate::decide::Exchange;
-use crate::response::{Code, Failure};
+use crate::response::{Code, Failure, Response};
 
 /// The charge for a version or a configuration beyond its content. This bounds their number, which searches depend on.
 const ENTRY_BYTES: usize = 4 << 10;
+/// The memory of a version in the index, of which slow calls keep copies.
+const INDEX_BYTES: usize = 2 << 10;
 /// The charge for a context. A read by GUID, or of an unknown subject, looks into every context.
 const CONTEXT_BYTES: usize = 64 << 10;
 /// Metadata and rules are kept as trees, which take about this many times their JSON.
 const TREE_FACTOR: usize = 8;
 /// An empty context remembers its highest id and counts against no topic, so their number has a limit of its own.
 const EMPTY_CONTEXTS_MAX: usize = 1000;
+
+/// Returns the most that a record of this size adds to the memory that [`check_memory`] counts.
+pub fn record_memory_max(record_bytes: usize) -> usize {
+    ENTRY_BYTES + TREE_FACTOR * record_bytes
+}
+
+/// Checks that the state has room for these entries. This visits every version.
+///
+/// # Errors
+/// If they add something, and the state already takes more than `bytes_max`.
+pub fn check_memory(state: &State, entries: &[Entry], bytes_max: usize) -> Result<(), Response> {
+    let index = state.index();
+    let is_addition = |entry: &Entry| match Record::decode(&entry.key, entry.value.as_deref()) {
+        Ok(Record::Version { subject, version, registration: Some(_) }) => index.version(&subject, version).is_none(),
+        Ok(Record::Config { scope, config: Some(new) }) => {
+            state.configs().get(&scope).is_none_or(|old| weigh_tree(old) < weigh_tree(&new))
+        }
+        _ => false,
+    };
+    if !entries.iter().any(is_addition) {
+        return Ok(());
+    }
+    let mut bytes: usize = state.configs().iter().map(|(scope, config)| weigh_config(scope, config)).sum();
+    let mut counted = BTreeSet::new();
+    for subject in index.subjects("") {
+        for (_, version) in index.versions(subject) {
+            let is_shared = !counted.insert(Arc::as_ptr(&version.schema));
+            bytes += INDEX_BYTES + subject.len() + if is_shared { 0 } else { weigh_schema(&version.schema) };
+        }
+    }
+    if bytes <= bytes_max {
+        return Ok(());
+    }
+    let message = format!(
+        "All schemas together may take at most {bytes_max} bytes of memory; got {bytes}. \
+         Delete old versions permanently, or raise the registry's memory limit"
+    );
+    Err(Response::error(Code::NotPermitted, &message))
+}
 
 /// Checks the records of one call, which all concern the same subject.
 pub(crate) fn check(exchange: &Exchange<'_>, records: &[Record]) -> Result<(), Failure> {
@@ -86,9 +128,13 @@ fn check_emptying(exchange: &Exchange<'_>, name: &str, count: usize) -> Result<(
 }
 
 fn weigh_version(subject: &str, schema: &Schema) -> usize {
+    ENTRY_BYTES + subject.len() + weigh_schema(schema)
+}
+
+fn weigh_schema(schema: &Schema) -> usize {
     let references = schema.references.iter().map(|one| size_of_val(one) + one.name.len() + one.subject.len());
     let contract = schema.metadata.as_ref().map_or(0, weigh_tree) + schema.rule_set.as_ref().map_or(0, weigh_tree);
-    ENTRY_BYTES + subject.len() + schema.text.len() + references.sum::<usize>() + contract
+    schema.text.len() + references.sum::<usize>() + contract
 }
 
 fn weigh_config(scope: &str, config: &Config) -> usize {

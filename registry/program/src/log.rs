@@ -38,6 +38,8 @@ pub(crate) struct Snapshot {
     pub(crate) skipped: u64,
     /// The number of times that the topic has lost records which were already replayed.
     pub(crate) losses: u64,
+    /// An upper bound of the state's memory, so that a small state need not be weighed.
+    pub(crate) memory_max: usize,
 }
 
 /// The topic and its replayed state.
@@ -108,6 +110,7 @@ impl Snapshot {
     fn replay(&mut self, records: &[Record], position: i64) {
         for record in records {
             let key = record.key.as_deref().unwrap_or_default();
+            self.memory_max += ottla_registry_api::record_memory_max(record.payload_bytes());
             if let Err(Skipped(why)) = self.state.replay(key, record.value.as_deref()) {
                 self.skipped += 1;
                 tracing::warn!(topic = &*record.topic, offset = record.offset.0, "skipped a record: {why}");

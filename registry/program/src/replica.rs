@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use anyhow::bail;
 use ottla_client::backoff::Backoff;
-use ottla_http::Bytes;
 use ottla_http::fair::{Busy, Caller, Turn, Turns};
 use ottla_http::login::Session;
-use ottla_registry_api::{Call, Code, Outcome, Registry, Response, Rights, Settings};
+use ottla_http::{Bytes, budget};
+use ottla_registry_api::{Call, Code, Outcome, Registry, Response, Rights, Settings, check_memory};
 use ottla_schema_log::Entry;
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
@@ -29,6 +29,10 @@ const CLAIM_REMEDY: &str = ". If that persists, check that the brokers have a tr
 /// The number of calls that parse or compare at the same time, of which one caller gets four. Each may take a second and
 /// many times its body in memory.
 const SLOW_CALLS_MAX: usize = 5;
+/// Parsing and comparing two schemas takes up to about this many times the text of one.
+const PARSE_FACTOR: usize = 50;
+/// The share of the memory limit for the state. A replica that reads its topic again has two for a moment.
+const STATE_PERCENT: u64 = 25;
 /// The number of calls that wait for one kind of turn, which is enough for all serializers of a large application to start at once.
 const WAITING_MAX: usize = 4096;
 /// How often one decision may ask for the permissions on further topics.
@@ -106,7 +110,14 @@ impl Replica {
             changes: AtomicU64::new(0),
             failed_changes: AtomicU64::new(0),
             conflict: OnceLock::new(),
-            settings: Arc::new(Settings { cluster_id, ..config.api.clone() }),
+            settings: Arc::new(Settings {
+                cluster_id,
+                small_bytes_max: budget::share(10) / SLOW_CALLS_MAX / PARSE_FACTOR,
+                // Each of two malloc arenas keeps this much.
+                parsed_bytes_max: budget::share(20) / PARSE_FACTOR,
+                list_bytes_max: config.api.list_bytes_max.min(budget::share(25) / SLOW_CALLS_MAX),
+                ..config.api.clone()
+            }),
             timeout: config.timeout,
             writer: Mutex::new(Writer::new(config)),
             writes: Turns::new(1, WAITING_MAX),
@@ -197,6 +208,7 @@ impl Replica {
         if entries.is_empty() {
             return Ok(response);
         }
+        self.check_room(&entries)?;
         // The decision may have taken a while, and a leader of another registry would not fence this one.
         self.own_generation().await?;
         let expected = position + entries.len() as i64 - 1;
@@ -209,6 +221,12 @@ impl Replica {
         self.log.reach(expected + 1).await;
         self.changes.fetch_add(1, Relaxed);
         Ok(response)
+    }
+
+    fn check_room(&self, entries: &[Entry]) -> Result<(), Response> {
+        let snapshot = self.log.snapshot();
+        let bytes_max = budget::share(STATE_PERCENT);
+        if snapshot.memory_max <= bytes_max { Ok(()) } else { check_memory(&snapshot.state, entries, bytes_max) }
     }
 
     /// Returns the generation in which this replica leads, after waiting for a rebalance in progress.

@@ -4,7 +4,7 @@ use ottla_schema_log::{Record, Reference, Registration, Schema};
 use serde_json::{Value, json};
 
 use super::{Bench, body_of};
-use crate::{Access, Registry, Request, Response, Rights, route, topic_of};
+use crate::{Access, Registry, Request, Response, Rights, check_memory, route, topic_of};
 
 #[track_caller]
 fn assert_error(response: &Response, code: u16, words: &str) {
@@ -210,4 +210,25 @@ fn a_call_is_not_small_if_references_make_its_schema_large() {
             assert_eq!(registry.decide_if_small(&call, body.as_bytes(), &Rights::ALL), expected, "{path} {number}");
         }
     }
+}
+
+#[test]
+fn without_memory_additions_and_large_schemas_are_refused_and_deletions_are_not() {
+    let mut bench = Bench::default();
+    let schema = json!({"schema": fixed(1)}).to_string();
+    for (method, path, is_allowed) in [
+        ("POST", "/subjects/a/versions", true),
+        ("POST", "/subjects/b/versions", false),
+        ("PUT", "/config/a", false),
+        ("DELETE", "/subjects/a/versions/1", true),
+        ("DELETE", "/subjects/a?permanent=true", true),
+    ] {
+        let before = bench.state.clone();
+        bench.log.clear();
+        let body = if method == "PUT" { r#"{"compatibility":"NONE"}"# } else { &schema };
+        assert_eq!(bench.send(method, path, body).status, 200);
+        assert_eq!(check_memory(&before, &bench.log, 2000).is_ok(), is_allowed, "{method} {path}");
+    }
+    bench.settings.parsed_bytes_max = 10;
+    assert_error(&bench.send("POST", "/subjects/c/versions", &schema), 42209, "raise the registry's memory limit");
 }
