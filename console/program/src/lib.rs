@@ -152,8 +152,9 @@ impl Console {
     }
 
     async fn serve_until_stopped(self: &Arc<Self>, socket: TcpListener) -> Result<()> {
+        let limits = Limits::default();
         let server = Server {
-            limits: Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() },
+            limits: Limits { connections_max: limits.connections_max.min(CONNECTIONS_MAX), ..limits },
             tls: self.config.tls.clone().map(Tls::load).transpose()?,
             counters: Arc::clone(&self.counters),
             ..Server::default()

@@ -28,6 +28,9 @@ const SCREENS: [&str; 11] = [
     "/api/clusters/{cluster}/connectors",
 ];
 
+/// The largest report that is parsed. A JSON tree can take thirty times the memory of its text.
+const REPORT_BYTES_MAX: usize = 64 * 1024;
+
 impl Console {
     pub(crate) async fn respond(self: Arc<Self>, request: Request) -> Response {
         let segments = segments(&request);
@@ -49,6 +52,9 @@ impl Console {
             }
             _ => ("other", empty(StatusCode::METHOD_NOT_ALLOWED)),
         };
+        if response.status() == StatusCode::TOO_MANY_REQUESTS {
+            response.headers_mut().entry(header::RETRY_AFTER).or_insert(header::HeaderValue::from_static("2"));
+        }
         guard::protect(&mut response);
         response.extensions_mut().insert(Route(route));
         response
@@ -103,7 +109,8 @@ impl Console {
     /// Logs a browser's report without its addresses, which hold search terms.
     fn on_report(&self, request: &Request) -> Response {
         if self.violations.fetch_add(1, Relaxed) < REPORTS_LOGGED_MAX {
-            let report: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+            let body = request.body.get(..REPORT_BYTES_MAX).unwrap_or(&request.body);
+            let report: Value = serde_json::from_slice(body).unwrap_or_default();
             let directive = report["csp-report"]["effective-directive"].as_str().unwrap_or_default();
             let directive: String = directive.chars().filter(char::is_ascii_graphic).take(32).collect();
             tracing::warn!("a browser reports a violation of the content security policy: {directive}");

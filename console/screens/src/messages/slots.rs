@@ -1,11 +1,11 @@
-//! Bounds how many searches, tails and exports run at once in a cluster, which bounds their memory and the load on the brokers.
+//! Bounds how many searches, tails and exports run at once: in a cluster for the load on its brokers, and in all clusters for memory.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, LazyLock, Weak};
 use std::time::Duration;
 
 use ottla_console_cluster::{Call, Problem};
-use ottla_http::StatusCode;
+use ottla_http::{StatusCode, budget};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -23,6 +23,16 @@ const SLOT_WAIT: Duration = Duration::from_secs(2);
 /// The time for a request that reads a few messages, including its wait for a turn.
 const GLANCE_TIME_MAX: Duration = Duration::from_secs(15);
 
+static SEARCHES: LazyLock<Memory> = LazyLock::new(|| Memory::new(budget::slots(25, 16 << 20)));
+static GLANCES: LazyLock<Memory> = LazyLock::new(|| Memory::new(budget::slots(15, 8 << 20)));
+static TAILS: LazyLock<Memory> = LazyLock::new(|| Memory::new(budget::slots(10, 3 << 20)));
+
+/// The slots for one kind of work that the memory limit allows, in all clusters together.
+struct Memory {
+    slots: usize,
+    free: Arc<Semaphore>,
+}
+
 struct Slots {
     searches: Pool,
     tails: Pool,
@@ -36,27 +46,43 @@ struct Pool {
     all_max: usize,
     of_user_max: usize,
     shared: Arc<Semaphore>,
+    memory: Arc<Semaphore>,
     of_users: Mutex<BTreeMap<String, Weak<Semaphore>>>,
 }
 
 /// The right to run one search or tail, until it is dropped.
 pub(super) struct Slot {
-    _permits: [OwnedSemaphorePermit; 2],
+    _permits: [OwnedSemaphorePermit; 3],
 }
 
 impl Default for Slots {
     fn default() -> Slots {
         Slots {
-            searches: Pool::new("searches or exports", SEARCHES_MAX, SEARCHES_OF_USER_MAX),
-            tails: Pool::new("live searches", TAILS_MAX, TAILS_OF_USER_MAX),
-            glances: Pool::new("reads", GLANCES_MAX, GLANCES_OF_USER_MAX),
+            searches: Pool::new("searches or exports", SEARCHES_MAX, SEARCHES_OF_USER_MAX, &SEARCHES),
+            tails: Pool::new("live searches", TAILS_MAX, TAILS_OF_USER_MAX, &TAILS),
+            glances: Pool::new("reads", GLANCES_MAX, GLANCES_OF_USER_MAX, &GLANCES),
         }
     }
 }
 
+impl Memory {
+    fn new(slots: usize) -> Memory {
+        Memory { slots, free: Arc::new(Semaphore::new(slots)) }
+    }
+}
+
 impl Pool {
-    fn new(name: &'static str, all_max: usize, of_user_max: usize) -> Pool {
-        Pool { name, all_max, of_user_max, shared: Arc::new(Semaphore::new(all_max)), of_users: Mutex::default() }
+    fn new(name: &'static str, all_max: usize, of_user_max: usize, memory: &Memory) -> Pool {
+        let of_user_max = of_user_max.min(memory.slots.div_ceil(2));
+        let memory = Arc::clone(&memory.free);
+        Pool {
+            name,
+            all_max,
+            of_user_max,
+            shared: Arc::new(Semaphore::new(all_max)),
+            memory,
+            of_users: Mutex::default(),
+        }
     }
 
     fn of_user(&self, principal: &str) -> Arc<Semaphore> {
@@ -78,7 +104,10 @@ impl Pool {
         let own = acquire(self.of_user(principal), answer, remedy).await?;
         let answer = format!("The console already runs {} {} in this cluster.", self.all_max, self.name);
         let shared = acquire(Arc::clone(&self.shared), answer, "Try again in a minute.").await?;
-        Ok(Slot { _permits: [own, shared] })
+        let answer = format!("The console has no memory for more {}.", self.name);
+        let remedy = "Try again in a minute, or raise the console's memory limit.";
+        let memory = acquire(Arc::clone(&self.memory), answer, remedy).await?;
+        Ok(Slot { _permits: [own, shared, memory] })
     }
 }
 
@@ -111,12 +140,15 @@ mod tests {
 
     #[tokio::test]
     async fn one_user_cannot_take_all_slots_and_all_users_no_more_than_there_are() {
-        let pool = Pool::new("tails", 2, 1);
+        let memory = Memory::new(2);
+        let pool = Pool::new("tails", 2, 1, &memory);
         let take = async |user: &str| pool.take(user, Duration::ZERO).await.map_err(|problem| problem.answer);
         let first = take("alice").await.unwrap();
         assert_eq!(take("alice").await.err().unwrap(), "You already run 1 tails.");
         let _second = take("bob").await.unwrap();
         assert_eq!(take("carol").await.err().unwrap(), "The console already runs 2 tails in this cluster.");
+        let elsewhere = Pool::new("tails", 2, 1, &memory).take("carol", Duration::ZERO).await;
+        assert_eq!(elsewhere.err().unwrap().answer, "The console has no memory for more tails.");
         drop(first);
         take("carol").await.unwrap();
     }
