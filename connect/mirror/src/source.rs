@@ -4,11 +4,12 @@
 //! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first, on one
 //! of the `lanes`. `save` stores the progress, `gaps` finds the records of other writers, `survey` watches the ends of the
 //! source's logs, and `partition` holds the reactions to a single partition's results. In a failback, each fetch also passes
-//! the `screen`. An `audit` follows if compaction has overtaken the task.
+//! the `screen`. An `audit` follows if compaction has overtaken the task. All tasks share the `memory` for batches.
 
 mod audit;
 mod gaps;
 mod lanes;
+mod memory;
 mod meters;
 mod partition;
 mod recover;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_cgroup::budget;
 use ottla_client::relay::{FetchLimits, Found, Link, Position, Relay, Route};
 use ottla_client::{ClientError, Isolation};
 use ottla_mirroring::client::{self, Role};
@@ -38,6 +40,7 @@ use crate::opposite::Opposite;
 use crate::{Commit, Context, SettingError};
 use audit::{Audit, Auditor};
 use lanes::{Lanes, Recovered};
+use memory::Room;
 use partition::Partition;
 use save::{Saver, SyncWriter, Unsaved};
 use screen::{Screen, Verdict};
@@ -47,6 +50,8 @@ use survey::{Ends, Surveyor};
 const QUEUED_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The least that a task may queue, however many tasks there are.
 const TASK_QUEUED_BYTES_MIN: usize = 2 * 1024 * 1024;
+/// The same if the memory limit does not allow that much for every task.
+const LIMITED_QUEUED_BYTES_MIN: usize = 512 * 1024;
 /// How long a broker waits for new records, as for Java's consumer.
 const FETCH_WAIT: Duration = Duration::from_millis(500);
 /// The same while some of its partitions are left out of the fetch, and will soon want to be in the next.
@@ -60,7 +65,7 @@ const STOP_MAX: Duration = Duration::from_secs(4);
 /// The result of a request, with the connection that was lent to it and the indexes of its partitions.
 type Done<T> = (Link, Vec<usize>, Result<Vec<T>, ClientError>);
 /// The result of a fetch, with a verdict for each partition if there is a [`Screen`].
-type Screened = (Done<Result<Found, ClientError>>, Vec<Verdict>);
+type Screened = (Done<Result<Found, ClientError>>, Vec<Verdict>, Room);
 
 /// The state of the task.
 struct Mirror<'a> {
@@ -70,6 +75,8 @@ struct Mirror<'a> {
     target: Relay,
     codec: Option<Codec>,
     queued_bytes_max: usize,
+    /// The room of the queued batches.
+    room: Room,
     decompressor: Decompressor,
     /// The number of requests so far. It rotates the partitions, so that none is always last.
     turn: usize,
@@ -135,13 +142,17 @@ impl<'a> Mirror<'a> {
         let (results, recovered) = mpsc::unbounded_channel();
         let opposite = Opposite::new(context)?.map(Arc::new);
         let screened = opposite.clone().filter(|_| !context.settings.keeps_offsets);
+        let affordable = (budget::share(memory::PERCENT) / context.settings.tasks_max).max(LIMITED_QUEUED_BYTES_MIN);
         Ok(Mirror {
             context,
             partitions: partitions.collect(),
             source: Relay::new(&source.bootstrap, source.settings.clone()),
             target: Relay::new(&target.bootstrap, target.settings.clone()),
             codec: codec(&client::config(Role::Writer, &context.config, &context.worker))?,
-            queued_bytes_max: (QUEUED_BYTES_MAX / context.settings.tasks_max).max(TASK_QUEUED_BYTES_MIN),
+            queued_bytes_max: (QUEUED_BYTES_MAX / context.settings.tasks_max)
+                .max(TASK_QUEUED_BYTES_MIN)
+                .min(affordable),
+            room: Room::empty(),
             decompressor: Decompressor::new(),
             turn: 0,
             fetches: JoinSet::new(),
@@ -226,8 +237,13 @@ impl<'a> Mirror<'a> {
 
     fn start_fetches(&mut self) {
         let bytes_max = self.queued_bytes_max / 4;
-        if self.queued_bytes_max <= self.partitions.iter().map(Partition::queued_bytes).sum() {
+        let queued_bytes = self.partitions.iter().map(Partition::queued_bytes).sum();
+        self.room.shrink_to(queued_bytes);
+        let is_full = self.queued_bytes_max <= queued_bytes;
+        if is_full || memory::is_exhausted() {
             self.partitions.iter_mut().for_each(Partition::release_if_stuck);
+        }
+        if is_full {
             return;
         }
         let mut requests: BTreeMap<NodeId, (Vec<usize>, bool)> = BTreeMap::new();
@@ -261,17 +277,19 @@ impl<'a> Mirror<'a> {
             let all = indexes.iter().map(|index| self.partitions[*index].fetching());
             let screen = self.screen.clone().map(|screen| (screen, all.collect::<Vec<_>>()));
             self.fetches.spawn(async move {
-                let result = link.fetch(&wanted, limits).await;
+                let mut room = Room::empty();
+                let result = room.fetch(&mut link, &wanted, limits, queued_bytes).await;
                 let verdicts = match (screen, &result) {
                     (Some((screen, all)), Ok(found)) => Box::pin(screen.examine(&all, found)).await,
                     _ => Vec::new(),
                 };
-                ((link, indexes, result), verdicts)
+                ((link, indexes, result), verdicts, room)
             });
         }
     }
 
-    fn on_fetched(&mut self, ((link, indexes, result), verdicts): Screened) {
+    fn on_fetched(&mut self, ((link, indexes, result), verdicts, room): Screened) {
+        self.room.merge(room);
         let leader = link.broker();
         self.source.take_back(link);
         let mut results = result.map(Vec::into_iter);
@@ -290,6 +308,9 @@ impl<'a> Mirror<'a> {
                     (Err(error), _) => partition.on_fetch_error(self.context, error),
                 }
             }
+        }
+        if self.queued_bytes_max / 2 < self.decompressor.kept_bytes() {
+            self.decompressor = Decompressor::new();
         }
     }
 

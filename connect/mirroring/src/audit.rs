@@ -16,9 +16,6 @@ use crate::progress::Cursor;
 use crate::recovery::hash;
 use crate::translation::Pages;
 
-/// The number of keys that are looked for at a time, in about 36 MiB. Further keys take another reading of the source.
-const KEYS_MAX: usize = 1_000_000;
-
 /// The records of a target partition that the source has had too, and that its retention has not deleted.
 #[derive(Debug)]
 pub struct Scope {
@@ -80,7 +77,7 @@ impl Scope {
 }
 
 impl Suspects {
-    /// Adds the next batch of the target, and returns whether there is room for another.
+    /// Adds the next batch of the target, and returns the number of keys.
     ///
     /// # Errors
     /// If the batch is corrupt.
@@ -89,7 +86,7 @@ impl Suspects {
         scope: &Scope,
         batch: &BatchView<'_>,
         decompressor: &mut Decompressor,
-    ) -> Result<bool, BatchError> {
+    ) -> Result<usize, BatchError> {
         for record in records(batch, decompressor)? {
             let record = record?;
             let key = hash(|hasher| record.key.hash(hasher));
@@ -99,7 +96,7 @@ impl Suspects {
                 self.0.remove(&key);
             }
         }
-        Ok(self.0.len() < KEYS_MAX)
+        Ok(self.0.len())
     }
 
     /// Removes the keys of a batch of the source, or of a later one of the target. Returns whether any are left.

@@ -90,7 +90,7 @@ pub(crate) fn server() -> Server {
     let limits = Limits {
         connections_max: CONNECTIONS_MAX,
         body_bytes_max: BODY_BYTES_MAX,
-        buffered_bytes_max: CHANGES_MAX * BODY_BYTES_MAX,
+        buffered_bytes_max: Limits::default().buffered_bytes_max.min(CHANGES_MAX * BODY_BYTES_MAX),
         ..Limits::default()
     };
     Server { limits, ..Server::default() }

@@ -1,8 +1,9 @@
 //! Schedules and runs the audits of `ottla_mirroring::audit`, one at a time. The partition is copied meanwhile.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use ottla_cgroup::budget;
 use ottla_client::relay::{Fetched, Relay};
 use ottla_client::{Edge, Isolation};
 use ottla_mirroring::PartitionName;
@@ -14,6 +15,7 @@ use ottla_mirroring::progress::Cursor;
 use ottla_mirroring::translation::Pages;
 use ottla_records::{BatchError, BatchView, Decompressor};
 use ottla_vocabulary::Offset;
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::isolation;
@@ -30,6 +32,13 @@ const PAUSE_MIN: Duration = Duration::from_secs(5);
 /// The bounds of the wait after an error, which doubles with each. A denied read would otherwise keep both clusters busy.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(15);
+/// The number of keys that are looked for at a time. Further keys take another reading of the source.
+const KEYS_MAX: usize = 1_000_000;
+const KEY_BYTES: usize = 38;
+/// The share of the memory limit for the keys of all audits.
+const KEYS_PERCENT: u64 = 10;
+
+static TURNS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(budget::slots(KEYS_PERCENT, KEYS_MAX * KEY_BYTES)));
 
 /// Decides when one partition is audited.
 #[derive(Clone, Copy, Default)]
@@ -141,11 +150,13 @@ impl Auditor {
         let source = (&audit.source, isolation(&self.context));
         let target = (&audit.target, Isolation::ReadCommitted);
         let mut next = Offset::ZERO;
+        let keys_max = KEYS_MAX.min(budget::slots(KEYS_PERCENT, KEY_BYTES));
         loop {
+            let _turn = TURNS.acquire().await;
             let mut suspects = Suspects::default();
             let is_last = scan(&mut self.target, target, next, attempt, |batch, decompressor| {
                 next = batch.header().next_offset();
-                suspects.add(&scope, batch, decompressor)
+                Ok(suspects.add(&scope, batch, decompressor)? < keys_max)
             })
             .await?;
             // The rest of the target comes last, so that it has the keys that were written during the audit.

@@ -1,12 +1,13 @@
 //! Recovers several partitions at a time, and hands each one back as soon as it is done.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use futures::future::join_all;
+use ottla_cgroup::budget;
 use ottla_mirroring::progress::Progress;
 use parking_lot::Mutex;
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 
 use super::recover::{Facts, Recoverer, Request};
 use crate::opposite::Opposite;
@@ -15,6 +16,11 @@ use crate::{Context, Endpoint, SettingError};
 
 /// The number of partitions whose logs are compared at a time. Each comparison holds a tail in memory.
 const LANES: usize = 4;
+/// The memory of a long tail, and of the fetches that read it.
+const TAIL_BYTES: usize = 8 << 20;
+
+/// The comparisons of all tasks, which begin together after a worker was killed.
+static TAILS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(budget::slots(20, TAIL_BYTES)));
 
 /// The result for a partition, with its index in the task.
 pub(super) type Recovered = (usize, Result<Progress, Failure>);
@@ -71,6 +77,7 @@ async fn work(
         let Some((index, request)) = queue.lock().pop_front() else { return };
         let found = if knows_brokers { Ok(()) } else { lane.find_brokers().await };
         knows_brokers = found.is_ok();
+        let _turn = if knows_brokers && facts.has_tail(&request) { TAILS.acquire().await.ok() } else { None };
         let result = match found {
             Ok(()) => Box::pin(lane.recover_one(&request, facts)).await,
             Err(failure) => Err(failure),
