@@ -19,8 +19,8 @@ const LANES: usize = 4;
 /// The memory of a long tail, and of the fetches that read it.
 const TAIL_BYTES: usize = 8 << 20;
 
-/// The comparisons of all tasks, which begin together after a worker was killed.
-static TAILS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(budget::slots(20, TAIL_BYTES)));
+/// The comparisons of all tasks, which begin together after a worker was killed. With one turn, a silent broker would stall all.
+static TAILS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(budget::slots(20, TAIL_BYTES).max(2)));
 
 /// The result for a partition, with its index in the task.
 pub(super) type Recovered = (usize, Result<Progress, Failure>);
