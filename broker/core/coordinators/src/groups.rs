@@ -388,8 +388,8 @@ impl HostedShard {
     /// Counts the groups again if the measuring of lag has been turned on or off.
     fn observe_lag(&mut self, journal: &Journal<'_, Self>) {
         if self.shard.set_lag_measured(0 < Arc::weak_count(&journal.coordinator.context.lag_trackers)) {
-            self.ledger.on_estimates_changed();
             self.count(journal);
+            self.ledger.share.inherit();
         }
     }
 

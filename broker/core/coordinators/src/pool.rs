@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_config::memory::{LIMIT, PARTS, Part};
 use ottla_groups::memory::Need;
@@ -27,9 +28,10 @@ pub struct Pool {
     part: Part,
     /// `None` without a memory limit.
     budget: Option<u64>,
-    /// The sums over all [`Share`]s.
+    /// The sum over all [`Share`]s.
     shares: Arc<Usage>,
-    loaded: Arc<Usage>,
+    /// The least memory that was leased since the shares last changed. The pool had no chance to refuse it.
+    inherited: Arc<AtomicU64>,
     /// The sums over all [`Lease`]s, and over those of each owner.
     leased: Arc<Usage>,
     owners: Lock<BTreeMap<Option<Principal>, Arc<Usage>>>,
@@ -39,9 +41,9 @@ pub struct Pool {
 /// A shard's contribution to a pool.
 #[derive(Debug)]
 pub(crate) struct Share {
-    pub(crate) budget: Charge,
-    /// The memory of the state that the shard has loaded, and so could not refuse.
-    pub(crate) loaded: Charge,
+    bytes: u64,
+    charge: Charge,
+    inherited: Arc<AtomicU64>,
 }
 
 /// Memory that a principal holds until this is dropped.
@@ -63,7 +65,7 @@ impl Pool {
             part,
             budget: (budget < u64::MAX).then(|| budget / 100 * percent),
             shares: Arc::default(),
-            loaded: Arc::default(),
+            inherited: Arc::default(),
             leased: Arc::default(),
             owners: Lock::new(ranks::PUBLISHED_STATE, BTreeMap::new()),
             warning_due: Lock::new(ranks::PUBLISHED_STATE, Instant::default()),
@@ -92,9 +94,10 @@ impl Pool {
         if bytes <= before {
             return true;
         }
+        self.inherited.fetch_min(self.leased.bytes(), Ordering::Relaxed);
         // Charging first keeps two threads from taking the same room.
         lease.resize(bytes);
-        let is_allowed = self.allows(lease, need);
+        let is_allowed = self.room(lease, need).is_some();
         if !is_allowed {
             lease.resize(before);
             self.on_refused(lease.owner(), now);
@@ -102,16 +105,18 @@ impl Pool {
         is_allowed
     }
 
-    /// Returns whether the owner of a lease is within its bound for a need.
-    pub fn allows(&self, lease: &Lease, need: Need) -> bool {
+    /// Returns how many more bytes the owner of a lease may hold for a need, or `None` if it holds too many.
+    pub fn room(&self, lease: &Lease, need: Need) -> Option<usize> {
+        let Some(budget) = self.budget else { return Some(usize::MAX) };
         // A sole principal gets 67, 86 and 96 percent.
         let multiple = match need {
             Need::Creation => 2,
             Need::Growth => 6,
             Need::Upkeep => 24,
         };
-        let free = self.capacity().saturating_sub(self.leased.bytes());
-        lease.owned.bytes() <= free.saturating_mul(multiple)
+        let owned = lease.owned.bytes();
+        let surplus = self.free_bytes(budget, owned).saturating_mul(multiple).checked_sub(owned)?;
+        Some((surplus / (multiple + 1)) as usize)
     }
 
     /// Returns whether the node has a memory limit.
@@ -126,7 +131,7 @@ impl Pool {
 
     /// Returns an empty share.
     pub(crate) fn share(&self) -> Share {
-        Share { budget: self.shares.charge(0), loaded: self.loaded.charge(0) }
+        Share { bytes: 0, charge: self.shares.charge(0), inherited: Arc::clone(&self.inherited) }
     }
 
     /// Returns a shard's share of the budget, such that each of its replicas could lead all the shards that it hosts.
@@ -153,17 +158,41 @@ impl Pool {
         }
     }
 
-    fn capacity(&self) -> u64 {
-        let Some(budget) = self.budget else { return u64::MAX };
-        let loaded = self.loaded.bytes();
-        // State that was loaded beyond the shares needs some room to keep working.
-        let extended = loaded + loaded / 4;
-        match self.shares.bytes() {
+    /// Returns the free memory for a principal that holds `owned` bytes.
+    fn free_bytes(&self, budget: u64, owned: u64) -> u64 {
+        let usual = match self.shares.bytes() {
             0 => budget, // a pool without shards
-            shares if loaded <= shares => shares,
-            _ if loaded <= budget => extended.min(budget),
-            _ => extended,
+            // A broker that is still loading, or leads few shards, gets as much as one of three equal replicas.
+            shares => shares.max(budget / 3),
+        };
+        let leased = self.leased.bytes();
+        let inherited = self.inherited.load(Ordering::Relaxed).min(leased);
+        // Inherited state needs some room to keep working.
+        let capacity = if inherited <= usual / 10 * 9 { usual } else { inherited + inherited / 4 };
+        // Without this bound, a flood would gain that room again with every load.
+        let owned_max = (3 * usual).min(2 * budget);
+        capacity.saturating_sub(leased).min(owned_max.saturating_sub(owned))
+    }
+}
+
+impl Share {
+    /// Changes the size. Call it after the shard's state has been leased.
+    pub(crate) fn resize(&mut self, bytes: u64) {
+        if std::mem::replace(&mut self.bytes, bytes) != bytes {
+            self.charge.resize(bytes);
+            self.inherit();
         }
+    }
+
+    /// Treats all current leases of the pool as inherited.
+    pub(crate) fn inherit(&self) {
+        self.inherited.store(u64::MAX, Ordering::Relaxed);
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.resize(0);
     }
 }
 

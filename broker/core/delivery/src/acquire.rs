@@ -6,10 +6,13 @@ use std::sync::Arc;
 use ottla_config::broker::delivery::DeliveryRules;
 use ottla_vocabulary::{Instant, Offset};
 
-use crate::window::{Delivery, State, Window, length};
+use crate::window::{Delivery, Run, State, Window, length};
 
 /// The most offsets in flight, even if a batch has more. This keeps the state of a partition well below 1 MiB.
 const WINDOW_MAX: i64 = 20_000;
+
+/// The offsets that may be in flight however short memory is, so that every queue makes progress.
+const WINDOW_MIN: i64 = 16;
 
 /// How many records a member wants.
 #[derive(Clone, Debug)]
@@ -52,6 +55,21 @@ impl Acquired {
 }
 
 impl Window {
+    /// Returns the memory that it may need. Acknowledgements cannot be refused, and can give each record its own run.
+    pub fn bytes(&self) -> usize {
+        let in_flight = self.within(0..self.end().0);
+        let runs = in_flight.map(|(offsets, delivery)| if delivery.state.is_complete() { 1 } else { length(&offsets) });
+        (runs.sum::<i64>().min(WINDOW_MAX) as usize).max(self.runs.len()) * size_of::<Run>()
+    }
+
+    /// Returns how many records may be acquired with this much more memory. Redeliveries need none.
+    pub fn affordable(&self, bytes: usize) -> i64 {
+        let in_flight = self.start().0..self.end().0;
+        let new = ((bytes / size_of::<Run>()) as i64).max(WINDOW_MIN - length(&in_flight));
+        let available = self.within(in_flight).filter(|(_, delivery)| delivery.state == State::Available);
+        new.saturating_add(available.map(|(offsets, _)| length(&offsets)).sum())
+    }
+
     /// Returns the offsets that must be read to find this many available records. Returns `None` while all records that
     /// may be in flight are taken.
     pub fn wanted(&self, records: i64, rules: &DeliveryRules) -> Option<Range<i64>> {

@@ -75,11 +75,6 @@ impl Window {
         Window { runs: vec![all], revision: Revision(0), saved: Revision(0) }
     }
 
-    /// Returns the memory of its runs.
-    pub fn bytes(&self) -> usize {
-        self.runs.capacity() * size_of::<Run>()
-    }
-
     /// Returns the first offset whose delivery is not complete.
     pub fn start(&self) -> Offset {
         Offset(self.runs[0].offsets.start)
@@ -143,6 +138,7 @@ impl Window {
             }
             self.push(offsets, delivery);
         }
+        self.runs.shrink_to_fit();
     }
 
     /// Like [`Window::change`], for all offsets before the end.

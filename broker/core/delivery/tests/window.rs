@@ -91,6 +91,20 @@ fn gaps_are_skipped_and_a_huge_batch_is_split() {
 }
 
 #[test]
+fn alternating_acknowledgements_fit_in_the_memory_of_their_locks() {
+    let mut queue = Queue::new(DeliveryRules::default());
+    assert_eq!(queue.window.affordable(0), 16);
+    queue.fetch("a", queue.window.affordable(10_000), true);
+    let reserved = queue.window.bytes();
+    assert!((9_000..=10_000).contains(&reserved));
+    for offset in (0..100).step_by(2) {
+        queue.acknowledge("a", offset, offset + 1, Outcome::Release).unwrap();
+    }
+    assert_eq!(queue.window.bytes(), reserved);
+    assert_eq!(queue.window.affordable(0), 50, "only redeliveries");
+}
+
+#[test]
 fn malformed_acknowledgements_are_refused() {
     for (first, last, types) in [
         (-1, 0, &[1][..]),

@@ -13,7 +13,7 @@ use ottla_vocabulary::{Duration, Instant, Offset, Principal};
 use ottla_waiting::{Disk, Inbox, MaybeReady, Ticket, before};
 use ottla_wire::ErrorCode;
 
-use crate::queue::Queue;
+use crate::queue::{Queue, State};
 use crate::queues::Queues;
 
 /// How long a fetch waits for disks after its own wait time.
@@ -23,9 +23,6 @@ const READ_MAX: Duration = Duration::from_secs(5);
 /// row, the fetch pauses to let other requests use its thread.
 const FRUITLESS_MAX: u32 = 8;
 const PAUSE: Duration = Duration::from_millis(1);
-
-/// The records in flight on a partition while its user is short of memory. Each may need its own run.
-const SHORT_LOCKS_MAX: u8 = 16;
 
 /// The parameters of a ShareFetch.
 #[derive(Clone, Debug)]
@@ -80,7 +77,7 @@ struct Fetching<'a> {
 
 impl Queues {
     /// Acquires records. `is_allowed` is asked before each attempt, because rights can end while the fetch waits.
-    pub async fn fetch(self: &Arc<Self>, mut fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched {
+    pub async fn fetch(self: &Arc<Self>, fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched {
         let (mut sources, mut fetched) = (Vec::new(), Fetched::new());
         self.verify(&fetch.member.group, &fetch.turn.added).await;
         for place in &fetch.turn.places {
@@ -92,15 +89,15 @@ impl Queues {
         if fetch.demand.records_max <= 0 || fetch.bytes_max == 0 {
             return fetched;
         }
-        let mut rules = self.rules(&fetch.member.group);
-        let is_short = |source: &Source| source.queue.state.read(|state| !self.pool.allows(&state.lease, Need::Upkeep));
-        if self.pool.is_limited() && sources.iter().any(is_short) {
-            rules.locks_max = rules.locks_max.min(SHORT_LOCKS_MAX.into());
-            fetch.demand.is_strict = true;
-        }
+        let rules = self.rules(&fetch.member.group);
         let read_deadline = fetch.deadline.max(self.now()) + READ_MAX;
         let inbox = Arc::default();
         Fetching { queues: self, fetch, rules, read_deadline, sources, inbox, fetched }.run(is_allowed).await
+    }
+
+    /// Returns how many records a queue has memory for. The lowest need leaves its user room to open further queues.
+    fn affordable(&self, state: &State) -> i64 {
+        state.window.affordable(self.pool.room(&state.lease, Need::Creation).unwrap_or(0))
     }
 }
 
@@ -157,8 +154,13 @@ impl Fetching<'_> {
         let batches =
             outline.batches.iter().map(|batch| Batch { offsets: batch.offsets.clone(), is_visible: batch.is_visible });
         let (batches, queue, now) = (batches.collect::<Vec<_>>(), &self.sources[index].queue, self.queues.now());
-        let acquired =
-            queue.change(&self.rules, |window| window.acquire(from, &batches, &self.fetch.demand, &self.rules, now));
+        let mut demand = self.fetch.demand.clone();
+        if self.queues.pool.is_limited() {
+            let affordable = queue.state.read(|state| self.queues.affordable(state));
+            demand.records_max = demand.records_max.min(affordable);
+            demand.is_strict |= batches.last().is_some_and(|last| affordable < last.offsets.end - from.0);
+        }
+        let acquired = queue.change(&self.rules, |window| window.acquire(from, &batches, &demand, &self.rules, now));
         let (Some(first), Some(last)) = (acquired.first(), acquired.last()) else { return true };
         let span = outline.into_span(&(first.offsets.start..last.offsets.end));
         queue.partition.on_delivered(span.length);
@@ -205,7 +207,7 @@ impl Fetching<'_> {
         if start < readable.offsets.start {
             queue.change(rules, |window| window.on_log_start(readable.offsets.start));
         }
-        let wanted = queue.state.read(|state| state.window.wanted(records, rules));
+        let wanted = queue.state.read(|state| state.window.wanted(records.min(self.queues.affordable(state)), rules));
         let Some(wanted) = wanted.filter(|wanted| wanted.start < readable.offsets.end.0) else { return Ok(None) };
         let from = Offset(wanted.start);
         let limits = ReadLimits {

@@ -21,10 +21,8 @@ const HOLD: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub(super) struct Ledger {
     pool: Arc<Pool>,
-    share: Share,
+    pub(super) share: Share,
     accounts: BTreeMap<GroupId, Box<Account>>,
-    /// The lowest total since the shard was loaded.
-    loaded_bytes: usize,
     /// The total, if there are no accounts.
     unlimited: Charge,
     /// When unused memory is released next.
@@ -43,9 +41,17 @@ pub(super) struct Claim {
 #[derive(Debug)]
 struct Account {
     lease: Lease,
+    counted_bytes: usize,
     /// The last count, plus all growth since.
     used_bytes: usize,
     release_at: Option<Instant>,
+}
+
+impl Account {
+    fn count(&mut self, shard: &GroupShard, group: &GroupId) {
+        self.counted_bytes = shard.bytes_of(group);
+        self.used_bytes = self.counted_bytes;
+    }
 }
 
 impl Ledger {
@@ -54,7 +60,6 @@ impl Ledger {
             pool: Arc::clone(pool),
             share: pool.share(),
             accounts: BTreeMap::new(),
-            loaded_bytes: usize::MAX,
             unlimited: pool.charge(),
             due: None,
         }
@@ -94,8 +99,12 @@ impl Ledger {
         }
         let pool = Arc::clone(&self.pool);
         let account = self.account(&claim.group);
-        if account.lease.bytes() < account.used_bytes + growth {
-            account.used_bytes = shard.bytes_of(&claim.group);
+        let wanted = account.used_bytes + growth;
+        // A count visits the whole group. Unless memory is short, it waits until the estimate has risen by a sixteenth.
+        let is_outdated = account.counted_bytes + account.counted_bytes / 16 < wanted;
+        let is_short = pool.room(&account.lease, Need::Creation).is_none_or(|room| room < growth);
+        if account.lease.bytes() < wanted && (is_outdated || is_short) {
+            account.count(shard, &claim.group);
         }
         if !pool.grow(&mut account.lease, account.used_bytes + growth, claim.need, now) {
             // Unlike COORDINATOR_LOAD_IN_PROGRESS, Java retries this in SyncGroup too.
@@ -120,11 +129,6 @@ impl Ledger {
         self.accounts.retain(|group, _| shard.has_group(group));
     }
 
-    /// Treats the next count like that of a shard that was just loaded.
-    pub(super) fn on_estimates_changed(&mut self) {
-        self.loaded_bytes = usize::MAX;
-    }
-
     /// Counts all groups, and updates the shard's share of the budget.
     pub(super) fn count(&mut self, shard: &GroupShard, partition: &Partition, now: Instant) {
         let Some(share_bytes) = self.pool.share_bytes(partition) else {
@@ -132,26 +136,23 @@ impl Ledger {
         };
         self.prune(shard);
         self.due = None;
-        let mut total = 0;
         for group in shard.group_ids() {
             let account = self.account(group);
-            account.used_bytes = shard.bytes_of(group);
+            account.count(shard, group);
             if account.lease.bytes() <= account.used_bytes || *account.release_at.get_or_insert(now + HOLD) <= now {
                 account.lease.resize(account.used_bytes);
                 account.release_at = None;
             }
-            total += account.lease.bytes();
             if account.release_at.is_some() {
                 self.due = Some(now + HOLD);
             }
         }
-        self.loaded_bytes = self.loaded_bytes.min(total);
-        self.share.budget.resize(share_bytes);
-        self.share.loaded.resize(self.loaded_bytes as u64);
+        self.share.resize(share_bytes);
     }
 
     fn account(&mut self, group: &GroupId) -> &mut Account {
-        let open = || Box::new(Account { lease: self.pool.lease(None), used_bytes: 0, release_at: None });
+        let open =
+            || Box::new(Account { lease: self.pool.lease(None), counted_bytes: 0, used_bytes: 0, release_at: None });
         self.accounts.entry(group.clone()).or_insert_with(open)
     }
 }

@@ -157,7 +157,7 @@ pub(super) struct Step<'j, 'c> {
 impl Step<'_, '_> {
     fn update_share(&mut self, shard: &mut Shard<To<Reply>>) {
         if let Some(bytes) = self.shared.pool.share_bytes(&self.journal.coordinator.partition) {
-            self.memory.share.budget.resize(bytes);
+            self.memory.share.resize(bytes);
             shard.set_id_bytes_max(bytes as usize);
         }
     }

@@ -1,11 +1,12 @@
 //! A coordinator with a memory limit, under a flood of one user.
 
 use ottla_groups::consumer::request::{Answer as Beat, Heartbeat};
+use ottla_groups::memory::Need;
 use ottla_groups::request::{Join, Leaving, Protocol, Sync};
 
 use super::*;
 
-const LIMITED: &str = "ottla.memory.limit.bytes=268435456";
+const LIMITED: &str = "ottla.memory.limit.bytes=33554432";
 const REFUSED: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
 impl World {
@@ -56,10 +57,10 @@ impl World {
         self.lead();
     }
 
-    /// Returns the charged memory as a percentage of the share of one of 50 shards.
+    /// Returns the charged memory as a percentage of a lone shard's room, which is a third of the budget.
     fn percent(&self) -> u64 {
         let view = &self.coordinators.host.at(PartitionIndex(0)).unwrap().context.view;
-        (view.usage(Part::Groups).bytes() * 100).div_ceil(view.config().memory_budget(Part::Groups) / 50)
+        (view.usage(Part::Groups).bytes() * 100).div_ceil(view.config().memory_budget(Part::Groups) / 3)
     }
 }
 
@@ -149,17 +150,44 @@ fn a_flood_leaves_room_for_other_users_and_existing_groups_even_after_a_reload()
     }
 }
 
+/// Grows a lease until it is refused.
+fn fill(pool: &Pool, lease: &mut crate::Lease, need: Need) {
+    while pool.grow(lease, lease.bytes() + 1000, need, Instant::default()) {}
+}
+
+#[test]
+fn moving_shards_leave_room_for_existing_state_but_not_for_an_endless_flood() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::with_settings(folder.path(), LIMITED);
+    world.lead();
+    let Shared { pool, view, .. } = &*world.coordinators.host.at(PartitionIndex(0)).unwrap().context;
+    let budget = view.config().memory_budget(Part::Groups);
+    let mut lease = pool.lease(Some(&Principal::new("User", "eve")));
+    world.consume("eve", "old");
+    let mut other_shards = pool.share();
+    other_shards.resize(budget / 50 * 49);
+    fill(pool, &mut lease, Need::Creation);
+    drop(other_shards);
+    assert_eq!(world.commit_as("eve", outsider("old"), 1), ErrorCode::None);
+    for _ in 0..10 {
+        world.reload();
+        fill(pool, &mut lease, Need::Upkeep);
+    }
+    assert!(view.usage(Part::Groups).bytes() <= budget);
+    world.consume("ann", "new");
+}
+
 #[test]
 fn groups_beyond_the_budget_are_loaded_and_keep_working() {
     let folder = tempfile::tempdir().unwrap();
-    let world = World::with_settings(folder.path(), "ottla.memory.limit.bytes=33554432");
+    let world = World::with_settings(folder.path(), LIMITED);
     for number in 0..2000 {
         let (key, value) = group(&number.to_string());
         world.append(&[(&key, value.as_deref())]);
     }
     world.lead();
     world.reload(); // the first load must have passed on its turn
-    assert!(50 * 100 < world.percent());
+    assert!(3 * 100 < world.percent());
     assert_eq!(world.names().unwrap().len(), 2000);
     world.consume("eve", "7");
     assert!((0..2000).any(|number| new_group(&world, number) == REFUSED));
