@@ -7,6 +7,9 @@ use crate::log::Log;
 use crate::producer_snapshot;
 use crate::producer_state::{ProducerEntry, ProducerState};
 
+/// The number of later producers whose timestamps must confirm that a producer is old.
+const WITNESSES: usize = 16;
+
 impl Log {
     /// Forgets the producers that have been idle for this long, unless they may wait for a commit.
     ///
@@ -26,11 +29,24 @@ impl Log {
         Ok(())
     }
 
-    /// Forgets the producers whose timestamps are this far behind the latest. It is for a replica that copies days of
-    /// batches in minutes, where their arrival says nothing.
+    /// Forgets the producers that wrote this long before the latest. It is for a replica that copies days of batches in
+    /// minutes, where their arrival says nothing.
+    ///
+    /// An active producer may send old records, as a mirror does. So its place in the log must agree with its timestamp:
+    /// it must precede all recent producers, and several old ones.
     pub fn forget_past_producers(&mut self, wall: Timestamp, idle_ms: i64) {
-        let Some(latest) = self.producers.producers().map(|(_, entry)| entry.last_timestamp).max() else { return };
-        self.forget_committed(|entry| idle_ms <= latest.min(wall).0.saturating_sub(entry.last_timestamp.0));
+        let entries = || self.producers.producers().map(|(_, entry)| entry);
+        let Some(latest) = entries().map(|entry| entry.last_timestamp).max() else { return };
+        let is_old = |entry: &ProducerEntry| idle_ms <= latest.min(wall).0.saturating_sub(entry.last_timestamp.0);
+        let offset_of = |entry: &ProducerEntry| entry.last_batch().map(|batch| batch.last_offset);
+        let first_recent = entries().filter(|entry| !is_old(entry)).filter_map(offset_of).min().unwrap_or(self.log_end);
+        let mut old = Vec::from_iter(entries().filter_map(offset_of).filter(|offset| *offset < first_recent));
+        let first_witness = old.len().checked_sub(WITNESSES).map(|index| *old.select_nth_unstable(index).1);
+        self.forget_committed(|entry| match offset_of(entry) {
+            Some(offset) => first_witness.is_some_and(|witness| offset < witness),
+            // The timestamp of a marker comes from a broker.
+            None => is_old(entry),
+        });
     }
 
     /// Makes the copy of a log forget the producers that the original has forgotten.

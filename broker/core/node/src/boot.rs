@@ -310,19 +310,18 @@ fn assemble(
         Arc::clone(&entropy),
         disks.clone(),
     )?;
-    let (first_session, slots) = ((entropy.draw() >> 33) as i32, config.network.fetch_session_slots as usize);
-    let replicas = Arc::new(
-        Replicas::new(
-            files,
-            volumes,
-            disks.clone(),
-            Arc::clone(&view),
-            Arc::clone(&peers),
-            Arc::clone(&entropy),
-            directories,
-        )
-        .with_store(store),
+    let first_session = (entropy.draw() >> 33) as i32;
+    let slots = config.network.fetch_session_slots as usize;
+    let replicas = Replicas::new(
+        files,
+        volumes,
+        disks.clone(),
+        Arc::clone(&view),
+        Arc::clone(&peers),
+        Arc::clone(&entropy),
+        directories,
     );
+    let replicas = Arc::new(replicas.with_store(store));
     let coordinators = Coordinators::new(
         Arc::clone(&view),
         Arc::clone(&replicas),

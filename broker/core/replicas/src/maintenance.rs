@@ -192,7 +192,9 @@ impl Replicas {
             // A broker that is cut off does not know which partitions are unavailable.
             let may_forget = expires && self.view.is_current(now.instant);
             for idle in EARLY_EXPIRATIONS.into_iter().take_while(|_| may_forget && budget.is_short()) {
-                self.of_directory(place).iter().for_each(|partition| partition.forget_idle_producers(idle, now));
+                let partitions = self.of_directory(place);
+                let fair_share = budget.fair_share(partitions.len() * self.directories.len());
+                partitions.iter().for_each(|partition| partition.forget_idle_producers(idle, fair_share, now));
             }
         }
         if tasks.retention {

@@ -72,6 +72,11 @@ impl ProducerBudget {
         !self.is_ample() || users.values().any(|user| self.bytes_max / 2 < user.usage.bytes())
     }
 
+    /// Returns how many producers each of so many partitions may hold in all its replicas without causing a shortage.
+    pub(crate) fn fair_share(&self, partitions: usize) -> usize {
+        (self.bytes_max / 4 / PRODUCER_BYTES) as usize / partitions.max(1)
+    }
+
     /// Charges a user for a producer. Only a new producer can be refused.
     pub(crate) fn grant(
         &self,
@@ -95,9 +100,7 @@ impl ProducerBudget {
             user.next_warning = now + WARNING_INTERVAL;
             drop(users);
             tracing::warn!(
-                user = ?principal.map_or("(diskless topics)", Principal::name),
-                held_bytes,
-                budget_bytes = self.bytes_max,
+                principal = ?principal.map_or_else(|| "(diskless topics)".to_owned(), Principal::to_string),
                 "refusing a user's new producers until idle ones expire; reuse producers, or raise the broker's memory limit"
             );
         }

@@ -189,12 +189,19 @@ fn a_producer_that_was_forgotten_for_its_memory_is_not_loaded_again() {
 }
 
 #[test]
-fn a_copy_forgets_only_the_committed_producers_that_are_far_behind_the_latest() {
-    let mut log = Machine::start(&SimulatedDisk::new(1)).unwrap().log;
-    for (id, time) in (0..).zip([1000, 1001, 2000, 5]) {
-        append_as(&mut log, ProducerId(id), 0, Timestamp(time)).unwrap();
-    }
-    log.advance_high_watermark(Offset(3));
-    log.forget_past_producers(now(SENT_MS).wall, 1000);
-    assert_eq!(Vec::from_iter(log.producers().producers().map(|(id, _)| id.0)), [1, 2, 3]);
+fn a_copy_forgets_a_producer_only_if_its_place_in_the_log_confirms_its_age() {
+    // Each run is a number of producers with one timestamp.
+    let forgotten = |runs: &[(usize, i64)], high_watermark| {
+        let mut log = Machine::start(&SimulatedDisk::new(1)).unwrap().log;
+        for (id, time) in (0..).zip(runs.iter().flat_map(|(count, time)| vec![*time; *count])) {
+            append_as(&mut log, ProducerId(id), 0, Timestamp(time)).unwrap();
+        }
+        log.advance_high_watermark(Offset(high_watermark));
+        log.forget_past_producers(now(SENT_MS).wall, 1000);
+        Vec::from_iter((0..log.log_end().0).filter(|id| log.producers().get(ProducerId(*id)).is_none()))
+    };
+    assert_eq!(forgotten(&[(18, 1000), (1, 1001), (1, 2000)], 20), [0, 1]);
+    assert_eq!(forgotten(&[(18, 1000), (1, 2000)], 1), [0], "the second is not committed");
+    assert!(forgotten(&[(1, 2000), (20, 5)], 21).is_empty(), "mirrors that follow a recent producer");
+    assert!(forgotten(&[(1, 5), (20, 2000)], 21).is_empty(), "a mirror that precedes recent producers");
 }

@@ -80,6 +80,19 @@ fn idle_producers_make_room_and_no_batch_overtakes_a_refused_one() {
 }
 
 #[test]
+fn a_flood_does_not_make_another_partition_forget_its_producer() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = start(folder.path(), "");
+    world.create("quiet", 1);
+    let retried = batch(&["a"], Some((1, 0)));
+    assert_eq!(world.produce("quiet", &retried, -1), Some((OK, 0)));
+    flood(&mut world, 10);
+    world.pass(19 * MINUTE);
+    assert_eq!(world.produce("quiet", &retried, -1), Some((OK, 0)));
+    assert_eq!(producers(&world), 1);
+}
+
+#[test]
 fn forgotten_producers_do_not_return_after_a_crash() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = start(folder.path(), "");

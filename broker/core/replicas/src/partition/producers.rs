@@ -18,7 +18,7 @@ use ottla_wire::ErrorCode;
 use super::{LogState, NotWritten, Partition};
 use crate::producer_budget::{Grant, PRODUCER_BYTES, ProducerBudget};
 
-/// No producer is forgotten sooner. It is far more than the default delivery timeout of any client.
+/// No producer is forgotten sooner. It is far more than the default delivery timeouts of Java and librdkafka.
 pub(crate) const IDLE_MIN: Duration = Duration::from_secs(900);
 
 /// The time that producers without a delivery timeout get for their retries after an outage.
@@ -119,7 +119,9 @@ impl LogState {
 
 impl Partition {
     /// Forgets the producers that have been idle for this long, unless an outage may have kept them from retrying.
-    pub(crate) fn forget_idle_producers(&self, idle: Duration, now: Now) {
+    ///
+    /// A producer without a delivery timeout may retry even later. A partition within its fair share is spared that risk.
+    pub(crate) fn forget_idle_producers(&self, idle: Duration, fair_share: usize, now: Now) {
         let settings = self.settings.load();
         let _woken = self.log.with(|slot| {
             let state = slot.as_mut()?;
@@ -129,7 +131,8 @@ impl Partition {
                 state.producers.unavailable_at = now.instant;
             }
             let may_be_retried = now.instant < state.producers.unavailable_at.max(role.elected_at) + RETRY_TIME;
-            let idle_ms = if may_be_retried || settings.keeps_producers { i64::MAX } else { idle.as_millis() as i64 };
+            let is_spared = settings.keeps_producers || status.producers * role.replicas <= fair_share;
+            let idle_ms = if may_be_retried || is_spared { i64::MAX } else { idle.as_millis() as i64 };
             if let Err(error) = state.log.forget_idle_producers(now.wall, idle_ms) {
                 tracing::error!(partition = %self.name, "replace the snapshot of the producers: {error}");
                 self.directory().health.on_refusal(&error);
