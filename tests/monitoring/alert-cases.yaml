@@ -99,6 +99,20 @@ OttlaMemoryShort:
     series:
       ottla_memory_reserved_bytes{@,part="groups"}: 80x90
       ottla_memory_budget_bytes{@,part="groups"}: 100x90
+  partitions near their refusal:
+    fires: '@,part="partitions"'
+    series:
+      ottla_memory_reserved_bytes{@,part="partitions"}: 46x90
+      ottla_memory_limit_bytes{@}: 100x90
+  partitions over their budget:
+    series:
+      ottla_memory_reserved_bytes{@,part="partitions"}: 35x90
+      ottla_memory_budget_bytes{@,part="partitions"}: 17x90
+      ottla_memory_limit_bytes{@}: 100x90
+  partitions without a limit:
+    series:
+      ottla_memory_reserved_bytes{@,part="partitions"}: 46x90
+      ottla_memory_limit_bytes{@}: '0x90'
   busy buffers:
     series:
       ottla_memory_reserved_bytes{@,part="requests"}: 100x90
