@@ -19,7 +19,7 @@ use core::ops::Range;
 use thiserror::Error;
 
 pub(crate) use encoder::Encoder;
-use memory::{Footprint, Turn};
+use memory::{Footprint, Reservation};
 
 /// The size of one piece of a streaming codec's output: large enough to amortize the call, and small enough to stay in
 /// the CPU cache until it is parsed.
@@ -269,11 +269,12 @@ impl Decompressor {
     ) -> Pieces<'d> {
         let is_cut_off = (self.cutoff < bytes_max).then_some(&mut self.is_cut_off);
         let bytes_max = bytes_max.min(self.cutoff);
-        let memory_bytes = Cost::of(codec, bytes).memory_bytes;
-        // Only LZ4 decodes a whole block before the limit applies.
-        let memory_bytes = if codec == Codec::Lz4 { memory_bytes } else { memory_bytes.min(bytes_max) };
-        let turn =
-            self.footprint.reserve(memory_bytes + encoder_bytes, bytes_max).map(|turn| (turn, &mut self.footprint));
+        let cost = Cost::of(codec, bytes);
+        // LZ4 decodes a whole block before the limit applies. It reserves memory as it goes, because some clients declare
+        // blocks of 4 MiB for every batch.
+        let memory_bytes = if codec == Codec::Lz4 { cost.memory_bytes } else { cost.memory_bytes.min(bytes_max) };
+        let mut memory = self.footprint.reservation(memory_bytes + encoder_bytes, bytes_max);
+        memory.grow(encoder_bytes + if codec == Codec::Lz4 { 0 } else { memory_bytes });
         self.piece.truncate(KEPT_BYTES_MAX);
         self.piece.shrink_to(KEPT_BYTES_MAX);
         let source = match codec {
@@ -281,10 +282,20 @@ impl Decompressor {
             Codec::Gzip => Source::Gzip(self.gzip.open(bytes)),
             Codec::Snappy => Source::Snappy(snappy::Blocks::open(bytes)),
             Codec::Lz4 => Source::Lz4(lz4::Frame::open(bytes)),
-            Codec::Zstd => Source::Zstd(self.zstd.open(bytes)),
+            Codec::Zstd => Source::Zstd(self.zstd.open(bytes, cost)),
         };
         let (buffer, output_bytes) = (&mut self.piece, &mut self.output_bytes);
-        Pieces { codec, source, buffer, piece: 0..0, bytes_max, bytes_left: bytes_max, output_bytes, is_cut_off, turn }
+        Pieces {
+            codec,
+            source,
+            buffer,
+            piece: 0..0,
+            bytes_max,
+            bytes_left: bytes_max,
+            output_bytes,
+            is_cut_off,
+            memory,
+        }
     }
 }
 
@@ -299,18 +310,19 @@ pub struct Pieces<'d> {
     output_bytes: &'d mut u64,
     /// Set if `bytes_max` is the cutoff.
     is_cut_off: Option<&'d mut bool>,
-    turn: Option<(Turn, &'d mut Footprint)>,
+    memory: Reservation<'d>,
 }
 
 impl Drop for Pieces<'_> {
     /// Frees the memory of a turn before the next stream gets it.
     fn drop(&mut self) {
-        let Some((_, footprint)) = &mut self.turn else { return };
+        if !self.memory.has_turn() {
+            return;
+        }
         if let Source::Zstd(frames) = &mut self.source {
             frames.free_window();
         }
         *self.buffer = Vec::new();
-        **footprint = Footprint::NONE;
     }
 }
 
@@ -345,7 +357,7 @@ impl Pieces<'_> {
             Source::None(bytes) => copy_piece(bytes, self.buffer),
             Source::Gzip(members) => members.next(self.buffer)?,
             Source::Snappy(blocks) => blocks.next(self.buffer, self.bytes_max, self.bytes_left)?,
-            Source::Lz4(frame) => frame.next(self.buffer)?,
+            Source::Lz4(frame) => frame.next(self.buffer, &mut self.memory)?,
             Source::Zstd(frames) => frames.next(self.buffer)?,
         };
         *self.output_bytes += piece.len() as u64;

@@ -122,6 +122,41 @@ fn bombs_are_refused_within_bounds() {
     large_windows_take_turns_and_a_quick_batch_passes_them();
     a_high_level_stays_within_the_budget();
     retained_records_equal_a_batch_built_from_them();
+    the_window_of_an_earlier_frame_is_not_filled_uncounted();
+    an_lz4_frame_with_large_blocks_reserves_only_what_it_needs();
+}
+
+fn the_window_of_an_earlier_frame_is_not_filled_uncounted() {
+    let wide = zstd_bomb(27, 0);
+    let narrow = zstd_bomb(17, 2000);
+    let both = [&wide[..], &narrow].concat();
+    // This frame declares a content of 200,000 bytes.
+    let lying = [&narrow[..4], &[0x80, narrow[5]], &200_000_u32.to_le_bytes(), &narrow[6..]].concat();
+    let uncounted = [narrow, both, lying].map(|frames| {
+        let mut decompressor = Decompressor::new();
+        decompressor.decompress(Codec::Zstd, &wide, MIB).expect("a few bytes");
+        let growth = growth_of(|| {
+            let mut pieces = decompressor.pieces(Codec::Zstd, &frames, u64::MAX);
+            while pieces.advance() == Ok(true) {}
+        });
+        growth.saturating_sub(Cost::of(Codec::Zstd, &frames).memory_bytes as usize) / MIB
+    });
+    assert!(uncounted.iter().all(|mebibytes| *mebibytes < 8), "{uncounted:?} MiB");
+}
+
+fn an_lz4_frame_with_large_blocks_reserves_only_what_it_needs() {
+    for (plain_bytes, reserved) in [(40_000, 64 << 10), (3 * MIB, 4 << 20)] {
+        let mut plain: Vec<u8> = (0..20_000_u16).flat_map(u16::to_le_bytes).collect();
+        plain.resize(plain_bytes, 0);
+        let block = lz4_flex::block::compress(&plain);
+        let header = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x70, 0x73]; // blocks of up to 4 MiB
+        let frame = [&header[..], &(block.len() as u32).to_le_bytes(), &block, &[0; 4]].concat();
+        let mut decompressor = Decompressor::new();
+        let mut pieces = decompressor.pieces(Codec::Lz4, &frame, u64::MAX);
+        assert_eq!(pieces.advance(), Ok(true));
+        assert!(pieces.piece() == plain);
+        assert_eq!(reserved_bytes(), reserved);
+    }
 }
 
 fn large_windows_take_turns_and_a_quick_batch_passes_them() {

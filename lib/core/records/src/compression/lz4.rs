@@ -15,6 +15,7 @@ use lz4::block::{CompressionMode, compress_to_buffer};
 use lz4_flex::block::{compress_into, get_maximum_output_size};
 use twox_hash::XxHash32;
 
+use super::memory::Reservation;
 use super::{Codec, Cost, DecompressError, grow};
 
 /// Kafka's default, which selects the fast compressor. Every other level selects LZ4 HC at that level.
@@ -130,7 +131,11 @@ impl Frame<'_> {
     }
 
     /// Decompresses the next block. The result is empty at the end.
-    pub(super) fn next(&mut self, buffer: &mut Vec<u8>) -> Result<Range<usize>, DecompressError> {
+    pub(super) fn next(
+        &mut self,
+        buffer: &mut Vec<u8>,
+        memory: &mut Reservation<'_>,
+    ) -> Result<Range<usize>, DecompressError> {
         let mut follows_empty_block = false;
         loop {
             match &mut self.state {
@@ -140,7 +145,7 @@ impl Frame<'_> {
                     self.state = State::Blocks(blocks);
                 }
                 State::Ended => return Ok(0..0),
-                State::Blocks(blocks) => match blocks.next(&mut self.input, buffer)? {
+                State::Blocks(blocks) => match blocks.next(&mut self.input, buffer, memory)? {
                     Some(output) if output.is_empty() => follows_empty_block = true,
                     // Java's reader stops at an empty block, so its consumers could never get past such a batch.
                     Some(_) if follows_empty_block => return Err(corrupt("data after an empty block")),
@@ -160,7 +165,12 @@ impl Frame<'_> {
 
 impl Blocks {
     /// Decompresses the next block. Returns `None` at the end mark.
-    fn next(&mut self, input: &mut &[u8], buffer: &mut Vec<u8>) -> Result<Option<Range<usize>>, DecompressError> {
+    fn next(
+        &mut self,
+        input: &mut &[u8],
+        buffer: &mut Vec<u8>,
+        memory: &mut Reservation<'_>,
+    ) -> Result<Option<Range<usize>>, DecompressError> {
         let length = u32::from_le_bytes(take(input)?);
         if length == 0 {
             self.end(input)?;
@@ -175,7 +185,7 @@ impl Blocks {
         if self.flags & BLOCK_SUM != 0 && u32::from_le_bytes(take(input)?) != XxHash32::oneshot(0, block) {
             return Err(corrupt("block sum mismatch"));
         }
-        let output = self.decompress(block, stored, buffer)?;
+        let output = self.decompress(block, stored, buffer, memory)?;
         self.written += output.len() as u64;
         if self.flags & CONTENT_SUM != 0 {
             self.content_sum.write(&buffer[output.clone()]);
@@ -188,15 +198,17 @@ impl Blocks {
         block: &[u8],
         stored: bool,
         buffer: &mut Vec<u8>,
+        memory: &mut Reservation<'_>,
     ) -> Result<Range<usize>, DecompressError> {
         let history = self.move_history(buffer);
         let end = if stored {
             let end = history + block.len();
+            memory.grow(block.len() as u64);
             grow(buffer, end);
             buffer[history..end].copy_from_slice(block);
             end
         } else {
-            self.decode(block, buffer, history).ok_or(corrupt("invalid block"))?
+            self.decode(block, buffer, history, memory).ok_or(corrupt("invalid block"))?
         };
         self.previous = 0..end;
         Ok(history..end)
@@ -206,11 +218,18 @@ impl Blocks {
     ///
     /// A block does not declare its size, and a frame may allow 4 MiB however small the batch is. A buffer of that size
     /// would be cleared and shrunk for every batch, so the buffer doubles only while the block fails to decode.
-    fn decode(&self, block: &[u8], buffer: &mut Vec<u8>, history: usize) -> Option<usize> {
+    fn decode(
+        &self,
+        block: &[u8],
+        buffer: &mut Vec<u8>,
+        history: usize,
+        memory: &mut Reservation<'_>,
+    ) -> Option<usize> {
         let room_max = self.block_bytes_max.min(block.len() * EXPANSION_MAX);
         let mut room = (buffer.len() - history).max(BLOCK_BYTES).max(block.len().next_power_of_two());
         loop {
             room = room.min(room_max);
+            memory.grow(room as u64);
             grow(buffer, history + room);
             let end = block::decode(block, &mut buffer[..history + room], history);
             if end.is_some() || room == room_max {

@@ -42,15 +42,10 @@ pub(super) struct Footprint(u64);
 impl Footprint {
     pub(super) const NONE: Footprint = Footprint(0);
 
-    /// Counts the memory of a stream, after waiting for a turn if it needs one.
-    pub(super) fn reserve(&mut self, bytes: u64, output_bytes_max: u64) -> Option<Turn> {
+    /// Returns an empty reservation for a stream that needs at most `bytes_max` of memory.
+    pub(super) fn reservation(&mut self, bytes_max: u64, output_bytes_max: u64) -> Reservation<'_> {
         let queue = if output_bytes_max <= QUICK_BYTES_MAX { &QUICK } else { &SLOW };
-        let turn = (ALLOWANCE.load(Relaxed) < bytes).then(|| queue.wait(bytes));
-        if self.0 < bytes {
-            RESERVED.fetch_add(bytes - self.0, Relaxed);
-            self.0 = bytes;
-        }
-        turn
+        Reservation { footprint: self, queue, bytes_max, turn: None }
     }
 }
 
@@ -58,6 +53,40 @@ impl Drop for Footprint {
     fn drop(&mut self) {
         if 0 < self.0 {
             RESERVED.fetch_sub(self.0, Relaxed);
+        }
+    }
+}
+
+/// The memory of one stream. If it has a turn, the stream must free its buffers before this is dropped.
+pub(super) struct Reservation<'d> {
+    footprint: &'d mut Footprint,
+    queue: &'static Queue,
+    bytes_max: u64,
+    turn: Option<Turn>,
+}
+
+impl Reservation<'_> {
+    /// Counts this much memory. Beyond the allowance, it waits for all that the stream may need, so it waits only once.
+    pub(super) fn grow(&mut self, mut bytes: u64) {
+        if !self.has_turn() && ALLOWANCE.load(Relaxed) < bytes {
+            bytes = self.bytes_max;
+            self.turn = Some(self.queue.wait(bytes));
+        }
+        if self.footprint.0 < bytes {
+            RESERVED.fetch_add(bytes - self.footprint.0, Relaxed);
+            self.footprint.0 = bytes;
+        }
+    }
+
+    pub(super) fn has_turn(&self) -> bool {
+        self.turn.is_some()
+    }
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        if self.has_turn() {
+            *self.footprint = Footprint::NONE;
         }
     }
 }
@@ -75,7 +104,7 @@ struct State {
 }
 
 /// Memory that returns to its queue when this is dropped. A thread must not wait for a turn while it holds one.
-pub(super) struct Turn {
+struct Turn {
     queue: &'static Queue,
     bytes: u64,
 }

@@ -1,7 +1,8 @@
 //! Zstandard: one or more concatenated frames.
 //!
 //! A frame declares its window size, and the library allocates that much memory (untouched until output fills it).
-//! Java's writers use up to 128 MiB at level 22, so that is our limit.
+//! Java's writers use up to 128 MiB at level 22, so that is our limit. The library reuses that buffer for later frames, and
+//! fills all of it even if their windows are smaller.
 
 use core::ops::Range;
 use std::io;
@@ -57,7 +58,7 @@ fn table_bytes_max(level: i32) -> Option<u64> {
 pub(super) fn cost(mut input: &[u8]) -> Cost {
     let mut cost = Cost::default();
     while add_frame(&mut input, &mut cost).is_some() {}
-    cost
+    Cost { memory_bytes: cost.memory_bytes.min(cost.output_bytes), ..cost }
 }
 
 /// Adds the cost of the next frame (RFC 8878, section 3.1). Returns `None` at the end of the input.
@@ -76,6 +77,7 @@ fn add_frame(input: &mut &[u8], cost: &mut Cost) -> Option<()> {
         2 => take(input, 2)? + 256,
         length => take(input, length)?,
     };
+    cost.memory_bytes = cost.memory_bytes.max(window.min(content));
     let mut output = 0;
     loop {
         let header = take(input, 3)?;
@@ -83,7 +85,6 @@ fn add_frame(input: &mut &[u8], cost: &mut Cost) -> Option<()> {
         let bytes = if kind < 2 { header >> 3 } else { BLOCK_BYTES_MAX }.min(content - output);
         output += bytes;
         cost.output_bytes += bytes;
-        cost.memory_bytes = cost.memory_bytes.max(output.min(window));
         input.split_off(..if kind == 1 { 1 } else { header as usize >> 3 })?;
         if header & 1 == 1 {
             let checksum_bytes = flags & 4;
@@ -105,8 +106,12 @@ pub(super) struct Context {
 impl Context {
     pub(super) const UNUSED: Context = Context { decoder: None };
 
-    pub(super) fn open<'d>(&'d mut self, bytes: &'d [u8]) -> Frames<'d> {
-        Frames { context: self, input: bytes, at: 0, started: false, frame_ended: true }
+    pub(super) fn open<'d>(&'d mut self, bytes: &'d [u8], cost: Cost) -> Frames<'d> {
+        // The stream could fill a larger buffer than it has reserved.
+        if cost.memory_bytes.max(BLOCK_BYTES_MAX) < cost.output_bytes {
+            self.decoder = None;
+        }
+        Frames { context: self, input: bytes, at: 0, started: false, frame_ended: true, bytes_left: cost.output_bytes }
     }
 
     /// Creates the context, or resets it for a new stream.
@@ -129,6 +134,8 @@ pub(super) struct Frames<'d> {
     at: usize,
     started: bool,
     frame_ended: bool,
+    /// The most output that the framing still allows. The library checks a frame's declared size only at its end.
+    bytes_left: u64,
 }
 
 impl Frames<'_> {
@@ -153,6 +160,7 @@ impl Frames<'_> {
                 return Err(corrupt("the frame ends early"));
             }
         }
+        self.bytes_left = self.bytes_left.checked_sub(output.pos() as u64).ok_or(corrupt("invalid frame"))?;
         Ok(0..output.pos())
     }
 
