@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::quota;
 use crate::request::Call;
-use crate::response::{Code, MEDIA_TYPES, Response};
+use crate::response::{Code, Failure, MEDIA_TYPES, Response};
 use crate::rights::{Guard, Rights};
 
 /// The settings of a registry's process.
@@ -39,10 +39,8 @@ pub struct Settings {
     pub topic_quota_bytes: usize,
     /// The largest schema, with its references, that several calls have the memory to parse at once.
     pub small_bytes_max: usize,
-    /// The largest one that a single call has the memory to parse.
-    pub parsed_bytes_max: usize,
-    /// The size of a response with many schemas, which is built in memory.
-    pub list_bytes_max: usize,
+    /// The largest list of schemas that several calls have the memory to build at once.
+    pub small_list_bytes_max: usize,
 }
 
 /// All that a decision depends on, apart from the request.
@@ -83,9 +81,9 @@ pub(crate) struct Exchange<'a> {
     pub(crate) call: &'a Call,
     pub(crate) body: &'a [u8],
     pub(crate) guard: Guard<'a>,
-    /// The largest schema, with its references, that this call may parse.
-    pub(crate) parsed_bytes_max: usize,
-    /// True once the call has met a larger schema. Its result is then discarded.
+    /// Whether this call has the turn for large schemas and lists.
+    pub(crate) may_be_large: bool,
+    /// True once the call has needed that turn without having it. Its result is then discarded.
     pub(crate) is_given_up: Cell<bool>,
 }
 
@@ -110,8 +108,7 @@ impl Default for Settings {
             // About 10,000 ordinary versions, or 1,000 contexts.
             topic_quota_bytes: 64 << 20,
             small_bytes_max: usize::MAX,
-            parsed_bytes_max: usize::MAX,
-            list_bytes_max: 64 << 20,
+            small_list_bytes_max: usize::MAX,
         }
     }
 }
@@ -119,26 +116,19 @@ impl Default for Settings {
 impl Registry<'_> {
     /// Answers a call.
     pub fn decide(&self, call: &Call, body: &[u8], rights: &Rights) -> Outcome {
-        let bytes_max = self.settings.parsed_bytes_max;
-        self.decide_within(call, body, rights, bytes_max).unwrap_or_else(|| {
-            let message = format!(
-                "A schema with its references may have at most {bytes_max} bytes; raise the registry's memory limit"
-            );
-            Outcome::Respond(Response::error(Code::SchemaTooLarge, &message))
-        })
+        self.try_decide(call, body, rights, true).expect("a call that may be large is never given up")
     }
 
-    /// Answers a call, unless one of its schemas is large together with its references. Parsing that can take
-    /// hundreds of megabytes, so the shell lets such calls take turns.
+    /// Answers a call, unless its response is a large list, or one of its schemas is large together with its references.
+    /// Parsing that can take hundreds of megabytes, so the shell lets such calls take turns.
     pub fn decide_if_small(&self, call: &Call, body: &[u8], rights: &Rights) -> Option<Outcome> {
-        self.decide_within(call, body, rights, self.settings.limits.schema_bytes_max.min(self.settings.small_bytes_max))
+        self.try_decide(call, body, rights, false)
     }
 
-    fn decide_within(&self, call: &Call, body: &[u8], rights: &Rights, parsed_bytes_max: usize) -> Option<Outcome> {
+    fn try_decide(&self, call: &Call, body: &[u8], rights: &Rights, may_be_large: bool) -> Option<Outcome> {
         let Registry { state, settings, has_leader } = *self;
         let (index, guard, is_given_up) = (state.index(), Guard::new(rights, state), Cell::new(false));
-        let exchange =
-            Exchange { state, index, settings, has_leader, call, body, guard, parsed_bytes_max, is_given_up };
+        let exchange = Exchange { state, index, settings, has_leader, call, body, guard, may_be_large, is_given_up };
         let reply = (call.route.handler)(&exchange).and_then(|reply| {
             let has_quota = !rights.alters_cluster || call.flag("withinQuota");
             if has_quota { quota::check(&exchange, &reply.records).map(|()| reply) } else { Ok(reply) }
@@ -160,6 +150,17 @@ impl Registry<'_> {
         } else {
             Outcome::Write { entries: state.encode(&records), response }
         })
+    }
+}
+
+impl Exchange<'_> {
+    /// Gives the call up unless it may be large. Its answer is then discarded, whatever the handler makes of the failure.
+    pub(crate) fn require_large_turn(&self) -> Result<(), Failure> {
+        if self.may_be_large {
+            return Ok(());
+        }
+        self.is_given_up.set(true);
+        Err(Code::Overloaded.because("The call must wait for its turn"))
     }
 }
 

@@ -14,6 +14,9 @@ use crate::scope::{ALL_CONTEXTS, Numbered};
 /// The schemas in one response, as in Confluent's registry.
 const SCHEMAS_MAX: usize = 1000;
 
+/// The size of a response with many schemas, which is built in memory.
+const SCHEMAS_BYTES_MAX: usize = 64 << 20;
+
 /// The count for lists of names and numbers, which are much smaller than the state.
 const ALL: usize = usize::MAX;
 
@@ -70,14 +73,16 @@ pub(crate) fn schemas(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
         let skipped = if latest_only { exchange.versions(subject, deleted).count().saturating_sub(1) } else { 0 };
         exchange.versions(subject, deleted).skip(skipped).map(move |found| (subject, found))
     });
-    let bytes_max = exchange.settings.list_bytes_max;
     let mut body = String::from("[");
     for (position, (subject, found)) in call.page(versions.filter(has_rule), SCHEMAS_MAX)?.into_iter().enumerate() {
         let view = View { aliases: aliases.get(subject), ..View::of_version(exchange, subject, found)? };
         body += if position == 0 { "" } else { "," };
         body += &serde_json::to_string(&view).expect("all map keys are strings");
-        if bytes_max < body.len() {
-            let message = format!("The response exceeds the limit of {bytes_max} bytes; use limit={position}");
+        if exchange.settings.small_list_bytes_max < body.len() {
+            exchange.require_large_turn()?;
+        }
+        if SCHEMAS_BYTES_MAX < body.len() {
+            let message = format!("The response exceeds the limit of {SCHEMAS_BYTES_MAX} bytes; use limit={position}");
             return Err(Code::SchemaTooLarge.because(message));
         }
     }

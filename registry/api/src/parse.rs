@@ -45,12 +45,11 @@ impl<'a> Parser<'a> {
         self.bytes += schema.text.len() + OVERHEAD_BYTES;
         let dependencies = self.dependencies(subject, schema)?;
         let bytes = schema.text.len() + dependencies.iter().map(|dependency| dependency.text.len()).sum::<usize>();
-        if self.exchange.parsed_bytes_max < bytes {
-            // The answer is discarded, whatever the handler makes of this failure.
-            self.exchange.is_given_up.set(true);
-            return Err(Code::Overloaded.because("The schema must wait for its turn"));
+        let settings = self.exchange.settings;
+        if settings.limits.schema_bytes_max.min(settings.small_bytes_max) < bytes {
+            self.exchange.require_large_turn()?;
         }
-        Parsed::parse(format, &schema.text, &dependencies, validation, &self.exchange.settings.limits)
+        Parsed::parse(format, &schema.text, &dependencies, validation, &settings.limits)
             .map_err(|error| invalid(format, &error))
     }
 

@@ -113,9 +113,7 @@ impl Replica {
             settings: Arc::new(Settings {
                 cluster_id,
                 small_bytes_max: budget::share(10) / SLOW_CALLS_MAX / PARSE_FACTOR,
-                // Each of two malloc arenas keeps this much.
-                parsed_bytes_max: budget::share(20) / PARSE_FACTOR,
-                list_bytes_max: config.api.list_bytes_max.min(budget::share(25) / SLOW_CALLS_MAX),
+                small_list_bytes_max: budget::share(25) / SLOW_CALLS_MAX,
                 ..config.api.clone()
             }),
             timeout: config.timeout,

@@ -213,7 +213,7 @@ fn a_call_is_not_small_if_references_make_its_schema_large() {
 }
 
 #[test]
-fn without_memory_additions_and_large_schemas_are_refused_and_deletions_are_not() {
+fn without_memory_additions_are_refused_and_deletions_are_not() {
     let mut bench = Bench::default();
     let schema = json!({"schema": fixed(1)}).to_string();
     for (method, path, is_allowed) in [
@@ -229,6 +229,21 @@ fn without_memory_additions_and_large_schemas_are_refused_and_deletions_are_not(
         assert_eq!(bench.send(method, path, body).status, 200);
         assert_eq!(check_memory(&before, &bench.log, 2000).is_ok(), is_allowed, "{method} {path}");
     }
-    bench.settings.parsed_bytes_max = 10;
-    assert_error(&bench.send("POST", "/subjects/c/versions", &schema), 42209, "raise the registry's memory limit");
+}
+
+#[test]
+fn without_memory_large_schemas_and_lists_take_the_single_turn() {
+    let mut bench = Bench::default();
+    bench.settings.small_bytes_max = 10;
+    bench.settings.small_list_bytes_max = 10;
+    let first = json!({"schema": r#""int""#}).to_string();
+    assert_eq!(bench.send("POST", "/subjects/a/versions", &first).status, 200);
+    let body = json!({"schema": r#"["int","string"]"#}).to_string();
+    for (method, path) in [("POST", "/subjects/a/versions"), ("GET", "/schemas")] {
+        let registry = Registry { state: &bench.state, settings: &bench.settings, has_leader: true };
+        let call = route(&Request { method, path, ..Request::default() }).unwrap();
+        assert!(call.may_be_slow());
+        assert_eq!(registry.decide_if_small(&call, body.as_bytes(), &Rights::ALL), None, "{path}");
+        assert_eq!(bench.send(method, path, &body).status, 200, "{path}");
+    }
 }
