@@ -48,7 +48,9 @@ pub(crate) async fn serve(listener: Arc<Listener>, place: Place, socket: TcpStre
     let link = &place.link;
     // These fail only if the connection is gone already, which the first read reports.
     let _ = socket.set_nodelay(true);
-    let _ = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
+    if link.set.limits.has_memory_limit {
+        let _ = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
+    }
     let (socket, subject): (Box<dyn Socket>, _) = match &listener.server.tls {
         None => (Box::new(socket), None),
         Some(tls) => {

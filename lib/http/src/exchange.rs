@@ -180,7 +180,7 @@ async fn handle(connection: &Connection, request: hyper::Request<Incoming>) -> R
     };
     // Many requests may have been admitted before the first of them had its response.
     let is_large = matches!(response.body(), Body::Whole(bytes) if BUFFER_BYTES_MAX < bytes.len());
-    if is_repeatable && is_large && !link.set.has_room(link) {
+    if link.set.limits.has_memory_limit && is_repeatable && is_large && !link.set.has_room(link) {
         let limit = Limit::BufferedBytes;
         link.set.on_limit(limit);
         return refusal(limit.status(), server.error_type, &limit.describe(&link.set.limits));

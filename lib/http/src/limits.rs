@@ -22,6 +22,8 @@ pub struct Limits {
     /// The memory of all handshakes, requests and responses in progress. Beyond it, slow clients are disconnected, and
     /// if that does not help, new requests get 503. Those of other callers still pass if one caller holds nearly all.
     pub buffered_bytes_max: usize,
+    /// Whether unsent output is kept out of the sockets, and held strictly to `buffered_bytes_max`.
+    pub has_memory_limit: bool,
     /// How long a connection may be open without a request.
     pub idle_time_max: Duration,
     /// The time for a TLS handshake, and for the headers of a request from their first byte.
@@ -44,7 +46,11 @@ impl Default for Limits {
 impl Limits {
     /// Returns the default limits for bodies up to a size. They follow the memory limit, but one such body always fits.
     pub fn with_bodies(body_bytes_max: usize) -> Limits {
-        let buffered_bytes_max = (4 * body_bytes_max).max(64 * 1024 * 1024).min(budget::share(BUFFERED_PERCENT));
+        let share = budget::share(BUFFERED_PERCENT);
+        let has_memory_limit = share < usize::MAX;
+        // Under a limit, the buffers also hold the output that the sockets would otherwise take.
+        let wanted_bytes = if has_memory_limit { 192 << 20 } else { 64 << 20 };
+        let buffered_bytes_max = (4 * body_bytes_max).max(wanted_bytes).min(share);
         Limits {
             // About 20 MiB if all are idle and plaintext.
             connections_max: budget::slots(15, CONNECTION_BYTES).min(16_384),
@@ -52,6 +58,7 @@ impl Limits {
             head_bytes_max: 16 * 1024,
             body_bytes_max,
             buffered_bytes_max: buffered_bytes_max.max(body_bytes_max + 1024 * 1024),
+            has_memory_limit,
             // Longer than load balancers keep connections, so that they never send a request into a closing one.
             idle_time_max: Duration::from_secs(11 * 60),
             head_time_max: Duration::from_secs(10),

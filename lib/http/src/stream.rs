@@ -120,7 +120,7 @@ impl AsyncWrite for Stream {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let outcome = Pin::new(&mut self.socket).poll_write_vectored(context, slices);
-        if outcome.is_pending() {
+        if outcome.is_pending() && self.link.set.limits.has_memory_limit {
             self.link.hold_at_least(slices.iter().map(|slice| slice.len()).sum());
         }
         let count = ready!(self.limit(context, outcome))?;

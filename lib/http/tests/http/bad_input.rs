@@ -173,7 +173,7 @@ async fn a_stream_of_events_ends_if_its_client_does_not_acknowledge_them() {
 
 #[tokio::test]
 async fn requests_that_were_admitted_together_do_not_all_get_large_responses() {
-    let limits = Limits { buffered_bytes_max: 100_000, ..without_time_limits() };
+    let limits = Limits { buffered_bytes_max: 100_000, has_memory_limit: true, ..without_time_limits() };
     let admitted = Arc::new(Barrier::new(2));
     let rig = Rig::serving(Server { limits, ..Server::default() }, move |_| {
         let admitted = Arc::clone(&admitted);
