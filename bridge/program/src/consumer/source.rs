@@ -73,7 +73,8 @@ impl Source {
             fetch_bytes_min: config.fetch_bytes_min,
             fetch_bytes_max: config.fetch_bytes_max,
             fetch_wait_max: config.fetch_wait_max,
-            batch_bytes_max: ConsumerSettings::default().batch_bytes_max.min(budget::share(25)),
+            // A refused batch blocks its partition, so refuse only one that would get the bridge killed.
+            batch_bytes_max: ConsumerSettings::default().batch_bytes_max.min(budget::share(75)),
             ..ConsumerSettings::default()
         };
         let settings = GroupSettings {
