@@ -58,6 +58,8 @@ const FETCH_WAIT: Duration = Duration::from_millis(500);
 const BUSY_FETCH_WAIT: Duration = Duration::from_millis(10);
 /// How often progress is saved. Offsets are translated only up to saved progress.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
+/// The delay after which a save is overdue. A change of leader takes less.
+const SAVE_DELAY_MAX: Duration = Duration::from_secs(15);
 /// How long a stopping task waits for acknowledgements, and for its last save. A worker waits five seconds by default.
 const DRAIN_MAX: Duration = Duration::from_secs(2);
 const STOP_MAX: Duration = Duration::from_secs(4);
@@ -237,8 +239,8 @@ impl<'a> Mirror<'a> {
 
     fn start_fetches(&mut self) {
         let bytes_max = self.queued_bytes_max / 4;
-        let queued_bytes = self.partitions.iter().map(Partition::queued_bytes).sum();
-        self.room.shrink_to(queued_bytes);
+        let queued_bytes: usize = self.partitions.iter().map(Partition::queued_bytes).sum();
+        self.room.shrink_to(queued_bytes - self.stalled_bytes());
         let is_full = self.queued_bytes_max <= queued_bytes;
         if is_full || memory::is_exhausted() {
             self.partitions.iter_mut().for_each(Partition::release_if_stuck);
@@ -286,6 +288,15 @@ impl<'a> Mirror<'a> {
                 ((link, indexes, result), verdicts, room)
             });
         }
+    }
+
+    /// Returns the queued bytes that wait for an overdue save. They give up their room, or a connector that may not
+    /// write its topic of runs would stop all others.
+    fn stalled_bytes(&self) -> usize {
+        if self.saver.is_some() || self.next_save.elapsed() < SAVE_DELAY_MAX {
+            return 0;
+        }
+        self.partitions.iter().filter(|partition| !partition.has_sendable()).map(Partition::queued_bytes).sum()
     }
 
     fn on_fetched(&mut self, ((link, indexes, result), verdicts, room): Screened) {

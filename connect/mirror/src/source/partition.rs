@@ -101,6 +101,10 @@ impl Partition {
         self.copier().map_or(0, Copier::queued_bytes)
     }
 
+    pub(super) fn has_sendable(&self) -> bool {
+        self.copier().is_some_and(|copier| copier.sendable().next().is_some())
+    }
+
     /// Discards the queue if the target has not taken it for a while, because other partitions need the memory.
     pub(super) fn release_if_stuck(&mut self) {
         if 0 < self.queued_bytes()
