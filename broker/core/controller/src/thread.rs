@@ -28,6 +28,9 @@ pub const METADATA_DISK: Disk = Disk(0);
 /// succeed soon.
 const SUCCESSION_MAX: Duration = Duration::from_secs(1);
 
+/// The clients' requests that may queue ahead of a heartbeat or a vote.
+const QUEUED_CLIENTS_MAX: usize = 8;
+
 /// The mark for waiters that are woken only by [`Watched::update_and_wake`], never by a rising mark.
 pub(crate) const TURNS_ONLY: Offset = Offset(i64::MAX);
 
@@ -85,6 +88,8 @@ pub struct ControllerThread {
     due: Due,
     /// Bounds the memory of queued requests.
     pub backlog: Arc<Backlog>,
+    /// Each queued request of a client holds a clone.
+    queued_clients: Arc<()>,
     /// True until this controller has joined the quorum as a voter.
     pub(crate) is_joining: AtomicBool,
     pub(crate) view: Arc<ClusterView>,
@@ -113,6 +118,7 @@ impl ControllerThread {
             quorum_peers,
             due,
             backlog,
+            queued_clients: Arc::default(),
             is_joining,
             view,
             disks,
@@ -213,13 +219,20 @@ impl ControllerThread {
         self.disks.later(METADATA_DISK, Work::Arrange, move || this.act(act))
     }
 
-    /// Like [`ControllerThread::submit`], unless the returned future is dropped before the function starts.
+    /// Like [`ControllerThread::submit`], unless the returned future is dropped before the function starts. Only a few
+    /// of the clients' functions queue with those of the nodes; the others take the controller's lock from a second thread.
     pub fn submit_cancellable<T: Send + 'static>(
         self: &Arc<Self>,
+        is_for_client: bool,
         act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T + Send + 'static,
     ) -> BoxFuture<Option<T>> {
         let this = Arc::clone(self);
-        self.disks.run_cancellable(METADATA_DISK, Work::Arrange, move || this.act(act))
+        let place = is_for_client.then(|| Arc::clone(&self.queued_clients));
+        let is_crowded = place.as_ref().is_some_and(|place| QUEUED_CLIENTS_MAX < Arc::strong_count(place) - 1);
+        self.disks.run_cancellable(METADATA_DISK, if is_crowded { Work::Decide } else { Work::Arrange }, move || {
+            drop(place);
+            this.act(act)
+        })
     }
 
     /// Runs a function on the controller from the current thread, which must be allowed to block on the disk.

@@ -56,11 +56,13 @@ pub enum Work {
     Replicate,
     /// Validating or searching a batch that takes long to decompress. Runs concurrently.
     Decompress,
+    /// Clients' requests for a crowded controller, which must not queue ahead of heartbeats. Runs sequentially.
+    Decide,
 }
 
 impl Work {
     /// All kinds.
-    pub const ALL: [Work; 12] = [
+    pub const ALL: [Work; 13] = [
         Work::Serve,
         Work::Arrange,
         Work::Sync,
@@ -73,12 +75,13 @@ impl Work {
         Work::Tail,
         Work::Replicate,
         Work::Decompress,
+        Work::Decide,
     ];
 
     /// Returns how many jobs of this kind may run at once on a disk.
     pub fn threads_max(self, disk: Disk) -> usize {
         match self {
-            Work::Arrange | Work::Upkeep | Work::Compute => 1,
+            Work::Arrange | Work::Upkeep | Work::Compute | Work::Decide => 1,
             // The controller waits for the syncs of the metadata log by queueing behind them.
             Work::Sync if disk == Disk(0) => 1,
             // Handed-over requests mostly use the page cache. One large coordinator must not delay all others.

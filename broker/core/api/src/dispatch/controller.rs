@@ -9,6 +9,7 @@ use ottla_waiting::backlog::Waiting;
 use ottla_wire::{ApiKey, WireError};
 
 use crate::call::{Answer, Apis, Body, Close, ConditionalReply, Context, Decided, Failure, Head, OwnedContext, read};
+use crate::handlers::envelope::is_forwarded;
 use crate::handlers::{
     acls, alter_partition, alter_partition_reassignments, configs, create_partitions, create_topics, delegation_tokens,
     delete_topics, describe_quorum, elect_leaders, list_partition_reassignments, quorum, quotas, registration,
@@ -23,7 +24,8 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 pub(super) async fn decide_here(apis: Arc<Apis>, late: OwnedContext, frame: Waiting, begin: usize) -> Answer {
     // A request that the client abandons while it is queued is not decided.
     let (deciding, head) = (Arc::clone(&apis), late.head);
-    let decided = apis.node.controller.submit_cancellable(move |controller, _, now| {
+    let is_for_client = head.api == ApiKey::Envelope || is_forwarded(head.api);
+    let decided = apis.node.controller.submit_cancellable(is_for_client, move |controller, _, now| {
         let known = deciding.known();
         let context = late.context(now, known.view(&deciding));
         decide(controller, &context, Body::new(&frame, begin))

@@ -107,6 +107,21 @@ fn an_abandoned_request_is_not_decided_when_the_metadata_disk_recovers() {
     assert!(world.node.image().topics.by_text("orders").is_some());
 }
 
+#[test]
+fn only_a_few_requests_of_clients_queue_ahead_of_a_heartbeat() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    let hang =
+        |world: &World, hangs| [Work::Arrange, Work::Decide].map(|work| world.runtime.hang(Disk(0), work, hangs));
+    hang(&world, true);
+    let request = DeleteTopicsRequest { topic_names: vec!["orders".into()].into(), ..DeleteTopicsRequest::default() };
+    let tokens = Vec::from_iter((0..100).map(|_| later(&world.send(&request, 5))));
+    assert_eq!(world.runtime.queued(Disk(0), Work::Arrange), 8);
+    hang(&world, false);
+    world.pass(1);
+    assert!(tokens.into_iter().all(|token| world.late(token).is_some()));
+}
+
 /// Other brokers take over the partitions of a hanging disk. That would not help a disk that is merely busy.
 #[test]
 fn a_disk_with_a_long_queue_does_not_hang() {
