@@ -36,6 +36,7 @@ use crate::kerberos::Kerberos;
 use crate::key_files;
 use crate::listener::{Buffers, Served, accept, bind, reject_during_slow_start, resolve};
 use crate::logging::Levels;
+use crate::memory;
 use crate::metrics::Exposition;
 use crate::options::Serve;
 use crate::peers::TcpNetwork;
@@ -45,7 +46,7 @@ use crate::random::seed;
 use crate::request_trace::keep_tracing;
 use crate::security::Security;
 use crate::settings;
-use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
+use crate::shell::{Clocks, Reporters, Shell, keep_validators};
 use crate::threads::{Threads, processors, workers};
 use crate::tls::Stores;
 
@@ -162,7 +163,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     exposition.on_open(Arc::clone(&shell), shown.subscribe());
     steps.done("opened the node");
     // 5. Start the background tasks.
-    beside.spawn(free_buffers(Arc::clone(&shell)));
+    beside.spawn(memory::give_back(Arc::clone(&shell)));
     beside.spawn(Arc::clone(&exposition).keep_measuring_lag());
     beside.spawn(exposition.keep_measuring());
     beside.spawn(audit.summarize_periodically());

@@ -13,11 +13,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ottla_api::{Handled, Peer, Session, expects_no_response, is_produce};
+use ottla_api::{Handled, Peer, Session, expects_no_response, has_node_client_id, is_produce};
 use ottla_config::BrokerConfig;
 use ottla_waiting::MaybeReady;
 
-use self::output::{Output, unread};
+use self::output::{Output, held_back};
 use crate::connection_set::Activity;
 use crate::frames::{Ended, Frame, Frames};
 use crate::listener::is_for_clients;
@@ -33,7 +33,7 @@ use crate::tls::explain;
 /// Limits of a listener's connections.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// `socket.request.max.bytes`. Unless that is set, a request may take a quarter of the memory limit at most.
+    /// `socket.request.max.bytes`. Unless that is set, a request may take an eighth of the memory limit at most.
     pub(crate) frame_bytes_max: usize,
     /// `connections.max.idle.ms`.
     pub(crate) idle_max: Duration,
@@ -44,7 +44,7 @@ impl Limits {
         let network = &config.network;
         let memory_limit = config.ottla.memory_limit.filter(|_| !config.values.is_set("socket.request.max.bytes"));
         Limits {
-            frame_bytes_max: (memory_limit.unwrap_or(u64::MAX) / 4).min(network.request_bytes_max.into()) as usize,
+            frame_bytes_max: (memory_limit.unwrap_or(u64::MAX) / 8).min(network.request_bytes_max.into()) as usize,
             idle_max: network.connection_idle_max.unwrap_or(Duration::from_secs(u64::from(u32::MAX))),
         }
     }
@@ -85,12 +85,7 @@ async fn requests(
 ) -> Result<Infallible, End> {
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
-    let caller = Caller::of(&peer.principal);
-    let is_client = is_for_clients(&shell.node.config(), &peer.listener.name);
-    let client = is_client.then(|| ClientMemory::new(&shell.memory, caller, stream)).transpose()?;
-    let mut out = Output::new(shell, caller, client, limits);
-    let pool = if is_client { &shell.memory.requests } else { &shell.memory.node_requests };
-    let mut frames = Frames::new(Arc::clone(pool), caller, limits.frame_bytes_max, limits.idle_max);
+    let (mut frames, mut out) = Box::pin(open(shell, stream, peer, limits, activity)).await?;
     loop {
         let frame = next_frame(stream, &mut frames, &mut out).await?;
         let is_early = !out.owed.is_empty();
@@ -136,6 +131,31 @@ async fn requests(
     }
 }
 
+/// Reserves a connection's memory. If nodes share the listener with clients, the client id of the first request
+/// tells them apart. Nodes then count as a user of their own, which is all that a client can gain by posing as one.
+async fn open<'a>(
+    shell: &'a Shell,
+    stream: &mut Stream,
+    peer: &Peer,
+    limits: Limits,
+    activity: &Activity,
+) -> Result<(Frames, Output<'a>), End> {
+    let user = Caller::of(&peer.principal);
+    let is_client = is_for_clients(&shell.node.config(), &peer.listener.name);
+    let pool = if is_client { &shell.memory.requests } else { &shell.memory.node_requests };
+    let mut frames = Frames::new(Arc::clone(pool), user, limits.frame_bytes_max, limits.idle_max);
+    if is_client && shell.node.config().listeners.inter_broker == peer.listener.name {
+        let _meanwhile =
+            ClientMemory::new(shell, user, stream).or_else(|_| ClientMemory::new(shell, user.of_nodes(), stream))?;
+        let start = frames.peek(stream).await.map_err(|ended| why(&ended, limits, stream.form()))?;
+        activity.is_node.store(has_node_client_id(start), Ordering::Relaxed);
+    }
+    frames.caller = activity.caller(user);
+    let client = is_client.then(|| ClientMemory::new(shell, frames.caller, stream)).transpose()?;
+    let out = Output::new(shell, frames.caller, client, limits);
+    Ok((frames, out))
+}
+
 /// Reads the next frame, and meanwhile sends the responses that become ready.
 async fn next_frame(
     stream: &mut Stream,
@@ -148,7 +168,7 @@ async fn next_frame(
             && frames.is_empty()
             && let Some(client) = &mut out.client
         {
-            client.on_idle();
+            client.on_idle(stream);
         }
         let frame = tokio::select! {
             // Requests that have already arrived come first, so that their responses are sent together.
@@ -163,7 +183,7 @@ async fn next_frame(
             return Ok(frame);
         } else if is_early {
             out.flush(stream).await?;
-        } else if let Err(ended) = Box::pin(unread(&mut out.client, stream, frames.reserve())).await? {
+        } else if let Err(ended) = Box::pin(held_back(&mut out.client, stream, frames.reserve())).await? {
             return Ok(Err(ended));
         }
     }

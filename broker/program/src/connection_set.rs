@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -15,6 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::connection_rate::ConnectionRate;
+use crate::memory::Caller;
 
 /// Pending connections of one listener. Bounds their memory where the process may open a million descriptors.
 const PENDING_MAX: usize = 12_000;
@@ -54,6 +55,8 @@ pub(crate) struct Admission {
 pub(crate) struct Activity {
     /// The broker's request count when this connection sent its last request.
     pub(crate) last_request: AtomicU64,
+    /// Set for a node on a listener that it shares with clients.
+    pub(crate) is_node: AtomicBool,
     /// Signals that the connection was evicted, or that its listener was removed.
     pub(crate) evicted: Notify,
 }
@@ -98,6 +101,9 @@ struct OfListener {
 enum Room {
     Free,
     InPlaceOf(u64),
+    /// In place of this one if its address has more connections. An honest storm reaches the memory limit too, and no login would
+    /// finish if each made room for the next.
+    Contested(u64),
     Full,
 }
 
@@ -127,12 +133,16 @@ impl ConnectionSet {
             return None;
         }
         // If another listener took the last place since `room` returned, the limit is exceeded by this one connection.
-        if let Room::InPlaceOf(number) = counts.decide_room(listener, admission) {
-            counts.evict(number);
-        }
+        let room = counts.decide_room(listener, admission);
         let activity = Arc::<Activity>::default();
         let number =
             counts.add(Open { listener: listener.to_owned(), address, admission, activity: Arc::clone(&activity) });
+        let crowd = |number| counts.by_address[&counts.open[&number].address];
+        match room {
+            Room::Contested(oldest) if crowd(oldest) <= crowd(number) => counts.evict(number),
+            Room::Contested(oldest) | Room::InPlaceOf(oldest) => counts.evict(oldest),
+            Room::Free | Room::Full => {}
+        }
         Some(Counted { connection_set: Arc::clone(self), number, activity })
     }
 
@@ -145,6 +155,13 @@ impl ConnectionSet {
 
     fn within_descriptors(&self, admission: Admission) -> Admission {
         Admission { all_max: admission.all_max.min(self.descriptors), ..admission }
+    }
+}
+
+impl Activity {
+    /// Returns the connection's caller, given that of its principal.
+    pub(crate) fn caller(&self, user: Caller) -> Caller {
+        if self.is_node.load(Ordering::Relaxed) { user.of_nodes() } else { user }
     }
 }
 
@@ -183,8 +200,11 @@ impl Counts {
     fn decide_room(&self, listener: &str, admission: Admission) -> Room {
         let unused = OfListener::default();
         let own = self.by_listener.get(listener).unwrap_or(&unused);
-        if admission.of_listener_max <= own.open || PENDING_MAX.min(admission.pending_max) <= own.pending.len() {
+        if admission.of_listener_max <= own.open || PENDING_MAX <= own.pending.len() {
             return own.evictable().map_or(Room::Full, Room::InPlaceOf);
+        }
+        if admission.pending_max <= own.pending.len() {
+            return own.evictable().map_or(Room::Full, Room::Contested);
         }
         if self.open.len() < admission.all_max {
             return Room::Free;
@@ -263,6 +283,16 @@ mod tests {
 
     fn is_evicted(counted: &Counted) -> bool {
         std::pin::pin!(counted.activity.evicted.notified()).enable()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn at_the_memory_limit_only_a_lighter_address_displaces_a_pending_login() {
+        let connection_set = Arc::new(ConnectionSet::new(9));
+        let enter = |address| connection_set.enter("A", address, Admission { pending_max: 2, ..up_to(9, 9) }).unwrap();
+        let storm = [HERE; 2].map(enter);
+        tokio::time::sleep(GRACE).await;
+        let later = [HERE, IpAddr::from([127, 0, 0, 2])].map(enter);
+        assert_eq!([storm, later].map(|some| some.each_ref().map(is_evicted)), [[true, false]; 2]);
     }
 
     #[test]

@@ -99,7 +99,7 @@ pub(crate) struct Frames {
     length_max: usize,
     idle_max: Duration,
     pool: Arc<Pool>,
-    caller: Caller,
+    pub(crate) caller: Caller,
     alarm: Pin<Box<Sleep>>,
 }
 
@@ -191,6 +191,13 @@ impl Frames {
             self.begin_large(length, taken);
         }
         self.rest_of_large(stream).await.map(Some)
+    }
+
+    /// Returns the start of the next frame, which remains to be read.
+    pub(crate) async fn peek<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<&[u8], Ended> {
+        let length = self.length(stream).await?;
+        self.fill_small(stream, length).await?;
+        Ok(&self.small[4..])
     }
 
     /// Waits for the memory of the frame for which [`Frames::read`] had none.

@@ -99,7 +99,7 @@ fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> 
     }
 }
 
-/// Returns the memory for a listener's unfinished logins. It is the fifth that a heavy user leaves of the budget for connections.
+/// Returns the memory for a listener's unfinished logins. It comes out of the part of the limit that has no budget.
 fn login_bytes(config: &BrokerConfig) -> usize {
     (config.memory_budget(Part::Connections) / 5) as usize
 }
@@ -318,7 +318,7 @@ async fn connection(
     let admitted = tokio::select! {
         admitted = async {
             let login = pin!(served.security.admit(&shell, socket, address, &served.listener));
-            shell.scheduler.run(is_client.then(Caller::default), login).await
+            shell.scheduler.run(|| is_client.then(Caller::default), login).await
         } => admitted,
         Ok(()) = revoked => Err("the memory for unfinished logins is used up, and this one was the oldest".to_owned()),
         () = activity.evicted.notified() => {
@@ -332,7 +332,8 @@ async fn connection(
             tokio::select! {
                 () = async {
                     let requests = pin!(serve(&shell, &mut stream, &peer, session, limits, activity));
-                    shell.scheduler.run(is_client.then(|| Caller::of(&peer.principal)), requests).await;
+                    let user = Caller::of(&peer.principal);
+                    shell.scheduler.run(|| is_client.then(|| activity.caller(user)), requests).await;
                 } => {}
                 () = activity.evicted.notified() => {
                     let why = "max.connections is reached, and the least recently active client makes room for a broker";

@@ -84,7 +84,7 @@ impl Listings {
             callers.retain(|_, queue| queue.is_in_use(now));
         }
         let queue =
-            callers.entry(caller).or_insert_with(|| Queue { places: Arc::new(Semaphore::new(TURNS)), until: now });
+            callers.entry(caller).or_insert_with(|| Queue { places: Arc::new(Semaphore::new(TURNS / 2)), until: now });
         queue.until = queue.until.max(now + time);
         Arc::clone(&queue.places)
     }

@@ -3,15 +3,19 @@
 mod budget;
 mod client;
 mod sockets;
+mod upkeep;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
+use ottla_api::REPORTS;
 use ottla_config::memory::Part;
 use ottla_peers::ClusterView;
 
-pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Share};
+pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Lane, Share};
 pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES};
 use self::sockets::Leases;
+pub(crate) use self::upkeep::give_back;
 use crate::frames::Pool;
 
 /// The budgets of all connections.
@@ -25,6 +29,8 @@ pub(crate) struct Memory {
     /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) logins: Arc<Pool>,
     pub(crate) responses: Arc<Budget>,
+    /// The size of the recent responses of each report, which its next request reserves.
+    pub(crate) report_bytes: [AtomicUsize; REPORTS.len()],
     connections: Arc<Budget>,
     stalled: Arc<Budget>,
     /// Receive buffers shrink before their contents can fill `stalled`.
@@ -45,6 +51,7 @@ impl Memory {
             node_requests: Pool::new(budget(Part::NodeRequests)),
             logins: Pool::new(Budget::new(usize::MAX)),
             responses: budget(Part::Responses),
+            report_bytes: Default::default(),
             connections: budget(Part::Connections),
             stalled: budget(Part::Stalled),
             receive_buffers: Leases { total: receive_bytes, usage: Arc::default() },
@@ -64,7 +71,7 @@ impl Memory {
     }
 
     /// Frees the pooled buffers.
-    pub(crate) fn shrink(&self) {
+    fn shrink(&self) {
         for pool in [&self.requests, &self.node_requests, &self.logins] {
             pool.shrink();
         }

@@ -65,7 +65,11 @@ fn share_heaps() {
         let name = arguments.next().unwrap_or_else(|| program.clone().into());
         let affordable = ottla_cgroup::memory_limit().map_or(usize::MAX, |bytes| (bytes >> 28) as usize);
         let heaps = processors().min(affordable).max(2);
-        let _failed = Command::new(program).arg0(name).args(arguments).env(HEAPS, heaps.to_string()).exec();
+        // In a small container, blocks as large as a window of decompression go back to the system at once.
+        let thresholds = [("MALLOC_MMAP_THRESHOLD_", "2000000"), ("MALLOC_TRIM_THRESHOLD_", "4000000")];
+        let thresholds = thresholds.into_iter().filter(|_| affordable < 2);
+        let _failed =
+            Command::new(program).arg0(name).args(arguments).env(HEAPS, heaps.to_string()).envs(thresholds).exec();
     }
 }
 

@@ -75,13 +75,13 @@ impl Scheduler {
     /// Runs the work of a connection. Another node's has no caller, and never waits.
     pub(crate) fn run<T>(
         &self,
-        caller: Option<Caller>,
+        caller: impl Fn() -> Option<Caller>,
         mut work: Pin<&mut impl Future<Output = T>>,
     ) -> impl Future<Output = T> {
         let mut ticket = None;
         let mut last_nanos = 0;
         poll_fn(move |task| {
-            let Some(caller) = caller else { return work.as_mut().poll(task) };
+            let Some(caller) = caller() else { return work.as_mut().poll(task) };
             let is_spent = self.spent_nanos_max < self.spent_nanos.load(Ordering::Relaxed);
             if let Some(own) = ticket {
                 if self.queue.lock().waiting.contains_key(&own) {
@@ -169,7 +169,7 @@ mod tests {
                 std::thread::sleep(SLICE / 2);
                 served.fetch_add(1, Ordering::Relaxed);
             };
-            crowd.spawn(async move { scheduler.run(caller("heavy"), pin!(work)).await });
+            crowd.spawn(async move { scheduler.run(|| caller("heavy"), pin!(work)).await });
         }
         for other in [None, caller("modest")] {
             let scheduler = Arc::clone(&scheduler);
@@ -178,7 +178,7 @@ mod tests {
             let (mut near, mut far) = UnixStream::pair().unwrap();
             near.write_u8(1).await.unwrap();
             let work = async move { far.read_u8().await.map(|_| served.load(Ordering::Relaxed) - before) };
-            let ahead = tokio::spawn(async move { scheduler.run(other, pin!(work)).await }).await.unwrap().unwrap();
+            let ahead = tokio::spawn(async move { scheduler.run(|| other, pin!(work)).await }).await.unwrap().unwrap();
             assert!(ahead < 40, "{ahead} tasks ran before {other:?}");
         }
         crowd.join_all().await;

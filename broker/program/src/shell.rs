@@ -7,7 +7,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_api::{Apis, Reports};
 use ottla_config::broker::tiered::STORE_FAILURES;
-use ottla_config::memory::Part;
 use ottla_external::Services;
 use ottla_node::Node;
 use ottla_objects::Monitored;
@@ -112,26 +111,6 @@ impl Shell {
             audit,
             services,
         })
-    }
-}
-
-/// The interval between checks for buffers to free.
-const SHRINK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Frees the pooled buffers whenever the broker is idle, and samples those of decompression, until the task is dropped.
-pub(crate) async fn free_buffers(shell: Arc<Shell>) {
-    let mut ticks = tokio::time::interval(SHRINK_INTERVAL);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut handled_before = 0;
-    let mut decompression = shell.node.view().usage(Part::Decompression).charge(0);
-    loop {
-        ticks.tick().await;
-        decompression.resize(ottla_records::compression::memory::reserved_bytes());
-        let handled = shell.node.requests_handled();
-        if handled == handled_before {
-            shell.memory.shrink();
-        }
-        handled_before = handled;
     }
 }
 

@@ -1,6 +1,7 @@
 //! The sending side of a connection, with all the waits during which it is not read.
 
 use std::future::pending;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use ottla_api::{Answer, Close, Cost, Handled, Reply};
@@ -9,7 +10,7 @@ use tokio::io::Interest;
 use tokio::time::timeout;
 
 use super::{End, Limits, unsent};
-use crate::memory::{Caller, ClientMemory, Share};
+use crate::memory::{Caller, ClientMemory, GUARANTEED_BYTES, Lane, Share};
 use crate::responses::Responses;
 use crate::send::send_within;
 use crate::shell::Shell;
@@ -31,6 +32,8 @@ pub(super) struct Output<'a> {
     pub(super) client: Option<ClientMemory<'a>>,
     /// The memory of the next response. Requests that reserve some do not overlap.
     share: Option<Share>,
+    /// The estimate that the next response corrects.
+    report_bytes: Option<&'a AtomicUsize>,
     /// The time that the last large response took to send.
     pace: Duration,
 }
@@ -51,6 +54,7 @@ impl<'a> Output<'a> {
             caller,
             client,
             share: None,
+            report_bytes: None,
             pace: Duration::MAX,
         }
     }
@@ -70,7 +74,16 @@ impl<'a> Output<'a> {
         match Cost::of(frame, memory.is_limited) {
             Cost::Usual => Ok(handle()?),
             Cost::Fetch(bytes) => {
-                self.share = Some(Box::pin(self.wait(stream, memory.responses.reserve(self.caller, bytes))).await?);
+                self.share = Some(
+                    Box::pin(self.wait(stream, memory.responses.reserve(self.caller.in_lane(Lane::Slow), bytes)))
+                        .await?,
+                );
+                Ok(handle()?)
+            }
+            Cost::Report(place) => {
+                let bytes = self.report_bytes.insert(&memory.report_bytes[place]).load(Ordering::Relaxed);
+                let reserved = memory.responses.reserve(self.caller, bytes.max(GUARANTEED_BYTES));
+                self.share = Some(Box::pin(self.wait(stream, reserved)).await?);
                 Ok(handle()?)
             }
             Cost::Listing => {
@@ -91,7 +104,7 @@ impl<'a> Output<'a> {
 
     /// Waits for memory or for a turn.
     async fn wait<T>(&mut self, stream: &Stream, granted: impl Future<Output = T>) -> Result<T, End> {
-        unread(&mut self.client, stream, wait(stream, granted, self.idle_max)).await?.ok_or(None)
+        held_back(&mut self.client, stream, wait(stream, granted, self.idle_max)).await?.ok_or(None)
     }
 
     /// Waits for all responses, and sends them.
@@ -109,7 +122,7 @@ impl<'a> Output<'a> {
                 false => wait(stream, self.owed.next(), self.idle_max).await,
             }
         };
-        let answer = unread(&mut self.client, stream, std::pin::pin!(answer)).await?;
+        let answer = held_back(&mut self.client, stream, std::pin::pin!(answer)).await?;
         self.deliver(stream, answer.ok_or(None)?).await
     }
 
@@ -123,17 +136,20 @@ impl<'a> Output<'a> {
             Answer::Close(Close::UnacknowledgedProduce) => return Err(None),
             Answer::Close(reason) => return Err(Some(reason.to_string())),
         };
-        let muted = (0 < mute_ms).then(|| Box::pin(hold_back(mute_ms, self.idle_max)));
+        let muted = (0 < mute_ms).then(|| Box::pin(mute(mute_ms, self.idle_max)));
         if let Answer::Reply(reply) = answer {
             self.send(stream, reply).await?;
         }
         self.share = None;
         let Some(muted) = muted else { return Ok(()) };
-        unread(&mut self.client, stream, muted).await?.ok_or(None)
+        held_back(&mut self.client, stream, muted).await?.ok_or(None)
     }
 
     async fn send(&mut self, stream: &mut Stream, reply: Reply) -> Result<(), End> {
         let length = reply.length() as usize;
+        if let Some(estimate) = self.report_bytes.take() {
+            estimate.store(reply.memory().max(estimate.load(Ordering::Relaxed) / 2), Ordering::Relaxed);
+        }
         if let Some(share) = &mut self.share {
             share.resize(reply.memory());
         } else if self.client.is_some() && COUNTED_BYTES_MIN <= reply.memory() {
@@ -155,7 +171,7 @@ impl<'a> Output<'a> {
 }
 
 /// Waits for `work` without reading the connection. Fails if a client's further requests take too much memory meanwhile.
-pub(super) async fn unread<T>(
+pub(super) async fn held_back<T>(
     client: &mut Option<ClientMemory<'_>>,
     stream: &Stream,
     work: impl Future<Output = T>,
@@ -173,14 +189,14 @@ pub(super) async fn unread<T>(
 
 /// Completes when the throttle time, counted from this call, is over (KIP-219). Returns `None` if the idle timeout
 /// expires first: a throttle time can be days, and the peer may be gone by then.
-fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()>> {
-    let mute = Duration::from_millis(u64::from(mute_ms));
-    let end = (!mute.is_zero()).then(|| tokio::time::Instant::now() + mute.min(idle_max));
+fn mute(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()>> {
+    let time = Duration::from_millis(u64::from(mute_ms));
+    let end = (!time.is_zero()).then(|| tokio::time::Instant::now() + time.min(idle_max));
     async move {
         if let Some(end) = end {
             tokio::time::sleep_until(end).await;
         }
-        (mute <= idle_max).then_some(())
+        (time <= idle_max).then_some(())
     }
 }
 
@@ -245,7 +261,7 @@ mod tests {
     async fn a_connection_is_muted_for_its_throttle_time_but_not_beyond_the_idle_limit() {
         for (mute_ms, seconds, stays) in [(0, 0, true), (5000, 5, true), (u32::MAX, 600, false)] {
             let start = tokio::time::Instant::now();
-            let is_open = hold_back(mute_ms, Duration::from_secs(600)).await.is_some();
+            let is_open = mute(mute_ms, Duration::from_secs(600)).await.is_some();
             assert_eq!((start.elapsed().as_secs(), is_open), (seconds, stays));
         }
     }

@@ -25,20 +25,40 @@ const FAST_TIME_MAX: Duration = Duration::from_millis(250);
 /// A caller that holds nothing gets this much even if the responses of others have exceeded the budget.
 pub(crate) const GUARANTEED_BYTES: usize = 32 << 10;
 
-/// The hash of a principal.
+/// The hash of a principal, and the kind of its reservation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Caller(u64);
+pub(crate) struct Caller(u64, Lane);
+
+/// The kinds of one user's reservations. Each but the first leaves room for the others.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Lane {
+    #[default]
+    Any,
+    /// Held for seconds, by a slow link or a long poll.
+    Slow,
+    Fast,
+    /// The requests that wait in a socket.
+    Unread,
+}
 
 impl Caller {
     pub(crate) fn of(principal: &Principal) -> Caller {
         static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        Caller(HASHER.hash_one(principal))
+        Caller(HASHER.hash_one(principal), Lane::Any)
     }
 
-    /// Returns the caller for a connection's next large message, given the duration of its last one. A user's fast
-    /// connections count as a caller of their own, so that they do not wait behind the slow ones.
+    /// Returns the caller of the nodes that have the same principal.
+    pub(crate) fn of_nodes(self) -> Caller {
+        Caller(!self.0, self.1)
+    }
+
+    pub(crate) fn in_lane(self, lane: Lane) -> Caller {
+        Caller(self.0, lane)
+    }
+
+    /// Returns the caller for a connection's next large message, given the duration of its last one.
     pub(crate) fn at_pace(self, last: Duration) -> Caller {
-        Caller(self.0 ^ u64::from(last < FAST_TIME_MAX))
+        self.in_lane(if last < FAST_TIME_MAX { Lane::Fast } else { Lane::Slow })
     }
 }
 
@@ -164,10 +184,15 @@ impl State {
         self.held.get(&caller).copied().unwrap_or(0)
     }
 
+    fn held_by_user(&self, caller: Caller) -> usize {
+        self.held.range(caller.in_lane(Lane::Any)..=caller.in_lane(Lane::Unread)).map(|(_, bytes)| bytes).sum()
+    }
+
     fn fits(&self, caller: Caller, bytes: usize) -> bool {
-        let for_other_callers = (self.held_by(caller) + bytes) / 4;
+        let for_other_users = (self.held_by_user(caller) + bytes) / 4;
+        let for_other_lanes = if caller.1 == Lane::Any { 0 } else { self.held_by(caller) / 4 };
         let for_smaller_requests = (2 * bytes).min(self.total / 16);
-        self.used + bytes + for_other_callers + for_smaller_requests <= self.total
+        self.used + bytes + for_other_users + for_other_lanes + for_smaller_requests <= self.total
     }
 
     /// Returns the waiter to serve, and whether it needs the overdraft.
@@ -185,10 +210,14 @@ impl State {
         let oldest = self.queues.iter().take_while(|_| self.overdraft.is_none());
         let oldest = oldest.filter_map(|(class, queue)| {
             let (ticket, waiter) = queue.first_key_value()?;
-            // Any other request fits once its caller has released enough.
-            (self.total / 16 < waiter.bytes || self.held_by(class.0) == 0).then_some((*class, *ticket, true))
+            // Any other request fits once its caller has released enough, unless smaller ones keep passing it.
+            let is_passed = || self.queues.range((class.0, 0)..*class).next().is_some();
+            (self.total / 16 < waiter.bytes || self.held_by(class.0) == 0 || is_passed())
+                .then_some((*class, *ticket, true))
         });
-        fitting.chain(oldest).min_by_key(|&(class, ticket, is_overdraft)| (is_overdraft, self.held_by(class.0), ticket))
+        fitting.chain(oldest).min_by_key(|&(class, ticket, is_overdraft)| {
+            (is_overdraft, self.held_by_user(class.0), self.held_by(class.0), ticket)
+        })
     }
 
     fn dequeue(&mut self, class: Class, ticket: Ticket) -> Option<Waiter> {
@@ -233,9 +262,16 @@ impl Share {
         self.charge.resize(bytes as u64);
     }
 
-    /// Resizes the share if its growth fits. Otherwise counts a refusal, and returns false.
-    pub(crate) fn try_resize(&mut self, bytes: usize) -> bool {
-        let fits = bytes <= self.bytes || self.budget.state.lock().fits(self.caller, bytes - self.bytes);
+    /// Grows the share to at least this size if that fits, without waiting. Otherwise counts a refusal, and returns false.
+    pub(crate) fn try_grow(&mut self, bytes: usize) -> bool {
+        if bytes <= self.bytes {
+            return true;
+        }
+        let state = self.budget.state.lock();
+        // However many users have filled the budget, some further ones get their first share.
+        let is_first = state.held_by_user(self.caller) == 0 && (state.used + bytes) / 9 <= state.total / 8;
+        let fits = is_first || state.fits(self.caller, bytes - self.bytes);
+        drop(state);
         match fits {
             true => self.resize(bytes),
             false => self.budget.usage.count_refusal(),
@@ -265,6 +301,10 @@ mod tests {
 
     const MIB: usize = 1 << 20;
 
+    fn user(hash: u64) -> Caller {
+        Caller(hash, Lane::Any)
+    }
+
     fn poll(reservation: Pin<&mut impl Future<Output = Share>>) -> Option<Share> {
         match reservation.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(share) => Some(share),
@@ -274,7 +314,7 @@ mod tests {
 
     /// Takes all that a caller can get.
     fn fill(budget: &Arc<Budget>, caller: u64, bytes: usize) -> Vec<Share> {
-        std::iter::from_fn(|| poll(pin!(budget.reserve(Caller(caller), bytes)))).collect()
+        std::iter::from_fn(|| poll(pin!(budget.reserve(user(caller), bytes)))).collect()
     }
 
     #[test]
@@ -292,10 +332,10 @@ mod tests {
     #[test]
     fn requests_beyond_the_budget_run_one_at_a_time_and_the_lightest_caller_goes_first() {
         let budget = Budget::new(MIB);
-        let _held = budget.charge(Caller(1), 1000);
+        let _held = budget.charge(user(1), 1000);
         let mut first = fill(&budget, 1, 5 * MIB);
-        let mut heavy = pin!(budget.reserve(Caller(1), 5 * MIB));
-        let mut light = pin!(budget.reserve(Caller(2), 5 * MIB));
+        let mut heavy = pin!(budget.reserve(user(1), 5 * MIB));
+        let mut light = pin!(budget.reserve(user(2), 5 * MIB));
         first[0].resize(2 * MIB);
         assert!(poll(heavy.as_mut()).is_none() && poll(light.as_mut()).is_none());
         assert_eq!([budget.used(), budget.waiting()], [2 * MIB + 1000, 2]);
@@ -309,7 +349,7 @@ mod tests {
     async fn a_stale_waiter_lets_fresh_ones_pass_in_their_order() {
         let budget = Budget::new(32 * MIB);
         let mut held = fill(&budget, 1, MIB);
-        let mut waiters = [(); 3].map(|()| Box::pin(budget.reserve(Caller(1), MIB)));
+        let mut waiters = [(); 3].map(|()| Box::pin(budget.reserve(user(1), MIB)));
         for waiter in &mut waiters {
             tokio::time::advance(STALE_AFTER * 2 / 3).await;
             assert!(poll(waiter.as_mut()).is_none());
@@ -323,15 +363,35 @@ mod tests {
     #[test]
     fn a_caller_that_holds_nothing_is_served_beyond_the_budget() {
         let budget = Budget::new(MIB);
-        let _held = (budget.charge(Caller(1), 2 * MIB), fill(&budget, 1, MIB));
+        let _held = (budget.charge(user(1), 2 * MIB), fill(&budget, 1, MIB));
         assert_eq!([1, 2].map(|caller| fill(&budget, caller, GUARANTEED_BYTES).len()), [0, 1]);
+    }
+
+    #[test]
+    fn all_lanes_of_a_user_leave_a_fifth_to_others() {
+        let budget = Budget::new(32 * MIB);
+        let shares = [Lane::Slow, Lane::Fast, Lane::Unread].map(|lane| {
+            let mut share = budget.charge(user(1).in_lane(lane), 0);
+            while share.try_grow(share.bytes + 1000) {}
+            share
+        });
+        assert!(shares.iter().all(|share| MIB / 2 < share.bytes) && budget.used() <= 32 * MIB * 4 / 5);
+        assert_eq!(budget.usage.refusals(), 3);
+    }
+
+    #[test]
+    fn smaller_requests_do_not_starve_a_larger_one() {
+        let budget = Budget::new(32 * MIB);
+        let _held = fill(&budget, 1, 100_000);
+        let mut small = pin!(budget.reserve(user(1), 100_000));
+        assert!(poll(small.as_mut()).is_none() && poll(pin!(budget.reserve(user(1), MIB))).is_some());
     }
 
     #[test]
     fn a_waiter_that_is_cancelled_after_its_grant_releases_it() {
         let budget = Budget::new(0);
         let held = fill(&budget, 1, MIB);
-        let mut waiter = Box::pin(budget.reserve(Caller(1), MIB));
+        let mut waiter = Box::pin(budget.reserve(user(1), MIB));
         assert!(poll(waiter.as_mut()).is_none());
         drop(held);
         assert_eq!(budget.used(), MIB);

@@ -7,7 +7,8 @@ use std::future::pending;
 use std::time::Duration;
 
 use super::sockets::{LARGE_BYTES, SocketBuffers};
-use super::{Caller, Memory, Share};
+use super::{Caller, Lane, Memory, Share};
+use crate::shell::Shell;
 use crate::stream::Stream;
 
 /// The task, the buffer for small frames and the kernel's socket.
@@ -16,6 +17,8 @@ const CONNECTION_BYTES: usize = 10 << 10;
 pub(crate) const TLS_CONNECTION_BYTES: usize = 20 << 10;
 /// A large response that is read slowly: a piece before and after its encryption, the smallest lease and one packet.
 const SENDING_BYTES: usize = 112 << 10;
+/// The smallest receive buffer, and the bytes that TLS reads ahead.
+const FULL_SOCKET_BYTES: usize = 192 << 10;
 /// Fewer unread bytes never close a connection.
 const UNREAD_BYTES_MIN: usize = 4 << 10;
 /// The pauses between the measurements of a waiting connection double from the first to the second.
@@ -33,9 +36,12 @@ pub(crate) struct ClientMemory<'a> {
 
 impl<'a> ClientMemory<'a> {
     /// Reserves the fixed cost, or returns the reason to close the connection.
-    pub(crate) fn new(memory: &'a Memory, caller: Caller, stream: &Stream) -> Result<ClientMemory<'a>, String> {
-        let mut fixed = memory.connections.charge(caller, 0);
-        if !fixed.try_resize(if matches!(stream, Stream::Tls(_)) { TLS_CONNECTION_BYTES } else { CONNECTION_BYTES }) {
+    pub(crate) fn new(shell: &'a Shell, caller: Caller, stream: &Stream) -> Result<ClientMemory<'a>, String> {
+        let memory = &shell.memory;
+        let bytes = if matches!(stream, Stream::Tls(_)) { TLS_CONNECTION_BYTES } else { CONNECTION_BYTES };
+        let is_overridden = shell.node.config().values.is_set("max.connections");
+        let mut fixed = memory.connections.charge(caller, if is_overridden { bytes } else { 0 });
+        if !fixed.try_grow(bytes) {
             return Err("its user has as many connections as the memory limit allows; raise that limit".to_owned());
         }
         let buffers = SocketBuffers::new(&memory.receive_buffers, &memory.send_buffers);
@@ -44,17 +50,15 @@ impl<'a> ClientMemory<'a> {
 
     /// Sizes the receive buffer after a request. Once that cannot shrink further, counts the requests behind this one.
     pub(crate) fn on_request(&mut self, stream: &Stream, length: usize, is_memory_short: bool) -> Result<(), String> {
-        if self.buffers.on_request(stream.socket(), length, is_memory_short) && self.memory.is_limited {
-            return self.count_unread(stream);
-        }
-        self.unread = None;
-        Ok(())
+        self.buffers.on_request(stream.socket(), length, is_memory_short);
+        let is_crowded = LARGE_BYTES <= length && self.buffers.has_smallest_receive_buffer();
+        if is_crowded && self.memory.is_limited { self.count_unread(stream) } else { Ok(()) }
     }
 
-    /// Releases the receive buffer, because all requests are read and answered.
-    pub(crate) fn on_idle(&mut self) {
+    /// Releases the receive buffer, because all requests that were read are answered.
+    pub(crate) fn on_idle(&mut self, stream: &Stream) {
         self.buffers.on_idle();
-        self.unread = None;
+        self.unread.take_if(|_| unread_bytes(stream) < UNREAD_BYTES_MIN);
     }
 
     /// Counts the bytes that arrive while the connection is not read. Completes with the reason to close it if they do not fit.
@@ -73,11 +77,13 @@ impl<'a> ClientMemory<'a> {
         }
     }
 
+    /// The share covers a full socket, and stays until the connection has caught up. So new connections are closed rather than those
+    /// that make progress.
     fn count_unread(&mut self, stream: &Stream) -> Result<(), String> {
-        let bytes = rustix::io::ioctl_fionread(stream.socket()).unwrap_or(0) as usize + stream.read_ahead_bytes();
-        if bytes < UNREAD_BYTES_MIN {
-            self.unread = None;
-        } else if !self.unread.get_or_insert_with(|| self.memory.stalled.charge(self.caller, 0)).try_resize(bytes) {
+        let bytes = unread_bytes(stream);
+        let reserved = if bytes < LARGE_BYTES { bytes } else { bytes.max(FULL_SOCKET_BYTES) };
+        let empty = || self.memory.stalled.charge(self.caller.in_lane(Lane::Unread), 0);
+        if UNREAD_BYTES_MIN <= bytes && !self.unread.get_or_insert_with(empty).try_grow(reserved) {
             return Err(format!(
                 "no memory is left to hold back {bytes} bytes of its requests; raise the memory limit"
             ));
@@ -94,4 +100,8 @@ impl<'a> ClientMemory<'a> {
         let memory = self.memory;
         (memory.is_limited && LARGE_BYTES <= length).then(|| memory.stalled.reserve(caller, SENDING_BYTES))
     }
+}
+
+fn unread_bytes(stream: &Stream) -> usize {
+    rustix::io::ioctl_fionread(stream.socket()).unwrap_or(0) as usize + stream.read_ahead_bytes()
 }

@@ -68,13 +68,12 @@ impl<'a> SocketBuffers<'a> {
         SocketBuffers { receive: lease(receive), send: lease(send) }
     }
 
-    /// Sizes the receive buffer after a request, and returns whether it is about as small as it gets. If memory is short, the
-    /// next request will wait there.
-    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, is_memory_short: bool) -> bool {
+    /// Sizes the receive buffer after a request. If memory is short, the next one will wait there.
+    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, is_memory_short: bool) {
         // The client has presumably read its last response.
         self.send.held.resize(0);
         if length < LARGE_BYTES {
-            return false;
+            return;
         }
         let is_set_by_user = self.receive.leases.total == usize::MAX;
         let bytes_max = if is_memory_short && !is_set_by_user { RECEIVE_BYTES_MIN } else { LEASE_BYTES_MAX };
@@ -84,6 +83,9 @@ impl<'a> SocketBuffers<'a> {
         {
             tracing::debug!("set SO_RCVBUF: {error}");
         }
+    }
+
+    pub(super) fn has_smallest_receive_buffer(&self) -> bool {
         self.receive.limit <= 2 * RECEIVE_BYTES_MIN
     }
 

@@ -52,24 +52,24 @@ pub enum Part {
 
 /// Every part, with its label in metrics and its percentage of the limit. The rest is for the program itself.
 pub const PARTS: [(Part, &str, u64); 18] = [
-    (Part::Connections, "connections", 10),
-    (Part::Stalled, "stalled", 14),
-    (Part::SendBuffers, "send_buffers", 3),
-    (Part::Requests, "requests", 8),
+    (Part::Connections, "connections", 9),
+    (Part::Stalled, "stalled", 12),
+    (Part::SendBuffers, "send_buffers", 2),
+    (Part::Requests, "requests", 7),
     (Part::NodeRequests, "node_requests", 1),
-    (Part::Responses, "responses", 5),
+    (Part::Responses, "responses", 4),
     (Part::Backlog, "backlog", 3),
     (Part::Replication, "replication", 3),
     (Part::FetchSessions, "fetch_sessions", 4),
     (Part::Compaction, "compaction", 2),
     (Part::Decompression, "decompression", 3),
-    (Part::Groups, "groups", 6),
-    (Part::Producers, "producers", 3),
+    (Part::Groups, "groups", 9),
+    (Part::Producers, "producers", 6),
     (Part::Transactions, "transactions", 2),
-    (Part::Queues, "queues", 1),
-    (Part::Meters, "meters", 1),
+    (Part::Queues, "queues", 3),
+    (Part::Meters, "meters", 2),
     (Part::Store, "store", 6),
-    (Part::Partitions, "partitions", 20),
+    (Part::Partitions, "partitions", 17),
 ];
 
 impl Part {

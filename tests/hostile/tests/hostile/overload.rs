@@ -1,6 +1,6 @@
 //! One user's ordinary clients ask for more memory than a broker has, over TLS, while another user keeps working.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -8,6 +8,7 @@ use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_test_hostile::requests::{TARGET, frame};
 use ottla_vocabulary::Timestamp;
 use ottla_wire::create_topics_request::CreatableTopic;
+use ottla_wire::exchange::Exchange;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::{CreateTopicsRequest, FetchRequest, MetadataRequest, ProduceRequest, ProduceResponse, Records};
@@ -132,18 +133,17 @@ fn slow_producers_wait_for_each_other_and_lose_nothing() {
     let mut offsets = vec![0];
     std::thread::scope(|scope| {
         let producers = Vec::from_iter(heavy.into_iter().map(|one| scope.spawn(|| trickle(one, request, hurries))));
-        stage.wait_for("waiting_requests", "requests", |count| CLIENTS * 3 / 4 < count);
+        // Not all of their sockets fit either.
+        stage.wait_for("waiting_requests", "requests", |count| CLIENTS / 10 < count);
+        stage.wait_for("refusals_total", "stalled", |count| 0 < count);
         offsets.push(stage.serve_modest());
         hurries.store(true, Ordering::Relaxed);
-        for producer in producers {
-            // A refused producer would retry.
-            let offset = producer.join().unwrap().ok().and_then(|answer| offset_in(&answer));
-            offsets.push(offset.unwrap_or_else(|| stage.serve_modest()));
-        }
+        offsets.extend(producers.into_iter().filter_map(|producer| offset_in(&producer.join().unwrap().ok()?)));
     });
     assert_eq!(offsets[1], 1, "the modest client has passed all others");
     offsets.sort_unstable();
-    assert_eq!(offsets, Vec::from_iter(0..CLIENTS as i64 + 2));
+    assert!(CLIENTS / 10 < offsets.len(), "those that waited were served");
+    assert_eq!(offsets, Vec::from_iter(0..stage.serve_modest()), "the refused ones have written nothing");
     stage.finish();
 }
 
@@ -153,8 +153,8 @@ fn slow_consumers_leave_little_in_their_sockets() {
     while stage.serve_modest() < 5 {}
     for consumer in &mut heavy {
         consumer.encrypted().write_all(&with_length(&fetch(0..1, 50 << 20))).unwrap();
-        consumer.encrypted().read_exact(&mut [0; 4]).unwrap();
     }
+    stage.wait_for("waiting_requests", "stalled", |count| CLIENTS / 4 < count);
     stage.serve_modest();
     let port = format!(":{:04X}", heavy[0].socket.peer_addr().unwrap().port());
     let table = std::fs::read_to_string("/proc/net/tcp").unwrap();
@@ -174,6 +174,21 @@ fn long_polls_of_many_partitions_wait_for_each_other() {
     }
     stage.wait_for("waiting_requests", "responses", |count| CLIENTS / 2 < count);
     stage.serve_modest();
+    drop(heavy);
+    stage.finish();
+}
+
+#[test]
+fn a_user_with_too_many_connections_leaves_room_for_other_users_and_for_nodes() {
+    let (stage, mut heavy) = Stage::start(1);
+    let connect = |user, client_id| {
+        let mut connection = stage.broker.log_in(user);
+        connection.ask(&Exchange::new(client_id).introduce().unwrap().0[4..]).ok().map(|_| connection)
+    };
+    heavy.extend(std::iter::from_fn(|| connect("mallory", "application")).take(1000));
+    assert!((200..300).contains(&heavy.len()), "{} connections", heavy.len());
+    stage.broker.wait_for_log("as many connections as the memory limit allows");
+    assert!(connect("alice", "application").is_some() && connect("mallory", "ottla-2").is_some());
     drop(heavy);
     stage.finish();
 }

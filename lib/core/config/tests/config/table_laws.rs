@@ -239,8 +239,8 @@ fn budgets_follow_the_memory_limit_unless_they_are_set() {
     assert_eq!(mebibytes(&config), [256, 128, 64]);
     config.ottla.memory_limit = Some(256 << 20);
     let dynamic = [("log.cleaner.dedupe.buffer.size", "134217728")].into_iter().collect();
-    assert_eq!(mebibytes(&config), [20, 5, 7]);
-    assert_eq!(mebibytes(&config.with_dynamic(dynamic, Properties::default()).expect("good layers").0), [20, 128, 7]);
+    assert_eq!(mebibytes(&config), [17, 5, 5]);
+    assert_eq!(mebibytes(&config.with_dynamic(dynamic, Properties::default()).expect("good layers").0), [17, 128, 5]);
     let file = "ottla.memory.limit.bytes=134217728\nqueued.max.request.bytes=209715200\nsocket.send.buffer.bytes=-1";
     assert_eq!(mebibytes(&load(file).expect("a good file").0), [200, 2, u64::MAX >> 20]);
     for wrong in ["256", "256Mi", "-1"] {
