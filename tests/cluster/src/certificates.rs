@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, PKCS_ECDSA_P256_SHA256};
 
 /// A CA whose certificates are in a folder.
 pub struct Authority {
@@ -20,7 +20,7 @@ impl Authority {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, "authority");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
+        let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)?;
         let authority = Authority { folder: folder.to_owned(), issuer };
         write(&authority.trust_store(), &authority.issuer.pem())?;
         Ok(authority)
@@ -34,7 +34,7 @@ impl Authority {
         let owner = &format!("node-{id}");
         let mut params = CertificateParams::new([address.to_owned(), format!("{owner}.ottla-id.test")])?;
         params.distinguished_name.push(DnType::CommonName, owner);
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let certificate = params.signed_by(&key, &self.issuer)?;
         let key_store = self.folder.join(format!("{owner}.pem"));
         write(&key_store, &(key.serialize_pem() + &certificate.pem()))?;

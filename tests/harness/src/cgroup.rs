@@ -26,12 +26,14 @@ impl Default for Cgroup {
 }
 
 impl Cgroup {
-    /// Limits the memory.
+    /// Limits the memory, and forbids swapping if the kernel can swap.
     ///
     /// # Errors
     /// When this is not root, or the controller is not enabled.
     pub fn limit_memory(&mut self, bytes: u64) -> Result<()> {
-        self.set(("memory.limit_in_bytes", &bytes.to_string()), ("memory.max", &bytes.to_string()))
+        self.set(("memory.limit_in_bytes", &bytes.to_string()), ("memory.max", &bytes.to_string()))?;
+        let _has_no_swap = self.set(("memory.swappiness", "0"), ("memory.swap.max", "0"));
+        Ok(())
     }
 
     /// Limits the CPU time, in thousandths of a processor.
@@ -62,7 +64,7 @@ impl Cgroup {
         self.folders.iter().try_for_each(add).context("move a process into its cgroup")
     }
 
-    /// Returns a command whose process joins the group and then becomes the program of `command`.
+    /// Returns a command whose process joins the group and then becomes the program of `command`, with its arguments only.
     pub fn wrap(&self, command: &Command) -> Command {
         let mut shell = Command::new("sh");
         shell.args([

@@ -25,6 +25,19 @@ pub(crate) fn wait_for_free_budgets(pods: &Pods) -> Result<()> {
     Ok(())
 }
 
+/// Waits until the processes hold little more than before the loads, apart from the groups and producers that they must keep.
+pub(crate) fn wait_for_free_memory(pods: &mut Pods, idle_mib: u64) -> Result<()> {
+    let part = |part| pods.cluster.metric(BROKERS[0], &format!("ottla_memory_reserved_bytes{{part=\"{part}\"}}"));
+    let kept_mib = (part("groups")? + part("producers")?) as u64 >> 20;
+    // Pages that are only partly free stay resident.
+    let mib_max = idle_mib + kept_mib + pods.setup.limit_mib / 8;
+    until("the memory is free", || {
+        let [process, sockets] = pods.memory()?;
+        ensure!(process + sockets <= mib_max, "expected at most {mib_max} MiB; got {process} and {sockets} in sockets");
+        Ok(Some(()))
+    })
+}
+
 /// Checks that these brokers together have the offset of every group.
 pub(crate) fn check_groups(pods: &Pods, places: &[usize], groups: &[String]) -> Result<()> {
     for some in groups.chunks(500) {
@@ -54,8 +67,7 @@ pub(crate) fn check_groups(pods: &Pods, places: &[usize], groups: &[String]) -> 
 /// which the log still covers. Returns the number of batches.
 pub(crate) fn check_records(pods: &Pods, heavy: &Heavy, modest: &[Modest]) -> Result<u64> {
     let mut count = 0;
-    let mut brokers = pods.cluster.brokers();
-    brokers.retain(|id, _| BROKERS.contains(id));
+    let brokers = pods.cluster.brokers();
     for (&(topic, partition), offsets) in &*heavy.offsets.borrow() {
         let mut leader = Leader::of(brokers.clone(), topic, partition);
         let distinct = BTreeSet::from_iter(offsets);

@@ -53,6 +53,9 @@ impl Listeners {
         socket.set_send_buffer_size(128 << 10)?;
         socket.set_recv_buffer_size(64 << 10)?;
         socket.set_nodelay(true)?;
+        if user == "modest" {
+            socket.bind(([127, 0, 0, 100], 0).into())?;
+        }
         let connected = async { self.tls.connect(address.ip().into(), socket.connect(address).await?).await };
         let mut client = Client(timeout(TIMEOUT, connected).await??);
         client.ask(&frame(&SaslHandshakeRequest { mechanism: "PLAIN".into() }, 1)?).await?;

@@ -14,6 +14,8 @@ use crate::client::{self, Client, Listeners, batch, fetch, frame, idempotent, pr
 use crate::topics::{BOMBS, FROZEN, IDLE_TOPICS, KEYS, OLD, PAIRS, PAIRS_PARTITIONS, SLOW};
 
 const BACKOFF: Duration = Duration::from_secs(1);
+/// librdkafka's `reconnect.backoff.max.ms`.
+const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Load {
@@ -85,11 +87,15 @@ impl Heavy {
 
     /// Runs one client until it is dropped.
     pub(crate) async fn run(self: Rc<Self>, load: Load, place: usize) {
+        let mut backoff = BACKOFF;
         loop {
             if let Ok(mut client) = self.listeners.log_in(place, "heavy").await {
-                while self.step(&mut client, load, place).await.is_ok() {}
+                while self.step(&mut client, load, place).await.is_ok() {
+                    backoff = BACKOFF;
+                }
             }
-            sleep(BACKOFF).await;
+            sleep(backoff).await;
+            backoff = BACKOFF_MAX.min(3 * backoff);
         }
     }
 

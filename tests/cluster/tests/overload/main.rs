@@ -16,13 +16,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use futures::future::try_join_all;
+use futures::future::{try_join, try_join_all};
 use ottla_harness::http;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::{JoinSet, LocalSet};
 
 use crate::loads::{Heavy, LOADS, Load};
-use crate::modest::Modest;
+use crate::modest::{Modest, log_in_repeatedly};
 use crate::pods::{BROKERS, FROZEN_BROKER, Pods, fuller};
 
 const P99_MAX: Duration = Duration::from_millis(250);
@@ -54,6 +54,8 @@ struct Figures {
     memory_mib: [u64; 2],
     probe: Duration,
     p99: Duration,
+    /// True if the heavy user was served too.
+    has_progress: bool,
 }
 
 struct Run {
@@ -96,7 +98,6 @@ impl Run {
     fn start(setup: Setup) -> Result<Run> {
         let mut pods = Pods::new(setup)?;
         topics::create_all(&mut pods, setup.idle_partitions)?;
-        println!("| no load | {} | 0 | | |", pods.memory()?[0]);
         Ok(Run { heavy: Heavy::new(pods.listeners.clone(), setup.idle_partitions)?, pods, modest: Default::default() })
     }
 
@@ -106,12 +107,14 @@ impl Run {
         let is_over = &AtomicBool::new(false);
         let [of_modest, of_heavy] = [runtime()?, runtime()?];
         let clients = of_modest.block_on(try_join_all((0..3).map(|place| pods.listeners.log_in(place, "modest"))))?;
+        let listeners = &pods.listeners.clone();
         pods.limit_cpu(stage.millicores)?;
         let freezes = stage.clients.iter().any(|(load, _)| *load == Load::FrozenFollower);
         let (observed, served) = std::thread::scope(|scope| {
             let runs =
                 modest.iter_mut().zip(clients).zip(0..).map(|((one, client), place)| one.run(client, place, is_over));
-            let served = scope.spawn(|| of_modest.block_on(try_join_all(runs)));
+            let served =
+                scope.spawn(|| of_modest.block_on(try_join(try_join_all(runs), log_in_repeatedly(listeners, is_over))));
             let observed = scope.spawn(|| observe(pods, freezes, is_over));
             LocalSet::new().block_on(&of_heavy, stage.apply(heavy));
             is_over.store(true, Ordering::Relaxed);
@@ -124,12 +127,10 @@ impl Run {
             figures.p99 = figures.p99.max(latencies.get(latencies.len() * 99 / 100).copied().unwrap_or_default());
         }
         let [process, sockets] = figures.memory_mib;
-        println!(
-            "| {} | {process} | {sockets} | {} | {:?} |",
-            stage.name,
-            figures.p99.as_millis(),
-            heavy.served.take()
-        );
+        let login = served.as_ref().map_or(0, |(_, slowest)| slowest.as_millis());
+        let successes = heavy.served.take();
+        figures.has_progress = !successes.is_empty();
+        println!("| {} | {process} | {sockets} | {} | {login} | {successes:?} |", stage.name, figures.p99.as_millis());
         ensure!(process + sockets < pods.setup.limit_mib, "{}: a broker and its sockets exceed the limit", stage.name);
         pods.check_leaders().and(served).with_context(|| stage.name.clone())?;
         Ok(figures)
@@ -144,7 +145,7 @@ impl Run {
         audit::check_groups(pods, &[1, 2], &groups)?;
         pods.start(BROKERS[0])?;
         let batches = audit::check_records(pods, &self.heavy, &self.modest)?;
-        println!("| after a takeover of {} groups and a restart | {} | 0 | | |", groups.len(), pods.memory()?[0]);
+        println!("| after a takeover of {} groups and a restart | {} |", groups.len(), pods.memory()?[0]);
         Ok(batches)
     }
 }
@@ -184,7 +185,8 @@ fn in_full() -> Result<()> {
     let is_kafka = std::env::var_os("OTTLA_KAFKA").is_some();
     let clients_max = ottla_disk::raise_descriptor_limit() as usize - 500;
     let percent = (100 * clients_max / LOADS.iter().map(|(_, count, _)| count).sum::<usize>()).min(1000);
-    let mut stages = Vec::from_iter(LOADS.map(|(load, count, name)| Stage {
+    let storm = (Load::Metadata, 3000, "clients that ask for all metadata");
+    let mut stages = Vec::from_iter(LOADS.into_iter().chain([storm]).map(|(load, count, name)| Stage {
         name: format!("{count} {name}"),
         clients: vec![(load, count)],
         ..Stage::together(100, 20, "")
@@ -193,8 +195,11 @@ fn in_full() -> Result<()> {
     stages.push(Stage { millicores: Some(250), ..Stage::together(100, 30, ", CPU limit 250m") });
     stages.push(Stage { waves: 2, ..Stage::together(percent, 30, " that all reconnect at once") });
     stages.retain(|stage| stage.name.contains(&std::env::var("OTTLA_STAGES").unwrap_or_default()));
+    ensure!(!stages.is_empty(), "OTTLA_STAGES must be a part of the name of a load");
 
-    println!("| load, at {limit_mib} MiB | process, MiB | sockets, MiB | modest p99, ms | served |");
+    println!(
+        "| load, at {limit_mib} MiB | process, MiB | sockets, MiB | modest p99, ms | its slowest login, ms | served |"
+    );
     // Each program has the session timeout that its operator gives it.
     let mut run = Run::start(Setup {
         limit_mib,
@@ -202,9 +207,12 @@ fn in_full() -> Result<()> {
         session_ms: if is_kafka { 9000 } else { 3000 },
         idle_partitions: 20_000,
     })?;
+    let [idle, _] = run.pods.memory()?;
+    println!("| no load | {idle} |");
     let mut slow = Vec::new();
     for stage in &stages {
-        let Figures { probe, p99, .. } = run.apply(stage)?;
+        let Figures { probe, p99, has_progress, .. } = run.apply(stage)?;
+        ensure!(has_progress, "{}: all were refused", stage.name);
         // A throttled process stands still for most of every 100 ms, and a record passes through three of them.
         if PROBE_MAX <= probe || (P99_MAX <= p99 && stage.millicores.is_none()) {
             slow.push(format!("{}: p99 {p99:?}, slowest probe {probe:?}", stage.name));
@@ -212,9 +220,9 @@ fn in_full() -> Result<()> {
     }
     if !is_kafka {
         audit::wait_for_free_budgets(&run.pods)?;
+        audit::wait_for_free_memory(&mut run.pods, idle)?;
     }
-    std::thread::sleep(Duration::from_secs(5));
-    println!("| afterwards | {} | 0 | | |", run.pods.memory()?[0]);
+    println!("| afterwards | {} |", run.pods.memory()?[0]);
     let batches = run.audit(|pods| pods.cluster.kill_node(BROKERS[0]))?;
     ensure!(is_kafka || slow.is_empty(), "{slow:#?}");
     println!("result: {batches} batches were kept at {limit_mib} MiB");

@@ -11,12 +11,11 @@ use ottla_harness::ottla_broker::anonymous_bytes;
 use ottla_harness::ports;
 use ottla_test_clients::Peer;
 use ottla_test_cluster::{Cluster, Shape, TIMEOUT, until};
-use ottla_wire::metadata_request::MetadataRequestTopic;
-use ottla_wire::{MetadataRequest, MetadataResponse};
+use ottla_wire::MetadataResponse;
 
 use crate::Setup;
 use crate::client::{Listeners, PASSWORD};
-use crate::topics::MODEST;
+use crate::topics::metadata;
 
 const CONTROLLER: i32 = 1;
 pub(crate) const BROKERS: [i32; 3] = [2, 3, 4];
@@ -90,7 +89,9 @@ impl Pods {
         for (id, &process) in BROKERS.into_iter().zip(&self.cluster.process_ids()[1..]) {
             // The local address is followed by a port, the peer and the state, and then by both queues.
             let local = format!(": {:08X}:", u32::from_ne_bytes([127, 0, 0, id as u8 + 1]));
-            let queues = sockets.split(&local).skip(1).flat_map(|row| row[22..39].split(':'));
+            // The table can repeat rows while it changes.
+            let rows = BTreeMap::from_iter(sockets.split(&local).skip(1).map(|row| (&row[..18], &row[22..39])));
+            let queues = rows.values().flat_map(|both| both.split(':'));
             let queued = queues.map(|bytes| u64::from_str_radix(bytes, 16)).sum::<Result<u64, _>>()?;
             fullest = fuller(fullest, [anonymous_bytes(process)? >> 20, queued >> 20]);
         }
@@ -100,8 +101,7 @@ impl Pods {
     /// Checks that no broker was ever fenced, which would have moved its leadership, and that all are in sync.
     pub(crate) fn check_leaders(&self) -> Result<()> {
         let mut peer = self.connect(1)?;
-        let topic = MetadataRequestTopic { name: Some(MODEST.into()), ..Default::default() };
-        let answer = peer.ask(&MetadataRequest { topics: Some(vec![topic].into()), ..Default::default() }, 9)?;
+        let answer = peer.ask(&metadata(), 9)?;
         let topic = peer.read::<MetadataResponse<'_>>(&answer).topics.iter().next().context("find the topic")?;
         for partition in &topic.partitions {
             ensure!(partition.leader_epoch == 0, "a broker was fenced");

@@ -49,6 +49,10 @@ pub(crate) fn create_all(pods: &mut Pods, idle_partitions: usize) -> Result<()> 
     let large = batch(Default::default(), [0], &vec![7; 1_000_000])?;
     for place in 0..3 {
         let mut peer = pods.connect(place)?;
+        until("the coordinators have loaded", || {
+            let answer = peer.ask(&ListGroupsRequest::default(), 3)?;
+            Ok((peer.read::<ListGroupsResponse<'_>>(&answer).error_code == 0).then_some(()))
+        })?;
         until("50 MB are written", || {
             Ok((50 <= questions::produce(&mut peer, OLD, place, Acks::All, &large)?.1).then_some(()))
         })?;
@@ -91,6 +95,12 @@ fn create(
         until(&format!("{name} is open"), || end_offset(&mut pods.connect(partition % 3)?, name, partition).map(Some))?;
     }
     Ok(())
+}
+
+/// Returns the request for the metadata of the modest user's topic.
+pub(crate) fn metadata() -> MetadataRequest<'static> {
+    let topic = metadata_request::MetadataRequestTopic { name: Some(MODEST.into()), ..Default::default() };
+    MetadataRequest { topics: Some(vec![topic].into()), ..Default::default() }
 }
 
 pub(crate) fn end_offset(leader: &mut Peer, topic: &str, partition: usize) -> Result<i64> {
