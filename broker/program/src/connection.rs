@@ -115,7 +115,7 @@ async fn requests(
         let started = Started::now(frames.bytes(&frame));
         let bytes = frames.bytes(&frame);
         let Handled { answer, may_overlap, weight } =
-            out.admit(stream, bytes, frames.is_memory_short, || traced(shell, peer, bytes, started)).await?;
+            out.admit(stream, bytes, || traced(shell, peer, bytes, started)).await?;
         let may_wait = is_early || matches!(answer, MaybeReady::Later(_));
         out.outlives_peer = may_wait && expects_no_response(frames.bytes(&frame));
         // A batch that waits beyond the backlog's budget keeps its request's memory, which holds further requests back.
@@ -181,9 +181,15 @@ async fn next_frame(
         };
         if let Some(frame) = frame.transpose() {
             return Ok(frame);
-        } else if is_early {
+        }
+        if is_early {
             out.flush(stream).await?;
-        } else if let Err(ended) = Box::pin(held_back(&mut out.client, stream, frames.reserve())).await? {
+            continue;
+        }
+        if let Some(client) = &mut out.client {
+            client.on_request(stream, frames.waiting_length())?;
+        }
+        if let Err(ended) = Box::pin(held_back(&mut out.client, stream, frames.reserve())).await? {
             return Ok(Err(ended));
         }
     }

@@ -19,12 +19,10 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::time::{Instant, Sleep, timeout};
 
 pub(crate) use self::pool::Pool;
-use crate::memory::{Caller, Share};
+use crate::memory::{Caller, LARGE_BYTES, Share};
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
-/// A frame of this size shows how fast its connection is.
-const PACED_BYTES_MIN: usize = 32 << 10;
 /// The bytes that count as progress, for each MiB of a frame. Otherwise a peer could hold a buffer indefinitely at no cost.
 const PROGRESS_BYTES: usize = 4096;
 /// How long a frame may make no progress.
@@ -92,8 +90,6 @@ pub(crate) struct Frames {
     /// When an incomplete frame began, or last made progress.
     begun: Option<Instant>,
     partial: Option<Partial>,
-    /// True if other frames were waiting when the last large one got its memory.
-    pub(crate) is_memory_short: bool,
     /// The time that the last large frame took to arrive.
     pace: Duration,
     length_max: usize,
@@ -112,7 +108,6 @@ impl Frames {
             expect_small: true,
             begun: None,
             partial: None,
-            is_memory_short: false,
             pace: Duration::MAX,
             length_max,
             idle_max,
@@ -178,9 +173,11 @@ impl Frames {
                 self.fill_small(stream, length).await?;
                 return Ok(Some(Frame::Small { start: 4, end: 4 + length }));
             }
-            self.is_memory_short = false;
+            // The first such frame takes the slow path, on which the socket is sized before Linux grows it.
+            let is_first = !is_early && self.pace == Duration::MAX && LARGE_BYTES <= length;
             // The buffer also takes the next frame's length.
-            let Some(taken) = self.pool.take_spare(self.caller.at_pace(self.pace), length + 4) else {
+            let spare = if is_first { None } else { self.pool.take_spare(self.caller.at_pace(self.pace), length + 4) };
+            let Some(taken) = spare else {
                 if !is_early {
                     // A peer that only claims a length gets no scarce memory.
                     self.fill_small(stream, length).await?;
@@ -200,15 +197,19 @@ impl Frames {
         Ok(&self.small[4..])
     }
 
-    /// Waits for the memory of the frame for which [`Frames::read`] had none.
+    /// Returns the length of the frame for which [`Frames::read`] had no memory.
+    pub(crate) fn waiting_length(&self) -> usize {
+        u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize
+    }
+
+    /// Waits for the memory of that frame.
     pub(crate) async fn reserve(&mut self) -> Result<(), Ended> {
-        let length = u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize;
+        let length = self.waiting_length();
         let Ok(taken) = timeout(STARVATION_MAX, self.pool.take(self.caller.at_pace(self.pace), length + 4)).await
         else {
             self.pool.budget.usage.count_refusal();
             return Err(Ended::Starved { length });
         };
-        self.is_memory_short = 0 < self.pool.budget.waiting();
         self.begin_large(length, taken);
         Ok(())
     }
@@ -278,7 +279,7 @@ impl Frames {
             }
         }
         let Partial { mut buffer, length, share, reserved_at } = self.partial.take().expect("a frame has begun");
-        if PACED_BYTES_MIN <= length {
+        if LARGE_BYTES <= length {
             self.pace = reserved_at.elapsed();
         }
         self.small.extend(buffer.drain(length..));

@@ -14,6 +14,7 @@ use ottla_peers::ClusterView;
 
 pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Lane, Share};
 pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES};
+pub(crate) use self::sockets::LARGE_BYTES;
 use self::sockets::Leases;
 pub(crate) use self::upkeep::give_back;
 use crate::frames::Pool;

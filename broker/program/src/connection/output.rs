@@ -64,11 +64,10 @@ impl<'a> Output<'a> {
         &mut self,
         stream: &Stream,
         frame: &[u8],
-        is_memory_short: bool,
         handle: impl FnOnce() -> Result<Handled, String>,
     ) -> Result<Handled, End> {
         let Some(client) = &mut self.client else { return Ok(handle()?) };
-        client.on_request(stream, frame.len(), is_memory_short)?;
+        client.on_request(stream, frame.len())?;
         let Shell { memory, listings, .. } = self.shell;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
         match Cost::of(frame, memory.is_limited) {

@@ -48,17 +48,19 @@ impl<'a> ClientMemory<'a> {
         Ok(ClientMemory { memory, caller, _fixed: fixed, buffers, unread: None })
     }
 
-    /// Sizes the receive buffer after a request. Once that cannot shrink further, counts the requests behind this one.
-    pub(crate) fn on_request(&mut self, stream: &Stream, length: usize, is_memory_short: bool) -> Result<(), String> {
-        self.buffers.on_request(stream.socket(), length, is_memory_short);
+    /// Sizes the receive buffer for a request. Once that cannot shrink further, counts the requests behind this one.
+    pub(crate) fn on_request(&mut self, stream: &Stream, length: usize) -> Result<(), String> {
+        self.buffers.on_request(stream.socket(), length, self.memory.stalled.usage.bytes());
         let is_crowded = LARGE_BYTES <= length && self.buffers.has_smallest_receive_buffer();
         if is_crowded && self.memory.is_limited { self.count_unread(stream) } else { Ok(()) }
     }
 
     /// Releases the receive buffer, because all requests that were read are answered.
     pub(crate) fn on_idle(&mut self, stream: &Stream) {
-        self.buffers.on_idle();
-        self.unread.take_if(|_| unread_bytes(stream) < UNREAD_BYTES_MIN);
+        if self.unread.is_none() || unread_bytes(stream) < UNREAD_BYTES_MIN {
+            self.buffers.on_idle();
+            self.unread = None;
+        }
     }
 
     /// Counts the bytes that arrive while the connection is not read. Completes with the reason to close it if they do not fit.

@@ -10,7 +10,7 @@ use socket2::SockRef;
 use tokio::net::TcpStream;
 
 /// Smaller messages take no lease. Clients have only a few of them in flight.
-pub(super) const LARGE_BYTES: usize = 32 << 10;
+pub(crate) const LARGE_BYTES: usize = 32 << 10;
 /// The largest lease. With default settings, clients have about this much in flight.
 const LEASE_BYTES_MAX: usize = 4 << 20;
 /// The buffer with which Linux starts. The peer already knows that window.
@@ -68,15 +68,14 @@ impl<'a> SocketBuffers<'a> {
         SocketBuffers { receive: lease(receive), send: lease(send) }
     }
 
-    /// Sizes the receive buffer after a request. If memory is short, the next one will wait there.
-    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, is_memory_short: bool) {
+    /// Sizes the receive buffer for a request. While connections are stalled it does not grow, since it would soon shrink again.
+    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, stalled_bytes: u64) {
         // The client has presumably read its last response.
         self.send.held.resize(0);
         if length < LARGE_BYTES {
             return;
         }
-        let is_set_by_user = self.receive.leases.total == usize::MAX;
-        let bytes_max = if is_memory_short && !is_set_by_user { RECEIVE_BYTES_MIN } else { LEASE_BYTES_MAX };
+        let bytes_max = if stalled_bytes == 0 { LEASE_BYTES_MAX } else { self.receive.limit };
         // Linux doubles the value, to allow for its own overhead.
         if self.receive.renew(RECEIVE_BYTES_MIN, bytes_max)
             && let Err(error) = SockRef::from(socket).set_recv_buffer_size(self.receive.limit / 2)
@@ -124,12 +123,12 @@ mod tests {
         let mut all = Vec::from_iter((0..100).map(|_| SocketBuffers::new(&receive, &send)));
         let exchange = |some: &mut [SocketBuffers<'_>]| {
             for one in some {
-                one.on_request(&socket, 1 << 20, false);
+                one.on_request(&socket, 1 << 20, 0);
                 one.on_response(&socket, 1 << 20);
             }
         };
         for one in &mut all {
-            one.on_request(&socket, 1 << 20, false);
+            one.on_request(&socket, 1 << 20, 0);
             one.on_idle();
         }
         exchange(&mut all[..8]);
