@@ -187,7 +187,7 @@ async fn next_frame(
             continue;
         }
         if let Some(client) = &mut out.client {
-            client.on_request(stream, frames.waiting_length())?;
+            client.size_socket(stream, frames.waiting_length());
         }
         if let Err(ended) = Box::pin(held_back(&mut out.client, stream, frames.reserve())).await? {
             return Ok(Err(ended));

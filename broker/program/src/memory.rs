@@ -34,7 +34,7 @@ pub(crate) struct Memory {
     pub(crate) report_bytes: [AtomicUsize; REPORTS.len()],
     connections: Arc<Budget>,
     stalled: Arc<Budget>,
-    /// Receive buffers shrink before their contents can fill `stalled`.
+    /// Most receive buffers are empty, so together they may be larger than `stalled`, which counts their contents.
     receive_buffers: Leases,
     send_buffers: Leases,
 }
@@ -45,7 +45,7 @@ impl Memory {
         let bytes = |part| usize::try_from(config.memory_budget(part)).unwrap_or(usize::MAX);
         let budget = |part| Budget::counted_in(view.usage(part), bytes(part));
         let is_receive_buffer_set = config.values.is_set("socket.receive.buffer.bytes");
-        let receive_bytes = if is_receive_buffer_set { usize::MAX } else { bytes(Part::Stalled) / 2 };
+        let receive_bytes = if is_receive_buffer_set { usize::MAX } else { bytes(Part::Stalled).saturating_mul(4) };
         Memory {
             is_limited: config.ottla.memory_limit.is_some(),
             requests: Pool::new(budget(Part::Requests)),

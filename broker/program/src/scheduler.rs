@@ -20,7 +20,7 @@ use crate::memory::Caller;
 use crate::threads::step_back;
 
 /// The clients' time on each processor between two passes. No poll counts for more, since it may have waited for a disk or a CPU quota.
-const SLICE: Duration = Duration::from_millis(4);
+const SLICE: Duration = Duration::from_millis(8);
 /// A caller's connections whose last poll was shorter, such as those for group heartbeats, have their own queue.
 const LIGHT_NANOS_MAX: u64 = 100_000;
 /// The tasks that a dispatcher wakes in one pass.

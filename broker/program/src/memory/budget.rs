@@ -252,6 +252,10 @@ impl State {
 }
 
 impl Share {
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Replaces an estimate by the real size, without waiting.
     pub(crate) fn resize(&mut self, bytes: usize) {
         Arc::clone(&self.budget).change(|state| {

@@ -48,11 +48,15 @@ impl<'a> ClientMemory<'a> {
         Ok(ClientMemory { memory, caller, _fixed: fixed, buffers, unread: None })
     }
 
-    /// Sizes the receive buffer for a request. Once that cannot shrink further, counts the requests behind this one.
+    /// Sizes the receive buffer for a request.
+    pub(crate) fn size_socket(&mut self, stream: &Stream, length: usize) {
+        self.buffers.on_request(stream.socket(), length, &self.memory.stalled);
+    }
+
+    /// Sizes the receive buffer after a request, and counts the requests behind this one.
     pub(crate) fn on_request(&mut self, stream: &Stream, length: usize) -> Result<(), String> {
-        self.buffers.on_request(stream.socket(), length, self.memory.stalled.usage.bytes());
-        let is_crowded = LARGE_BYTES <= length && self.buffers.has_smallest_receive_buffer();
-        if is_crowded && self.memory.is_limited { self.count_unread(stream) } else { Ok(()) }
+        self.size_socket(stream, length);
+        if LARGE_BYTES <= length && self.memory.is_limited { self.count_unread(stream) } else { Ok(()) }
     }
 
     /// Releases the receive buffer, because all requests that were read are answered.
@@ -83,9 +87,15 @@ impl<'a> ClientMemory<'a> {
     /// that make progress.
     fn count_unread(&mut self, stream: &Stream) -> Result<(), String> {
         let bytes = unread_bytes(stream);
-        let reserved = if bytes < LARGE_BYTES { bytes } else { bytes.max(FULL_SOCKET_BYTES) };
-        let empty = || self.memory.stalled.charge(self.caller.in_lane(Lane::Unread), 0);
-        if UNREAD_BYTES_MIN <= bytes && !self.unread.get_or_insert_with(empty).try_grow(reserved) {
+        if bytes < UNREAD_BYTES_MIN {
+            self.unread = None;
+            return Ok(());
+        }
+        let share = self.unread.get_or_insert_with(|| self.memory.stalled.charge(self.caller.in_lane(Lane::Unread), 0));
+        let when_full = bytes.max(FULL_SOCKET_BYTES);
+        if when_full < share.bytes() {
+            share.resize(when_full);
+        } else if !share.try_grow(if bytes < LARGE_BYTES { bytes } else { when_full }) {
             return Err(format!(
                 "no memory is left to hold back {bytes} bytes of its requests; raise the memory limit"
             ));

@@ -9,6 +9,8 @@ use ottla_waiting::{Charge, Usage};
 use socket2::SockRef;
 use tokio::net::TcpStream;
 
+use super::Budget;
+
 /// Smaller messages take no lease. Clients have only a few of them in flight.
 pub(crate) const LARGE_BYTES: usize = 32 << 10;
 /// The largest lease. With default settings, clients have about this much in flight.
@@ -68,24 +70,23 @@ impl<'a> SocketBuffers<'a> {
         SocketBuffers { receive: lease(receive), send: lease(send) }
     }
 
-    /// Sizes the receive buffer for a request. While connections are stalled it does not grow, since it would soon shrink again.
-    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, stalled_bytes: u64) {
+    /// Sizes the receive buffer for a request. It shrinks as the sockets fill the budget `stalled`, and grows again once that is empty.
+    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, stalled: &Budget) {
         // The client has presumably read its last response.
         self.send.held.resize(0);
-        if length < LARGE_BYTES {
+        if length < LARGE_BYTES || self.receive.leases.total == usize::MAX {
             return;
         }
-        let bytes_max = if stalled_bytes == 0 { LEASE_BYTES_MAX } else { self.receive.limit };
+        let bytes_max = match stalled.usage.bytes() as usize {
+            0 => LEASE_BYTES_MAX,
+            used => ((stalled.total() / 2).saturating_sub(used) / 4).clamp(RECEIVE_BYTES_MIN, self.receive.limit),
+        };
         // Linux doubles the value, to allow for its own overhead.
         if self.receive.renew(RECEIVE_BYTES_MIN, bytes_max)
             && let Err(error) = SockRef::from(socket).set_recv_buffer_size(self.receive.limit / 2)
         {
             tracing::debug!("set SO_RCVBUF: {error}");
         }
-    }
-
-    pub(super) fn has_smallest_receive_buffer(&self) -> bool {
-        self.receive.limit <= 2 * RECEIVE_BYTES_MIN
     }
 
     /// Releases the receive buffer's lease.
@@ -117,18 +118,19 @@ mod tests {
         let options = || {
             (SockRef::from(&socket).recv_buffer_size().unwrap(), SockRef::from(&socket).tcp_notsent_lowat().unwrap())
         };
+        let stalled = &Budget::new(usize::MAX);
         let untouched = options();
         let receive = Leases { total: 64 << 20, usage: Arc::default() };
         let send = Leases { total: 64 << 20, usage: Arc::default() };
         let mut all = Vec::from_iter((0..100).map(|_| SocketBuffers::new(&receive, &send)));
         let exchange = |some: &mut [SocketBuffers<'_>]| {
             for one in some {
-                one.on_request(&socket, 1 << 20, 0);
+                one.on_request(&socket, 1 << 20, stalled);
                 one.on_response(&socket, 1 << 20);
             }
         };
         for one in &mut all {
-            one.on_request(&socket, 1 << 20, 0);
+            one.on_request(&socket, 1 << 20, stalled);
             one.on_idle();
         }
         exchange(&mut all[..8]);
