@@ -1,6 +1,6 @@
 //! `cargo xtask long overload`: the full version of `tests/cluster/tests/overload`.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
 use super::{Finding, hostile, programs};
 use crate::build;
@@ -12,7 +12,7 @@ pub struct Arguments {
     /// The memory limit of each broker. May be given several times.
     #[arg(long = "limit-mib", default_values_t = LIMITS_MIB)]
     limits_mib: Vec<u64>,
-    /// Run Apache Kafka instead. Its times are printed but not judged.
+    /// Run Apache Kafka instead. It only has to survive.
     #[arg(long)]
     kafka: bool,
     /// Only the loads whose names contain this text.
@@ -33,6 +33,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<Finding> {
         results.extend(lines);
         failure = failure.or(failed);
     }
+    // An error is not recorded as a failure of ours.
+    ensure!(!arguments.kafka || failure.is_none(), "Apache Kafka failed:\n{}", failure.unwrap_or_default());
     let is_shortened = arguments.kafka || arguments.only.is_some() || arguments.limits_mib != LIMITS_MIB;
     Ok(Finding::new("overload", format!("{:?} MiB", arguments.limits_mib), results.join("; "), failure)
         .shortened_if(is_shortened))
