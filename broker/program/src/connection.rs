@@ -30,11 +30,16 @@ use crate::stream::Stream;
 use crate::threads::step_back;
 use crate::tls::explain;
 
+/// A node sends its first request at once.
+const NODE_SILENCE_MAX: Duration = Duration::from_secs(5);
+
 /// Limits of a listener's connections.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     /// `socket.request.max.bytes`. Unless that is set, a request may take an eighth of the memory limit at most.
     pub(crate) frame_bytes_max: usize,
+    /// The key that raises that limit.
+    pub(crate) frame_key: &'static str,
     /// `connections.max.idle.ms`.
     pub(crate) idle_max: Duration,
 }
@@ -42,9 +47,11 @@ pub(crate) struct Limits {
 impl Limits {
     pub(crate) fn of(config: &BrokerConfig) -> Limits {
         let network = &config.network;
-        let memory_limit = config.ottla.memory_limit.filter(|_| !config.values.is_set("socket.request.max.bytes"));
+        let frame_key = "socket.request.max.bytes";
+        let memory_limit = config.ottla.memory_limit.filter(|_| !config.values.is_set(frame_key));
         Limits {
             frame_bytes_max: (memory_limit.unwrap_or(u64::MAX) / 8).min(network.request_bytes_max.into()) as usize,
+            frame_key,
             idle_max: network.connection_idle_max.unwrap_or(Duration::from_secs(u64::from(u32::MAX))),
         }
     }
@@ -144,14 +151,18 @@ async fn open<'a>(
     let is_client = is_for_clients(&shell.node.config(), &peer.listener.name);
     let pool = if is_client { &shell.memory.requests } else { &shell.memory.node_requests };
     let mut frames = Frames::new(Arc::clone(pool), user, limits.frame_bytes_max, limits.idle_max);
+    let reserve = |caller, stream: &Stream| ClientMemory::new(shell, &peer.listener.name, caller, stream);
     if is_client && shell.node.config().listeners.inter_broker == peer.listener.name {
-        let _meanwhile =
-            ClientMemory::new(shell, user, stream).or_else(|_| ClientMemory::new(shell, user.of_nodes(), stream))?;
-        let start = frames.peek(stream).await.map_err(|ended| why(&ended, limits, stream.form()))?;
+        let (_meanwhile, silence_max) = match reserve(user, stream) {
+            Ok(memory) => (memory, limits.idle_max),
+            Err(_) => (reserve(user.of_nodes(), stream)?, NODE_SILENCE_MAX),
+        };
+        let start = tokio::time::timeout(silence_max, frames.peek(stream)).await.map_err(|_elapsed| None)?;
+        let start = start.map_err(|ended| why(&ended, limits, stream.form()))?;
         activity.is_node.store(has_node_client_id(start), Ordering::Relaxed);
     }
     frames.caller = activity.caller(user);
-    let client = is_client.then(|| ClientMemory::new(shell, frames.caller, stream)).transpose()?;
+    let client = is_client.then(|| reserve(frames.caller, stream)).transpose()?;
     let out = Output::new(shell, frames.caller, client, limits);
     Ok((frames, out))
 }
@@ -234,7 +245,10 @@ pub(crate) fn why(ended: &Ended, limits: Limits, form: &str) -> Option<String> {
             Some(protocol) => format!("the peer speaks {protocol}, this listener speaks Kafka's protocol {form}"),
             None => {
                 let length = i32::from_be_bytes(*first);
-                format!("a request must have 0 to {} bytes (got {length})", limits.frame_bytes_max)
+                format!(
+                    "a request must have 0 to {} bytes (got {length}); see {}",
+                    limits.frame_bytes_max, limits.frame_key
+                )
             }
         }),
     }

@@ -4,6 +4,7 @@
 //! so peers without credentials cannot lock clients out by holding connections. An authenticated client makes room only for an
 //! authenticated broker. Deliberately not here: reading the limits from the configuration (`listener`).
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -21,6 +22,8 @@ use crate::memory::Caller;
 const PENDING_MAX: usize = 12_000;
 /// How long a pending connection is safe from eviction. Without this, clients of a full broker would evict each other forever.
 const GRACE: Duration = Duration::from_secs(1);
+/// The oldest pending connections among which a new one looks for a heavier address.
+const CONTESTED_MAX: usize = 16;
 /// Connections beyond the limit, of each of two kinds: evicted ones that are still closing, and brokers that are still pending.
 /// They use the process's spare descriptors.
 const EXCESS_MAX: usize = 16;
@@ -137,9 +140,8 @@ impl ConnectionSet {
         let activity = Arc::<Activity>::default();
         let number =
             counts.add(Open { listener: listener.to_owned(), address, admission, activity: Arc::clone(&activity) });
-        let crowd = |number| counts.by_address[&counts.open[&number].address];
         match room {
-            Room::Contested(oldest) if crowd(oldest) <= crowd(number) => counts.evict(number),
+            Room::Contested(oldest) if counts.crowd(oldest) <= counts.crowd(number) => counts.evict(number),
             Room::Contested(oldest) | Room::InPlaceOf(oldest) => counts.evict(oldest),
             Room::Free | Room::Full => {}
         }
@@ -204,7 +206,9 @@ impl Counts {
             return own.evictable().map_or(Room::Full, Room::InPlaceOf);
         }
         if admission.pending_max <= own.pending.len() {
-            return own.evictable().map_or(Room::Full, Room::Contested);
+            let overdue = own.pending.iter().take_while(|(_, since)| GRACE <= since.elapsed()).take(CONTESTED_MAX);
+            let heaviest = overdue.map(|(number, _)| *number).min_by_key(|number| Reverse(self.crowd(*number)));
+            return heaviest.map_or(Room::Full, Room::Contested);
         }
         if self.open.len() < admission.all_max {
             return Room::Free;
@@ -215,6 +219,11 @@ impl Counts {
         }
         let clients: usize = for_clients().map(|listener| listener.open).sum();
         if admission.is_protected && own.pending.len() < clients.min(EXCESS_MAX) { Room::Free } else { Room::Full }
+    }
+
+    /// Returns the number of connections from a connection's address.
+    fn crowd(&self, number: u64) -> usize {
+        self.by_address[&self.open[&number].address]
     }
 
     fn add(&mut self, open: Open) -> u64 {

@@ -95,7 +95,11 @@ fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> 
         all_max: network.connections_max as usize,
         of_listener_max: own.map_or(usize::MAX, |(_, max)| *max as usize),
         of_address_max: address.map_or(usize::MAX, |address| of_address_max(network, address)),
-        pending_max: login_bytes(config) / TLS_CONNECTION_BYTES,
+        pending_max: if is_for_clients(config, listener) {
+            login_bytes(config) / TLS_CONNECTION_BYTES
+        } else {
+            usize::MAX
+        },
     }
 }
 

@@ -54,7 +54,7 @@ pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> R
     let frame_bytes_max = receive_bytes_max.min(config.network.request_bytes_max) as usize;
     drop(config);
     // The login's own deadline expires before this idle timeout.
-    let limits = Limits { frame_bytes_max, idle_max: 2 * LOGIN_MAX };
+    let limits = Limits { frame_bytes_max, frame_key: "sasl.server.max.receive.size", idle_max: 2 * LOGIN_MAX };
     let mut frames = Frames::new(Arc::clone(&shell.memory.logins), Caller::default(), frame_bytes_max, limits.idle_max);
     let mut client = Client { shell, stream, frames: &mut frames, limits, peer };
     match client.finish(PendingLogin::default(), None).await {

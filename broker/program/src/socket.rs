@@ -61,9 +61,9 @@ impl Socket {
         self.reading = reading;
     }
 
-    /// Returns the memory of the received bytes that wait here rather than in the kernel.
+    /// Returns the number of received bytes that wait here rather than in the kernel.
     pub(crate) fn read_ahead_bytes(&self) -> usize {
-        if let Reading::Ahead(ahead) = &self.reading { ahead.bytes.capacity() } else { 0 }
+        if let Reading::Ahead(ahead) = &self.reading { ahead.bytes.len().saturating_sub(ahead.consumed) } else { 0 }
     }
 }
 

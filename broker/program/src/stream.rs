@@ -43,7 +43,7 @@ impl Stream {
         }
     }
 
-    /// Returns the memory of the bytes that were taken from the socket ahead of their use.
+    /// Returns the number of bytes that were taken from the socket ahead of their use.
     pub(crate) fn read_ahead_bytes(&self) -> usize {
         if let Stream::Tls(stream) = self { stream.get_ref().0.read_ahead_bytes() } else { 0 }
     }

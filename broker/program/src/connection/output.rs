@@ -12,12 +12,14 @@ use tokio::time::timeout;
 use super::{End, Limits, unsent};
 use crate::memory::{Caller, ClientMemory, GUARANTEED_BYTES, Lane, Share};
 use crate::responses::Responses;
-use crate::send::send_within;
+use crate::send::{send, send_within};
 use crate::shell::Shell;
 use crate::stream::Stream;
 
 /// A response that has reserved no memory is counted from this size on.
 const COUNTED_BYTES_MIN: usize = 16 << 10;
+/// How long a connection that does not fit may keep its socket, to send the responses that it owes.
+const LEAVE_MAX: Duration = Duration::from_millis(100);
 
 pub(super) struct Output<'a> {
     shell: &'a Shell,
@@ -62,12 +64,14 @@ impl<'a> Output<'a> {
     /// Handles a request once there is room for its response.
     pub(super) async fn admit(
         &mut self,
-        stream: &Stream,
+        stream: &mut Stream,
         frame: &[u8],
         handle: impl FnOnce() -> Result<Handled, String>,
     ) -> Result<Handled, End> {
         let Some(client) = &mut self.client else { return Ok(handle()?) };
-        client.on_request(stream, frame.len())?;
+        if let Err(reason) = client.on_request(stream, frame.len()) {
+            return Err(Box::pin(self.take_leave(stream, reason)).await);
+        }
         let Shell { memory, listings, .. } = self.shell;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
         match Cost::of(frame, memory.is_limited) {
@@ -81,6 +85,8 @@ impl<'a> Output<'a> {
             }
             Cost::Report(place) => {
                 let bytes = self.report_bytes.insert(&memory.report_bytes[place]).load(Ordering::Relaxed);
+                // The estimate may come from another user.
+                let bytes = if memory.responses.held_by(self.caller) == 0 { 0 } else { bytes };
                 let reserved = memory.responses.reserve(self.caller, bytes.max(GUARANTEED_BYTES));
                 self.share = Some(Box::pin(self.wait(stream, reserved)).await?);
                 Ok(handle()?)
@@ -121,8 +127,24 @@ impl<'a> Output<'a> {
                 false => wait(stream, self.owed.next(), self.idle_max).await,
             }
         };
-        let answer = held_back(&mut self.client, stream, std::pin::pin!(answer)).await?;
-        self.deliver(stream, answer.ok_or(None)?).await
+        let answer = held_back(&mut self.client, stream, std::pin::pin!(answer)).await;
+        match answer {
+            Ok(answer) => self.deliver(stream, answer.ok_or(None)?).await,
+            Err(reason) => Err(Box::pin(self.take_leave(stream, reason)).await),
+        }
+    }
+
+    /// Sends the responses that become ready soon, before a connection is closed for lack of memory. A producer would repeat their batches.
+    async fn take_leave(&mut self, stream: &mut Stream, reason: String) -> End {
+        let flushed = async {
+            while !self.owed.is_empty() {
+                let Answer::Reply(reply) = self.owed.next().await else { break };
+                send(stream, &self.shell.disks, reply).await?;
+            }
+            std::io::Result::Ok(())
+        };
+        let _closed_anyway = timeout(LEAVE_MAX, flushed).await;
+        Some(reason)
     }
 
     /// Sends an answer, and then waits for its throttle time.

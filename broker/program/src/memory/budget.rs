@@ -149,6 +149,10 @@ impl Budget {
         self.usage.bytes() as usize
     }
 
+    pub(crate) fn held_by(&self, caller: Caller) -> usize {
+        self.state.lock().held_by(caller)
+    }
+
     /// Returns the number of waiters.
     pub(crate) fn waiting(&self) -> usize {
         self.state.lock().queues.values().map(BTreeMap::len).sum()

@@ -36,10 +36,17 @@ pub(crate) struct ClientMemory<'a> {
 
 impl<'a> ClientMemory<'a> {
     /// Reserves the fixed cost, or returns the reason to close the connection.
-    pub(crate) fn new(shell: &'a Shell, caller: Caller, stream: &Stream) -> Result<ClientMemory<'a>, String> {
+    pub(crate) fn new(
+        shell: &'a Shell,
+        listener: &str,
+        caller: Caller,
+        stream: &Stream,
+    ) -> Result<ClientMemory<'a>, String> {
         let memory = &shell.memory;
         let bytes = if matches!(stream, Stream::Tls(_)) { TLS_CONNECTION_BYTES } else { CONNECTION_BYTES };
-        let is_overridden = shell.node.config().values.is_set("max.connections");
+        let config = shell.node.config();
+        let is_overridden = config.values.is_set("max.connections")
+            || config.network.connections_max_of.iter().any(|(name, _)| name.eq_ignore_ascii_case(listener));
         let mut fixed = memory.connections.charge(caller, if is_overridden { bytes } else { 0 });
         if !fixed.try_grow(bytes) {
             return Err("its user has as many connections as the memory limit allows; raise that limit".to_owned());

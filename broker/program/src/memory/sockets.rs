@@ -77,9 +77,11 @@ impl<'a> SocketBuffers<'a> {
         if length < LARGE_BYTES || self.receive.leases.total == usize::MAX {
             return;
         }
+        // A few dozen sockets must be able to fill at once.
+        let total = stalled.total();
         let bytes_max = match stalled.usage.bytes() as usize {
-            0 => LEASE_BYTES_MAX,
-            used => ((stalled.total() / 2).saturating_sub(used) / 4).clamp(RECEIVE_BYTES_MIN, self.receive.limit),
+            0 => (total / 32).clamp(RECEIVE_BYTES_MIN, LEASE_BYTES_MAX),
+            used => ((total / 2).saturating_sub(used) / 16).clamp(RECEIVE_BYTES_MIN, self.receive.limit),
         };
         // Linux doubles the value, to allow for its own overhead.
         if self.receive.renew(RECEIVE_BYTES_MIN, bytes_max)
