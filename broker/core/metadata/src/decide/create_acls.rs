@@ -7,6 +7,7 @@ use ottla_authorization::resource::CLUSTER_NAME;
 use ottla_authorization::{Code, Operation, PatternType, Permission, ResourceType, Rule};
 use ottla_wire::ErrorCode;
 
+use super::memory::Estimates;
 use super::place::Random;
 use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
 use crate::image::access_rules::to_record;
@@ -32,7 +33,8 @@ pub fn decide_create_acls(
         }
         results.push(checked);
     }
-    if let Err(refusal) = check_count(context.image.access_rules.len(), created.len()) {
+    let counted = check_count(context.image.access_rules.len(), created.len());
+    if let Err(refusal) = counted.and_then(|()| Estimates::new(context).check_acls(created.len())) {
         return outcome(Err(refusal));
     }
     let mut ids = BTreeSet::new();

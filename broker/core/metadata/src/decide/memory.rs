@@ -1,4 +1,4 @@
-//! Refuses new partitions that would fill a node's memory. Partitions return at every start, so a node that they have
+//! Refuses new partitions and ACLs that would fill a node's memory. They return at every start, so a node that they have
 //! killed would never run again.
 //!
 //! Only the controller sees all creations in order, and where their replicas go. Reassignments are not checked, because
@@ -12,7 +12,7 @@ use ottla_wire::ErrorCode;
 use super::{Context, Refusal};
 use crate::image::Image;
 
-/// The measured cost of a topic or a partition in every node's metadata.
+/// The measured cost of a topic or a partition in every node's metadata. An ACL counts as much.
 const ENTRY_BYTES: usize = 1536;
 /// The measured cost of a replica with its replication and its metrics, as the mean of leaders and followers.
 const REPLICA_BYTES: usize = 7680;
@@ -30,10 +30,10 @@ struct Estimate {
     is_limit_assumed: bool,
 }
 
-/// Estimates the memory that a node needs for its replicas, and for the metadata of all partitions.
+/// Estimates the memory that a node needs for its replicas, and for the metadata of all partitions and ACLs.
 pub fn partition_bytes(image: &Image, node: NodeId) -> u64 {
     let held = image.topics.holdings(node);
-    let entries = image.topics.len() + image.topics.partition_count();
+    let entries = image.topics.len() + image.topics.partition_count() + image.access_rules.len();
     (entries * ENTRY_BYTES + held.replicas * REPLICA_BYTES + held.name_bytes * NAME_COPIES) as u64
 }
 
@@ -50,6 +50,13 @@ impl Estimates {
             Some((node, Estimate { limit: limit?, bytes: partition_bytes(context.image, node), is_limit_assumed }))
         };
         Estimates(limits.chain([(context.config.node_id, own, false)]).filter_map(estimate).collect())
+    }
+
+    /// Checks that this many further ACLs fit.
+    pub(super) fn check_acls(&self, count: usize) -> Result<(), Refusal> {
+        let grown =
+            |estimate: &Estimate| Estimate { bytes: estimate.bytes + (count * ENTRY_BYTES) as u64, ..*estimate };
+        self.0.iter().filter(|_| 0 < count).try_for_each(|(node, estimate)| grown(estimate).check(*node, count))
     }
 
     /// Adds partitions of a topic, given by their replicas, unless they would take more than half of a node's limit.
@@ -86,8 +93,8 @@ impl Estimate {
             return Err(Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message));
         }
         let message = format!(
-            "Partitions may take half of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
-             node {node}. Raise its limit, delete topics, or move replicas to other brokers.",
+            "Partitions and ACLs may take half of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
+             node {node}. Raise its limit, delete some, or move replicas to other brokers.",
             self.bytes.div_ceil(1 << 20),
             self.limit >> 20
         );

@@ -3,12 +3,14 @@
 use ottla_config::memory::Part;
 use ottla_metadata::Context;
 use ottla_metadata::decide::create_topics::decide_create_topics;
+use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::{
-    BrokerHeartbeatRequest, CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest,
-    CreateTopicsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode, MetadataRequest,
+    BrokerHeartbeatRequest, CreateAclsRequest, CreateAclsResponse, CreatePartitionsRequest, CreatePartitionsResponse,
+    CreateTopicsRequest, CreateTopicsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode,
+    MetadataRequest,
 };
 
 use super::{Other, listener};
@@ -98,4 +100,25 @@ fn a_new_controller_has_clients_retry_large_requests_until_it_knows_the_limits()
             decide_create_topics(context, &[topic("a", partitions)], true, &|_| false, &mut || 77, &mut |_| Ok(()));
         assert_eq!(decision.reply.unwrap()[0].error_code, code.code());
     }
+}
+
+#[test]
+fn acls_stop_at_half_of_the_limit_too() {
+    let folder = tempfile::tempdir().unwrap();
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let mut world = World::new(folder.path(), &format!("{SMALL}\n{authorizer}\nallow.everyone.if.no.acl.found=true"));
+    let codes = [0..6000, 6000..12_000, 0..6000].map(|topics| {
+        let read_rule = |topic: i32| AclCreation {
+            resource_type: 2,
+            resource_name: topic.to_string().into(),
+            resource_pattern_type: 3,
+            principal: "User:alice".into(),
+            host: "*".into(),
+            operation: 3,
+            permission_type: 3,
+        };
+        let bytes = world.ask(&CreateAclsRequest { creations: topics.map(read_rule).collect() }, 3);
+        ErrorCode::from_code(read::<CreateAclsResponse<'_>>(&bytes, 3).results.iter().next().unwrap().error_code)
+    });
+    assert_eq!(codes, [ErrorCode::None, ErrorCode::PolicyViolation, ErrorCode::None]);
 }
