@@ -19,6 +19,8 @@ use crate::server::Stop;
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// Each thread keeps freed memory of its own, and a pod without a CPU limit sees all processors of its node.
 const THREADS_MAX: usize = 8;
+/// The memory that a thread may need for one decompressed batch.
+const THREAD_BYTES: usize = 100 << 20;
 /// Threads for files, name lookups and long computations. Their callers bound themselves below this number.
 const BLOCKING_THREADS_MAX: usize = 32;
 /// Parsers recurse up to their depth limits. Stack that is never used costs no memory.
@@ -111,8 +113,9 @@ pub fn raise_file_limit() {
 /// # Errors
 /// If the operating system is out of resources.
 pub fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    let threads_max = THREADS_MAX.min(ottla_cgroup::budget::slots(80, THREAD_BYTES));
     tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX))
+        .worker_threads(std::thread::available_parallelism().map_or(1, usize::from).min(threads_max))
         .max_blocking_threads(BLOCKING_THREADS_MAX)
         .thread_stack_size(STACK_BYTES)
         .enable_all()

@@ -39,6 +39,8 @@ pub struct Settings {
     pub topic_quota_bytes: usize,
     /// The largest schema, with its references, that several calls have the memory to parse at once.
     pub small_bytes_max: usize,
+    /// The largest one that the whole memory limit allows.
+    pub parsed_bytes_max: usize,
     /// The largest list of schemas that several calls have the memory to build at once.
     pub small_list_bytes_max: usize,
 }
@@ -108,6 +110,7 @@ impl Default for Settings {
             // About 10,000 ordinary versions, or 1,000 contexts.
             topic_quota_bytes: 64 << 20,
             small_bytes_max: usize::MAX,
+            parsed_bytes_max: usize::MAX,
             small_list_bytes_max: usize::MAX,
         }
     }

@@ -46,6 +46,12 @@ impl<'a> Parser<'a> {
         let dependencies = self.dependencies(subject, schema)?;
         let bytes = schema.text.len() + dependencies.iter().map(|dependency| dependency.text.len()).sum::<usize>();
         let settings = self.exchange.settings;
+        if settings.parsed_bytes_max < bytes {
+            return Err(Code::SchemaTooLarge.because(format!(
+                "A schema with its references may have at most {} bytes (got {bytes}); raise the registry's memory limit",
+                settings.parsed_bytes_max
+            )));
+        }
         if settings.limits.schema_bytes_max.min(settings.small_bytes_max) < bytes {
             self.exchange.require_large_turn()?;
         }

@@ -113,6 +113,7 @@ impl Replica {
             settings: Arc::new(Settings {
                 cluster_id,
                 small_bytes_max: budget::share(10) / SLOW_CALLS_MAX / PARSE_FACTOR,
+                parsed_bytes_max: budget::share(100) / PARSE_FACTOR,
                 small_list_bytes_max: budget::share(25) / SLOW_CALLS_MAX,
                 ..config.api.clone()
             }),

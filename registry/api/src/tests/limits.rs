@@ -246,4 +246,6 @@ fn without_memory_large_schemas_and_lists_take_the_single_turn() {
         assert_eq!(registry.decide_if_small(&call, body.as_bytes(), &Rights::ALL), None, "{path}");
         assert_eq!(bench.send(method, path, &body).status, 200, "{path}");
     }
+    bench.settings.parsed_bytes_max = 10;
+    assert_eq!(bench.send("POST", "/subjects/b/versions", &body).status, 422, "it would not fit even alone");
 }
