@@ -1,4 +1,4 @@
-//! A controller and brokers with TLS between them. Each broker runs in a control group, from which it learns its limit.
+//! A controller and brokers with TLS between them. Each runs in a control group, from which it learns its limit.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -37,6 +37,8 @@ impl Pods {
         for id in BROKERS {
             let host = format!("127.0.0.{}", id + 1);
             addresses.insert(id, format!("{host}:{}", ports::free_on::<1>(&host)?[0]).parse()?);
+        }
+        for id in CONTROLLER..FROZEN_BROKER {
             let cgroup = cgroups.entry(id).or_default();
             cgroup.limit_memory(setup.limit_mib << 20)?;
             cgroup.limit_cpu(None)?;
@@ -73,7 +75,7 @@ impl Pods {
     }
 
     pub(crate) fn limit_cpu(&mut self, millicores: Option<u32>) -> Result<()> {
-        self.cgroups.range_mut(BROKERS[0]..FROZEN_BROKER).try_for_each(|(_, cgroup)| cgroup.limit_cpu(millicores))
+        self.cgroups.range_mut(..FROZEN_BROKER).try_for_each(|(_, cgroup)| cgroup.limit_cpu(millicores))
     }
 
     /// Connects to a broker's listener in plaintext, as a third user.
