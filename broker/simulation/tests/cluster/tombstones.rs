@@ -339,11 +339,14 @@ fn a_copy_in_another_directory_starts_afresh_with_its_replica() {
     let rate = |rate| (configs::BROKER, "", "replica.alter.log.dirs.io.max.bytes.per.second", rate);
     set(cluster, rate("1"));
     write(cluster, &format!("z={}", "x".repeat(100_000)));
+    let is_throttled = |cluster: &Cluster| cluster.node(ABSENT).unwrap().config().replication.relocation_rate_max == 1;
+    assert!(cluster.until(10_000, is_throttled).unwrap());
     let is_in = |cluster: &Cluster, path: &str| with_log(cluster, ABSENT, |log| log.folder().starts_with(path));
     let target = DIRECTORIES[usize::from(is_in(cluster, DIRECTORIES[0]))];
     let name = TopicPartition::new(TopicName::new(TOPIC).unwrap(), PartitionIndex(0));
     cluster.node(ABSENT).unwrap().replicas.relocate(&name, target).unwrap();
     cluster.cut(ABSENT, LEADER, true);
+    cluster.cut(LEADER, ABSENT, true);
     delete_for_good(cluster);
     cluster.heal();
     wait_for(cluster, ABSENT, "b=1 z=1");
