@@ -22,7 +22,7 @@ pub struct Limits {
     /// The memory of all handshakes, requests and responses in progress. Beyond it, slow clients are disconnected, and
     /// if that does not help, new requests get 503. Those of other callers still pass if one caller holds nearly all.
     pub buffered_bytes_max: usize,
-    /// Whether unsent output is kept out of the sockets, and held strictly to `buffered_bytes_max`.
+    /// If true, sockets queue little output, and unsent responses must fit in `buffered_bytes_max`.
     pub has_memory_limit: bool,
     /// How long a connection may be open without a request.
     pub idle_time_max: Duration,

@@ -83,9 +83,9 @@ pub(crate) struct Exchange<'a> {
     pub(crate) call: &'a Call,
     pub(crate) body: &'a [u8],
     pub(crate) guard: Guard<'a>,
-    /// Whether this call has the turn for large schemas and lists.
+    /// True if this call may handle large schemas and lists. Only one call at a time may.
     pub(crate) may_be_large: bool,
-    /// True once the call has needed that turn without having it. Its result is then discarded.
+    /// True once the call has met one that it may not handle. Its result is then discarded.
     pub(crate) is_given_up: Cell<bool>,
 }
 

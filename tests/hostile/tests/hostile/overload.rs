@@ -133,7 +133,7 @@ fn slow_producers_wait_for_each_other_and_lose_nothing() {
     let mut offsets = vec![0];
     std::thread::scope(|scope| {
         let producers = Vec::from_iter(heavy.into_iter().map(|one| scope.spawn(|| trickle(one, request, hurries))));
-        // Not all of their sockets fit either.
+        // Some producers wait, and the broker closes those whose unread bytes exceed the budget.
         stage.wait_for("waiting_requests", "requests", |count| CLIENTS / 10 < count);
         stage.wait_for("refusals_total", "stalled", |count| 0 < count);
         offsets.push(stage.serve_modest());
