@@ -16,6 +16,7 @@ use ottla_wire::{
 
 use crate::image::features::{KRAFT_VERSION, METADATA_VERSION};
 use crate::image::quotas::replay_quota;
+use crate::image::sizes::growth;
 use crate::image::{
     Account, Broker, Controller, Image, MetadataVersion, Partition, Resource, ResourceType, Token, access_rules,
 };
@@ -96,7 +97,11 @@ impl Metadata {
             MetadataRecord::AbortTransaction(_) => {
                 self.image = self.transaction.take().ok_or("a transaction is aborted that never began")?.before;
             }
-            record => apply(&mut self.image, offset, record)?,
+            record => {
+                let growth = growth(&self.image, record);
+                apply(&mut self.image, offset, record)?;
+                self.image.setting_bytes = self.image.setting_bytes.saturating_add_signed(growth);
+            }
         }
         self.image.end = offset.next();
         Ok(())

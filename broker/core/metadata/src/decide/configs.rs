@@ -13,6 +13,7 @@ use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord}
 
 use super::diskless::check_diskless;
 use super::group_settings::{GroupBudget, check_group};
+use super::memory::Estimates;
 use super::subscription::check_client_metrics;
 use super::tiered::DefaultPolicy;
 use super::{Context, Decision, Record, Refusal};
@@ -103,8 +104,14 @@ fn together(
 ) -> Decision<Vec<Result<(), Refusal>>> {
     let mut records = Vec::new();
     let mut budget = GroupBudget::of(&context.image.configs);
-    let admitted = altered.map(|altered| altered.and_then(|made| budget.charge(&made).map(|()| made)));
-    let replies = admitted.map(|admitted| admitted.map(|made| records.extend(made))).collect();
+    let mut estimates = Estimates::new(context);
+    let mut admit = |made: Vec<ConfigRecord<'static>>| {
+        budget.charge(&made)?;
+        estimates.add_settings(&Vec::from_iter(made.iter().cloned().map(Record::from)))?;
+        records.extend(made);
+        Ok(())
+    };
+    let replies = altered.map(|altered| admit(altered?)).collect();
     if validate_only {
         records.clear();
     }

@@ -33,8 +33,9 @@ pub fn decide_create_acls(
         }
         results.push(checked);
     }
+    let mut estimates = Estimates::new(context);
     let counted = check_count(context.image.access_rules.len(), created.len());
-    if let Err(refusal) = counted.and_then(|()| Estimates::new(context).check_acls(created.len())) {
+    if let Err(refusal) = counted.and_then(|()| estimates.check_acls(created.len())) {
         return outcome(Err(refusal));
     }
     let mut ids = BTreeSet::new();
@@ -42,7 +43,8 @@ pub fn decide_create_acls(
         let id = draw_id(random, |id| context.image.access_rules.get(id).is_none() && ids.insert(id));
         Record::from(to_record(id, rule))
     });
-    outcome(Ok((records.collect(), results)))
+    let records = Vec::from_iter(records);
+    outcome(estimates.add_settings(&records).map(|()| (records, results)))
 }
 
 fn check_count(existing: usize, new: usize) -> Result<(), Refusal> {

@@ -47,8 +47,11 @@ fn create_topics(
     let mut named = BTreeSet::new();
     let mut placer = placer(context);
     let mut estimates = Estimates::new(context);
-    let admit = &mut |name: &TopicName, partitions: &[Partition]| {
+    let admit = &mut |name: &TopicName, partitions: &[Partition], settings: &[Record]| {
         admit(partitions.len())?;
+        if !name.is_internal() {
+            estimates.add_settings(settings)?;
+        }
         estimates.add(name, partitions.iter().map(|partition| &partition.replicas))
     };
     for topic in topics {
@@ -92,7 +95,7 @@ fn create_topic(
     may_describe: bool,
     placer: &mut Placer<'_>,
     random: &mut Random<'_>,
-    admit: &mut impl FnMut(&TopicName, &[Partition]) -> Result<(), Refusal>,
+    admit: &mut impl FnMut(&TopicName, &[Partition], &[Record]) -> Result<(), Refusal>,
     ids: &mut BTreeSet<Uuid>,
 ) -> Result<(Vec<Record>, CreatableTopicResult<'static>), Refusal> {
     let name = check_name(context, &topic.name)?;
@@ -103,7 +106,7 @@ fn create_topic(
         if topic.assignments.is_empty() { placed(context, topic, placer, random)? } else { assigned(context, topic)? };
     // After the placement, so that a cluster that is still starting reports its missing brokers, which clients retry.
     check_diskless(context, name.as_str(), &Properties::new(), &settings.iter().collect())?;
-    admit(&name, &partitions)?;
+    admit(&name, &partitions, &config_records)?;
     let id = draw_id(random, |id| context.image.topics.get(TopicId(id)).is_none() && ids.insert(id));
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));
     let mut records: Vec<Record> = vec![TopicRecord { name: name.as_str().to_owned().into(), topic_id: id }.into()];

@@ -1,4 +1,4 @@
-//! Refuses new partitions and ACLs that would fill a node's memory. They return at every start, so a node that they have
+//! Refuses new metadata that would fill a node's memory. It returns at every start, so a node that it has
 //! killed would never run again.
 //!
 //! Only the controller sees all creations in order, and where their replicas go. Reassignments are not checked, because
@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::ErrorCode;
 
-use super::{Context, Refusal};
-use crate::image::Image;
+use super::{Context, Record, Refusal};
+use crate::image::sizes::growth;
+use crate::image::{Image, ResourceType};
 
 /// The measured cost of a topic or a partition in every node's metadata. An ACL counts as much.
 const ENTRY_BYTES: usize = 1536;
@@ -19,8 +20,12 @@ const REPLICA_BYTES: usize = 7680;
 /// How often a replica's paths and metrics repeat the name of its topic.
 const NAME_COPIES: usize = 32;
 
-/// The estimated memory of each node that has a limit, including the earlier topics of a request.
-pub(super) struct Estimates(BTreeMap<NodeId, Estimate>);
+/// The estimated memory of each node that has a limit, including the earlier items of a request.
+pub(super) struct Estimates<'a> {
+    image: &'a Image,
+    nodes: BTreeMap<NodeId, Estimate>,
+    setting_bytes: usize,
+}
 
 #[derive(Clone, Copy)]
 struct Estimate {
@@ -30,16 +35,16 @@ struct Estimate {
     is_limit_assumed: bool,
 }
 
-/// Estimates the memory that a node needs for its replicas, and for the metadata of all partitions and ACLs.
+/// Estimates the memory that a node needs for its replicas, and for the metadata of the whole cluster.
 pub fn partition_bytes(image: &Image, node: NodeId) -> u64 {
     let held = image.topics.holdings(node);
     let entries = image.topics.len() + image.topics.partition_count() + image.access_rules.len();
-    (entries * ENTRY_BYTES + held.replicas * REPLICA_BYTES + held.name_bytes * NAME_COPIES) as u64
+    (entries * ENTRY_BYTES + held.replicas * REPLICA_BYTES + held.name_bytes * NAME_COPIES + image.setting_bytes) as u64
 }
 
-impl Estimates {
+impl Estimates<'_> {
     /// Returns the estimates for the brokers and this controller.
-    pub(super) fn new(context: Context<'_>) -> Estimates {
+    pub(super) fn new(context: Context<'_>) -> Estimates<'_> {
         let own = context.config.ottla.memory_limit;
         let brokers = context.image.cluster.brokers.values();
         let limits = brokers.map(|broker| match context.memory_limits.get(&broker.id) {
@@ -49,14 +54,38 @@ impl Estimates {
         let estimate = |(node, limit, is_limit_assumed): (NodeId, Option<u64>, bool)| {
             Some((node, Estimate { limit: limit?, bytes: partition_bytes(context.image, node), is_limit_assumed }))
         };
-        Estimates(limits.chain([(context.config.node_id, own, false)]).filter_map(estimate).collect())
+        let nodes = limits.chain([(context.config.node_id, own, false)]).filter_map(estimate).collect();
+        Estimates { image: context.image, nodes, setting_bytes: context.image.setting_bytes }
+    }
+
+    /// Adds the settings, quotas, credentials or tokens in these records if they fit. Partitions do not count here, because a full cluster
+    /// needs throttles to move them.
+    pub(super) fn add_settings(&mut self, records: &[Record]) -> Result<(), Refusal> {
+        let Ok(added @ 1..) = usize::try_from(records.iter().map(|record| growth(self.image, record)).sum::<isize>())
+        else {
+            return Ok(());
+        };
+        let bytes = self.setting_bytes + added;
+        let divisor = records.iter().map(divisor).max().unwrap_or(1);
+        let is_full = |node: &Estimate| !node.is_limit_assumed && node.limit / divisor < bytes as u64;
+        if let Some((node, full)) = self.nodes.iter().find(|(_, node)| is_full(node)) {
+            let message = format!(
+                "For this change, all settings, quotas, credentials, tokens and names in ACLs must fit into 1/{divisor} of a node's \
+                 memory limit. They would take {} MiB of the {} MiB of node {node}. Raise its limit, or delete some.",
+                bytes.div_ceil(1 << 20),
+                full.limit >> 20
+            );
+            return Err(Refusal::new(ErrorCode::PolicyViolation, message));
+        }
+        self.setting_bytes = bytes;
+        Ok(())
     }
 
     /// Checks that this many further ACLs fit.
     pub(super) fn check_acls(&self, count: usize) -> Result<(), Refusal> {
         let grown =
             |estimate: &Estimate| Estimate { bytes: estimate.bytes + (count * ENTRY_BYTES) as u64, ..*estimate };
-        self.0.iter().filter(|_| 0 < count).try_for_each(|(node, estimate)| grown(estimate).check(*node, count))
+        self.nodes.iter().filter(|_| 0 < count).try_for_each(|(node, estimate)| grown(estimate).check(*node, count))
     }
 
     /// Adds partitions of a topic, given by their replicas, unless they would take more than half of a node's limit.
@@ -66,7 +95,7 @@ impl Estimates {
         partitions: impl ExactSizeIterator<Item = &'a Vec<NodeId>>,
     ) -> Result<(), Refusal> {
         let count = partitions.len();
-        let mut grown = self.0.clone();
+        let mut grown = self.nodes.clone();
         grown.values_mut().for_each(|node| node.bytes += ((1 + count) * ENTRY_BYTES) as u64);
         let replica_bytes = (REPLICA_BYTES + topic.as_str().len() * NAME_COPIES) as u64;
         for replica in partitions.flatten() {
@@ -76,7 +105,7 @@ impl Estimates {
         if !topic.is_internal() {
             grown.iter().try_for_each(|(node, estimate)| estimate.check(*node, count))?;
         }
-        self.0 = grown;
+        self.nodes = grown;
         Ok(())
     }
 }
@@ -93,11 +122,22 @@ impl Estimate {
             return Err(Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message));
         }
         let message = format!(
-            "Partitions and ACLs may take half of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
+            "Partitions, ACLs and settings may take half of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
              node {node}. Raise its limit, delete some, or move replicas to other brokers.",
             self.bytes.div_ceil(1 << 20),
             self.limit >> 20
         );
         Err(Refusal::new(ErrorCode::PolicyViolation, message))
+    }
+}
+
+/// Returns the part of the limit at which a record is refused. Ordinary users must leave room for administrators, and those for the
+/// throttles of reassignments.
+fn divisor(record: &Record) -> u64 {
+    match record {
+        Record::DelegationToken(_) => 12,
+        Record::Config(record) if record.resource_type == ResourceType::GROUP.0 => 12,
+        Record::Config(record) if record.name.contains(".throttled.") => 6,
+        _ => 8,
     }
 }

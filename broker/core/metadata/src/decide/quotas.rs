@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_quotas::Entity;
 use ottla_wire::ErrorCode;
 
+use super::memory::Estimates;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::quotas::quota_record;
 
@@ -24,14 +25,17 @@ pub type Results = BTreeMap<Entity, Result<(), Refusal>>;
 /// refused although its first alteration takes effect.
 pub fn decide_alter_quotas(context: Context<'_>, alterations: &[Alteration], validate_only: bool) -> Decision<Results> {
     let (mut records, mut results) = (Vec::new(), Results::new());
+    let mut estimates = Estimates::new(context);
     for Alteration { entity, changes } in alterations {
         let by_key: BTreeMap<&str, Option<f64>> = changes.iter().map(|(key, value)| (key.as_str(), *value)).collect();
-        let result = if results.contains_key(entity) || by_key.len() < changes.len() {
+        let altered = if results.contains_key(entity) || by_key.len() < changes.len() {
             Err(format!("Ignoring duplicate entity {entity}"))
         } else {
-            alter(context, entity, by_key).map(|made| records.extend(made))
+            alter(context, entity, by_key)
         };
-        results.insert(entity.clone(), result.map_err(|message| Refusal::new(ErrorCode::InvalidRequest, message)));
+        let altered = altered.map_err(|message| Refusal::new(ErrorCode::InvalidRequest, message));
+        let result = altered.and_then(|made| estimates.add_settings(&made).map(|()| records.extend(made)));
+        results.insert(entity.clone(), result);
     }
     if validate_only {
         records.clear();

@@ -8,6 +8,7 @@ use ottla_vocabulary::ScramMechanism;
 use ottla_wire::alter_user_scram_credentials_request::{ScramCredentialDeletion, ScramCredentialUpsertion};
 use ottla_wire::{ErrorCode, RemoveUserScramCredentialRecord};
 
+use super::memory::Estimates;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::Account;
 use crate::image::credentials::credential_record;
@@ -29,8 +30,9 @@ pub fn decide_alter_scram_credentials(
         decide_once(&mut decided, &upsertion.name, || set(context, upsertion));
     }
     let mut records = Vec::new();
-    let results = decided.into_iter().map(|(user, made)| (user.to_owned(), made.map(|record| records.push(record))));
-    let results = results.collect();
+    let mut estimates = Estimates::new(context);
+    let mut admit = |record| estimates.add_settings(std::slice::from_ref(&record)).map(|()| records.push(record));
+    let results = decided.into_iter().map(|(user, made)| (user.to_owned(), made.and_then(&mut admit))).collect();
     Decision::new(records, results)
 }
 

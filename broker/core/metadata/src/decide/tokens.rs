@@ -5,6 +5,7 @@ use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Duration, Principal, Timestamp};
 use ottla_wire::{ErrorCode, RemoveDelegationTokenRecord};
 
+use super::memory::Estimates;
 use super::place::Random;
 use super::{Context, Outcome, Record, Refusal, draw_id, outcome};
 use crate::image::{Token, Tokens};
@@ -46,14 +47,17 @@ pub fn decide_create_token(
     now: Timestamp,
 ) -> Outcome<(Token, Vec<u8>)> {
     let room = check(&new).and_then(|()| make_room(&context.image.tokens, &new.requester, now));
-    outcome(room.and_then(|removed| Ok((removed, enabled(context)?))).map(|(removed, config)| {
+    outcome(room.and_then(|removed| {
+        let config = enabled(context)?;
         let NewToken { owner, requester, renewers, lifetime_ms_max } = new;
         let expires_max = after(now, lifetime_ms_max, config.lifetime_max);
         let expires = after(now, i64::MAX, config.validity).min(expires_max);
         let id = draw_id(random, |id| context.image.tokens.get(&id.to_string()).is_none()).to_string();
         let token = Token { id, owner, requester, renewers, issued: now, expires, expires_max };
         let hmac = TokenKey::new(&config.secret_key).hmac(&token.id);
-        (removed.into_iter().chain([token.to_record().into()]).collect(), (token, hmac))
+        let records = Vec::from_iter(removed.into_iter().chain([token.to_record().into()]));
+        Estimates::new(context).add_settings(&records)?;
+        Ok((records, (token, hmac)))
     }))
 }
 

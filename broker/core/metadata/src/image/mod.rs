@@ -8,6 +8,7 @@ pub mod configs;
 pub mod credentials;
 pub mod partition;
 pub(crate) mod quotas;
+pub(crate) mod sizes;
 pub mod tokens;
 pub mod topics;
 
@@ -50,6 +51,8 @@ pub struct Image {
     pub tokens: Tokens,
     /// Client quotas.
     pub quotas: Arc<Quotas>,
+    /// The estimated memory of the configurations, credentials, tokens and quotas, and of the names in access rules.
+    pub setting_bytes: usize,
 }
 
 impl Default for Image {
@@ -66,6 +69,7 @@ impl Default for Image {
             credentials: Credentials::default(),
             tokens: Tokens::default(),
             quotas: Arc::default(),
+            setting_bytes: 0,
         }
     }
 }

@@ -5,8 +5,11 @@ use ottla_wire::ClientQuotaRecord;
 use ottla_wire::client_quota_record::EntityData;
 
 pub(crate) fn replay_quota(quotas: &mut Quotas, record: &ClientQuotaRecord<'_>) {
-    let entity = record.entity.iter().map(|part| (part.entity_type, part.entity_name)).collect();
-    quotas.set(entity, &record.key, (!record.remove).then_some(record.value));
+    quotas.set(entity_of(record), &record.key, (!record.remove).then_some(record.value));
+}
+
+pub(super) fn entity_of(record: &ClientQuotaRecord<'_>) -> Entity {
+    record.entity.iter().map(|part| (part.entity_type, part.entity_name)).collect()
 }
 
 /// Returns the record that sets a value, or removes it.

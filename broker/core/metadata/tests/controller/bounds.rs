@@ -1,9 +1,15 @@
 //! Tests of requests that are too large to write as commands.
 
 use ottla_authorization::{Filter, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use ottla_metadata::Refusal;
 use ottla_metadata::decide::configs::{ConfigChange, decide_incremental_alter_configs};
+use ottla_metadata::decide::quotas::{Alteration, decide_alter_quotas};
+use ottla_metadata::decide::scram::decide_alter_scram_credentials;
+use ottla_metadata::decide::tokens::{NewToken, decide_create_token};
 use ottla_metadata::decide::{create_acls, delete_acls};
+use ottla_vocabulary::{Principal, Timestamp};
 use ottla_wire::ErrorCode;
+use ottla_wire::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 
 use super::{Controller, next, resource};
 
@@ -58,4 +64,65 @@ fn the_settings_of_all_groups_are_bounded() {
     assert_eq!(set(0..300, "50000"), 300);
     assert_eq!(set(300..600, "50000"), 222, "16 MiB hold 522 of them");
     assert_eq!(set(0..10, "55000"), 10, "existing settings can still be changed");
+}
+
+/// Adds entries with names of 30 kB under a limit of 32 MiB, and checks how many fit.
+fn filled(expected: usize, add: impl Fn(&mut Controller, &str) -> Result<(), Refusal>) -> Controller {
+    let mut controller = Controller::new();
+    controller.config.ottla.memory_limit = Some(32 << 20);
+    controller.perform("activate");
+    let refused = (0..100).find_map(|count| Some((count, add(&mut controller, &long_name(count)).err()?)));
+    let (count, refusal) = refused.expect("not all fit");
+    assert_eq!((count, refusal.code), (expected, ErrorCode::PolicyViolation), "{refusal}");
+    assert!(refusal.to_string().contains("of the 32 MiB of node 1"), "{refusal}");
+    controller
+}
+
+fn long_name(number: usize) -> String {
+    format!("{number:030000}")
+}
+
+fn set_quota(controller: &mut Controller, user: &str, rate: Option<f64>) -> Result<(), Refusal> {
+    let entity = [("user", Some(user))].into_iter().collect();
+    let asked = [Alteration { entity, changes: vec![("producer_byte_rate".to_owned(), rate)] }];
+    controller.decide(|context, _, _| decide_alter_quotas(context, &asked, false)).into_values().collect()
+}
+
+fn set_password(controller: &mut Controller, user: &str) -> Result<(), Refusal> {
+    let asked = [ScramCredentialUpsertion {
+        name: user.into(),
+        mechanism: 1,
+        iterations: 4096,
+        salted_password: vec![1; 32].into(),
+        ..Default::default()
+    }];
+    controller.decide(|context, _, _| decide_alter_scram_credentials(context, &[], &asked)).into_values().collect()
+}
+
+#[test]
+fn quotas_and_credentials_stop_at_an_eighth_of_the_limit_and_can_still_be_changed() {
+    set_password(&mut filled(69, set_password), &long_name(0)).unwrap();
+    let full = &mut filled(34, |controller, user| set_quota(controller, user, Some(1.0)));
+    for (user, rate) in [(0, Some(2.0)), (1, None), (99, Some(1.0))] {
+        set_quota(full, &long_name(user), rate).unwrap();
+    }
+}
+
+#[test]
+fn tokens_and_the_settings_of_groups_leave_room_for_administrators() {
+    let of_groups = filled(45, |controller, group| {
+        let changes = vec![ConfigChange::set("consumer.session.timeout.ms", "50000")];
+        let asked = [(resource(&format!("group/{group}")), changes)];
+        controller.decide(|context, _, _| decide_incremental_alter_configs(context, &asked, false, true)).remove(0)
+    });
+    let of_tokens = filled(45, |controller, user| {
+        let owner = Principal::new("User", "alice");
+        let new = NewToken { owner, requester: Principal::new("User", user), renewers: vec![], lifetime_ms_max: 0 };
+        controller
+            .decide(|context, _, dice| decide_create_token(context, &mut || next(dice), new, Timestamp(0)))
+            .map(drop)
+    });
+    for mut controller in [of_groups, of_tokens] {
+        set_password(&mut controller, &long_name(0)).unwrap();
+    }
 }

@@ -107,6 +107,7 @@ impl Controller {
     pub(crate) fn new() -> Controller {
         let file = "process.roles=broker,controller
             node.id=1
+            delegation.token.secret.key=secret
             listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093
             controller.listener.names=CONTROLLER
             controller.quorum.bootstrap.servers=127.0.0.1:9093

@@ -57,7 +57,7 @@ fn every_way_to_create_partitions_stops_at_half_of_the_limit() {
     let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
     let part = response.memory_parts.iter().find(|part| part.name == "partitions").unwrap();
-    assert_eq!((response.memory_limit, part.reserved_bytes, part.refusals), (32 << 20, 20_032, 3));
+    assert_eq!((response.memory_limit, part.reserved_bytes, part.refusals), (32 << 20, 20_872, 3));
     assert_eq!(part.budget_bytes.cast_unsigned(), Part::Partitions.share_of(32 << 20));
 }
 
