@@ -124,6 +124,11 @@ impl Pool {
         self.budget.is_some()
     }
 
+    /// Returns whether this pool and the rest of its part together hold more than the part's budget.
+    pub fn is_part_exceeded(&self) -> bool {
+        self.view.config().memory_budget(self.part) < self.view.usage(self.part).bytes()
+    }
+
     /// Returns an empty charge for memory that counts in the metrics, but has no lease.
     pub(crate) fn charge(&self) -> Charge {
         self.view.usage(self.part).charge(0)

@@ -97,7 +97,9 @@ impl Queues {
 
     /// Returns how many records a queue has memory for. The lowest need leaves its user room to open further queues.
     fn affordable(&self, state: &State) -> i64 {
-        state.window.affordable(self.pool.room(&state.lease, Need::Creation).unwrap_or(0))
+        // Records in flight become saved state, which outlives its queue and cannot be refused.
+        let room = self.pool.room(&state.lease, Need::Creation).filter(|_| !self.pool.is_part_exceeded());
+        state.window.affordable(room.unwrap_or(0))
     }
 }
 

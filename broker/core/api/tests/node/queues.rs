@@ -5,6 +5,7 @@ pub(crate) mod client;
 use std::path::Path;
 
 use ottla_api::zones::{self, Cause};
+use ottla_config::memory::Part;
 use ottla_records::{Decompressor, batches};
 use ottla_vocabulary::{Principal, Timestamp};
 use ottla_waiting::{Disk, Work};
@@ -95,6 +96,18 @@ fn a_waiting_member_gets_records_that_are_produced_released_expired_or_abandoned
     assert_eq!(gets(&mut world, &mut |world| world.apis.on_closed(&anns_connection)), "b2");
     let metrics = world.node.queues.metrics();
     assert_eq!((metrics.sessions, metrics.locks, metrics.expired, metrics.acknowledged), (1, 4, 1, [0, 0, 1, 0, 1]));
+}
+
+#[test]
+fn few_records_are_in_flight_while_saved_state_exceeds_the_budget() {
+    let folder = tempfile::tempdir().unwrap();
+    begin(folder.path(), &["a"; 100], &[]);
+    let mut world = World::new(folder.path(), &format!("{CONFIG}\nottla.memory.limit.bytes=268435456"));
+    let [mut ann, _] = workers(&mut world);
+    let saved = world.node.view().usage(Part::Queues).charge(256 << 20);
+    assert_eq!(ann.fetch(&mut world, 100).split(' ').count(), 16);
+    drop(saved);
+    assert_eq!(ann.fetch(&mut world, 100).split(' ').count(), 84);
 }
 
 #[test]
