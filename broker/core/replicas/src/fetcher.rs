@@ -257,12 +257,14 @@ impl Fetcher {
             }
         }
         // A response has only whole batches, so it can be full at just over half of a limit.
-        self.size.on_response(elapsed, partition_max as usize <= 2 * largest || response_max as usize <= 2 * total);
-        // Apache Kafka does not tell how long it has waited for records, so then only the time of the appends counts.
-        let held = u64::try_from(response.held_micros).map_or(elapsed, Duration::from_micros);
+        let is_full = partition_max as usize <= 2 * largest || response_max as usize <= 2 * total;
+        // Apache Kafka does not tell how long it has waited for records, so then only the appends count as the time of a copy.
+        let held = u64::try_from(response.held_micros).ok().map(Duration::from_micros);
+        self.size.on_round_trip(elapsed.saturating_sub(held.unwrap_or_default()), self.wanted.len());
+        self.size.on_response(elapsed, is_full);
         self.wait_for(appending).await;
         if 0 < total && matches!(self.lane.traffic, Traffic::InSync | Traffic::Synced) {
-            self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held));
+            self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held.unwrap_or(elapsed)));
         }
         Ok(())
     }

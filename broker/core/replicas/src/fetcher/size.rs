@@ -63,9 +63,17 @@ impl FetchSize {
         u32::try_from((config.memory_budget(Part::Replication) / lanes).max(SHARE_BYTES_MIN)).unwrap_or(u32::MAX)
     }
 
+    /// Measures the round trip of a response, without the time for which the leader had no records.
+    ///
+    /// A burst makes brokers slow, and so looks like a longer route. Larger responses would then delay the lane's other partitions, so
+    /// with several partitions the estimate rises by only 1 ms in two seconds.
+    pub(super) fn on_round_trip(&mut self, time: Duration, partitions: usize) {
+        let rise = time / if partitions == 1 { 16 } else { 2048 };
+        self.round_trip = time.min(self.round_trip.saturating_add(rise));
+    }
+
     /// Adapts to a response. The factor stays below the round trip in milliseconds, which suffices for 1 GB/s.
     pub(super) fn on_response(&mut self, elapsed: Duration, is_full: bool) {
-        self.round_trip = elapsed.min(self.round_trip.saturating_add(elapsed / 16));
         self.underused = if is_full { Duration::ZERO } else { self.underused + elapsed };
         let wanted = if FULL_TIME_MAX < elapsed.max(self.underused) {
             self.underused = Duration::ZERO;
@@ -97,19 +105,29 @@ mod tests {
     use super::*;
 
     /// Returns the factor after full responses of one mebibyte for each unit of the factor.
-    fn settled(round_trip_us: u64, mebibyte_us: u64) -> u32 {
+    fn factor_after(responses: u32, partitions: usize, round_trip_us: u64, mebibyte_us: u64) -> u32 {
         let mut size = FetchSize::new(&Arc::default());
-        size.on_response(Duration::from_micros(50), false); // the leader was near at first
-        for _ in 0..100 {
-            size.on_response(Duration::from_micros(round_trip_us + u64::from(size.factor) * mebibyte_us), true);
+        size.on_round_trip(Duration::from_micros(50), partitions); // the leader was near at first
+        for _ in 0..responses {
+            let elapsed = Duration::from_micros(round_trip_us + u64::from(size.factor) * mebibyte_us);
+            size.on_round_trip(elapsed, partitions);
+            size.on_response(elapsed, true);
         }
         size.factor
     }
 
     #[test]
     fn fetches_grow_with_the_distance_but_not_on_a_slow_link() {
-        assert_eq!([100, 2000, 10_000, 80_000].map(|round_trip| settled(round_trip, 500)), [1, 3, 16, 16]);
-        assert_eq!(settled(80_000, 900_000), 1);
+        for (responses, partitions) in [(100, 1), (10_000, 2)] {
+            let settled = |round_trip| factor_after(responses, partitions, round_trip, 500);
+            assert_eq!([100, 2000, 10_000, 80_000].map(settled), [1, 3, 16, 16]);
+            assert_eq!(factor_after(responses, partitions, 80_000, 900_000), 1);
+        }
+    }
+
+    #[test]
+    fn a_burst_from_a_busy_leader_does_not_delay_other_partitions() {
+        assert_eq!(factor_after(100, 2, 100, 30_000), 1);
     }
 
     #[test]
