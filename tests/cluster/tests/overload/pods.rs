@@ -68,7 +68,9 @@ impl Pods {
         if self.setup.is_kafka {
             // Strimzi gives the heap half of the limit, and ends a JVM that has run out of it.
             let java = kafka.insert(as_its_script_does(Jars::Kafka, &format!("{}m", self.setup.limit_mib / 2))?);
-            java.args(["-XX:+ExitOnOutOfMemoryError", "-Djava.net.preferIPv4Stack=true", "kafka.Kafka"]);
+            java.args(["-XX:+ExitOnOutOfMemoryError", "-Djava.net.preferIPv4Stack=true"]);
+            // At each login, a network thread looks up the name of its own address, which no DNS server knows.
+            java.args(["-Djdk.net.hosts.file=/etc/hosts", "kafka.Kafka"]);
             java.arg(self.cluster.folder().join(format!("node-{id}/server.properties")));
         }
         self.cluster.start_node_through(id, |ours| self.cgroups.entry(id).or_default().wrap(&kafka.unwrap_or(ours)))
