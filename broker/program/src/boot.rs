@@ -17,7 +17,7 @@ use ottla_node::{Node, Setup, Stage, format_if_new};
 use ottla_objects::Monitored;
 use ottla_peers::network::Network;
 use ottla_replicas::Volumes;
-use ottla_waiting::{Disks, Runtime};
+use ottla_waiting::Runtime;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -141,12 +141,11 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     beside.spawn(levels.clone().follow(live.clone(), options.log_format.is_some()));
     let services = Arc::new(Services::start(&config).await?);
     // 4. Open the log directories, the metadata log and the partitions.
-    let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
+    let threads = Threads::new(clocks, config.log.dirs.len() + 1)?;
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
     let may_format = prepare_directories(options, &config).await?;
     let store = config.tiered.as_ref().map(open_store);
-    let node =
-        Box::pin(open(config.clone(), Arc::clone(&threads), network, store.clone(), descriptors.files, may_format));
+    let node = Box::pin(open(config.clone(), threads.clone(), network, store.clone(), descriptors.files, may_format));
     let node = node.await?;
     let audit = AuditLog::default();
     let hooks = Hooks {
@@ -158,12 +157,12 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
         preflight: Some(Box::new(Trials::new(stores.clone()))),
         ..Hooks::default()
     };
-    let shell = Shell::new(Apis::new(node, hooks), Disks::new(threads), clocks, audit.clone(), services);
+    let shell = Shell::new(Apis::new(node, hooks), threads, clocks, audit.clone(), services);
     let shown = watch::Sender::new(sockets.iter().map(|(served, _)| Arc::clone(served)).collect::<Vec<_>>());
     exposition.on_open(Arc::clone(&shell), shown.subscribe());
     steps.done("opened the node");
     // 5. Start the background tasks.
-    beside.spawn(memory::give_back(Arc::clone(&shell)));
+    beside.spawn(memory::keep_up(Arc::clone(&shell)));
     beside.spawn(Arc::clone(&exposition).keep_measuring_lag());
     beside.spawn(exposition.keep_measuring());
     beside.spawn(audit.summarize_periodically());

@@ -66,10 +66,19 @@ pub(crate) async fn serve(
     limits: Limits,
     activity: &Activity,
 ) {
-    if let Err(Some(reason)) = requests(shell, stream, peer, session, limits, activity).await {
+    let report = |end: End| {
+        let Some(reason) = end else { return };
         shell.traffic.refused.fetch_add(1, Ordering::Relaxed);
         shell.audit.on_closed(peer.address, &peer.listener.name, &reason);
-    }
+    };
+    let (mut frames, mut out) = match Box::pin(open(shell, stream, peer, limits, activity)).await {
+        Ok(opened) => opened,
+        Err(end) => return report(end),
+    };
+    let Err(end) = requests(shell, stream, (&mut frames, &mut out), peer, session, limits, activity).await;
+    report(end);
+    drop(frames);
+    let _ends_anyway = out.take_leave(stream).await;
 }
 
 /// Counts a refused connection and records it in the audit log.
@@ -85,6 +94,7 @@ type End = Option<String>;
 async fn requests(
     shell: &Shell,
     stream: &mut Stream,
+    (frames, out): (&mut Frames, &mut Output<'_>),
     peer: &Peer,
     mut session: Option<Session>,
     limits: Limits,
@@ -92,9 +102,8 @@ async fn requests(
 ) -> Result<Infallible, End> {
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
-    let (mut frames, mut out) = Box::pin(open(shell, stream, peer, limits, activity)).await?;
     loop {
-        let frame = next_frame(stream, &mut frames, &mut out).await?;
+        let frame = next_frame(stream, frames, out).await?;
         let is_early = !out.owed.is_empty();
         if !frame.as_ref().is_ok_and(|frame| is_produce(frames.bytes(frame))) {
             out.flush(stream).await?;
@@ -102,7 +111,7 @@ async fn requests(
         let frame = frame.map_err(|ended| why(&ended, limits, stream.form()))?;
         let frame = match &mut session {
             Some(session) => {
-                let mut client = Client { shell, stream, frames: &mut frames, limits, peer };
+                let mut client = Client { shell, stream, frames, limits, peer };
                 match client.keep(session, frame).await {
                     Ok(Some(frame)) => frame,
                     Ok(None) => {
@@ -152,17 +161,21 @@ async fn open<'a>(
     let pool = if is_client { &shell.memory.requests } else { &shell.memory.node_requests };
     let mut frames = Frames::new(Arc::clone(pool), user, limits.frame_bytes_max, limits.idle_max);
     let reserve = |caller, stream: &Stream| ClientMemory::new(shell, &peer.listener.name, caller, stream);
+    let refuse = || {
+        shell.memory.connections.usage.count_refusal();
+        "its user has as many connections as the memory limit allows; raise that limit".to_owned()
+    };
     if is_client && shell.node.config().listeners.inter_broker == peer.listener.name {
         let (_meanwhile, silence_max) = match reserve(user, stream) {
-            Ok(memory) => (memory, limits.idle_max),
-            Err(_) => (reserve(user.of_nodes(), stream)?, NODE_SILENCE_MAX),
+            Some(memory) => (memory, limits.idle_max),
+            None => (reserve(user.of_nodes(), stream).ok_or_else(refuse)?, NODE_SILENCE_MAX),
         };
         let start = tokio::time::timeout(silence_max, frames.peek(stream)).await.map_err(|_elapsed| None)?;
         let start = start.map_err(|ended| why(&ended, limits, stream.form()))?;
         activity.is_node.store(has_node_client_id(start), Ordering::Relaxed);
     }
     frames.caller = activity.caller(user);
-    let client = is_client.then(|| reserve(frames.caller, stream)).transpose()?;
+    let client = is_client.then(|| reserve(frames.caller, stream).ok_or_else(refuse)).transpose()?;
     let out = Output::new(shell, frames.caller, client, limits);
     Ok((frames, out))
 }

@@ -89,11 +89,10 @@ fn rate_limits(config: &BrokerConfig, listener: &str) -> RateLimits {
 /// Returns the limits on the number of a listener's connections.
 fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> Admission {
     let network = &config.network;
-    let own = network.connections_max_of.iter().find(|(name, _)| name.eq_ignore_ascii_case(listener));
     Admission {
         is_protected: is_protected(config, listener),
         all_max: network.connections_max as usize,
-        of_listener_max: own.map_or(usize::MAX, |(_, max)| *max as usize),
+        of_listener_max: connections_max_of(network, listener).unwrap_or(usize::MAX),
         of_address_max: address.map_or(usize::MAX, |address| of_address_max(network, address)),
         pending_max: if is_for_clients(config, listener) {
             login_bytes(config) / TLS_CONNECTION_BYTES
@@ -101,6 +100,15 @@ fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> 
             usize::MAX
         },
     }
+}
+
+/// Returns a listener's own `max.connections`.
+pub(crate) fn connections_max_of(network: &NetworkConfig, listener: &str) -> Option<usize> {
+    network
+        .connections_max_of
+        .iter()
+        .find(|(name, _)| name.eq_ignore_ascii_case(listener))
+        .map(|(_, max)| *max as usize)
 }
 
 /// Returns the memory for a listener's unfinished logins. It comes out of the part of the limit that has no budget.

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use ottla_api::REPORTS;
-use ottla_config::memory::Part;
+use ottla_config::memory::{PARTS, Part};
 use ottla_peers::ClusterView;
 
 pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Lane, Share};
 pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES};
 pub(crate) use self::sockets::LARGE_BYTES;
 use self::sockets::Leases;
-pub(crate) use self::upkeep::give_back;
+pub(crate) use self::upkeep::keep_up;
 use crate::frames::Pool;
 
 /// The budgets of all connections.
@@ -32,7 +32,7 @@ pub(crate) struct Memory {
     pub(crate) responses: Arc<Budget>,
     /// The size of the recent responses of each report, which its next request reserves.
     pub(crate) report_bytes: [AtomicUsize; REPORTS.len()],
-    connections: Arc<Budget>,
+    pub(crate) connections: Arc<Budget>,
     stalled: Arc<Budget>,
     /// Most receive buffers are empty, so together they may be larger than `stalled`, which counts their contents.
     receive_buffers: Leases,
@@ -71,10 +71,56 @@ impl Memory {
         }
     }
 
+    /// Shrinks the budgets of messages, down to a quarter, by as much as all other parts together exceed their shares. Stored state can do that,
+    /// because it always loads.
+    fn make_room(&self, view: &ClusterView) {
+        let config = view.config();
+        let Some(limit) = config.ottla.memory_limit else { return };
+        let mut own = vec![(Part::Stalled, &self.stalled), (Part::Responses, &self.responses)];
+        own.extend(
+            config.network.queued_request_bytes_max.is_none().then_some((Part::Requests, &self.requests.budget)),
+        );
+        let others = || PARTS.iter().map(|(part, ..)| *part).filter(|part| own.iter().all(|(one, _)| one != part));
+        let held: u64 = others().map(|part| view.usage(part).bytes()).sum();
+        let excess = held.saturating_sub(others().map(|part| part.share_of(limit)).sum());
+        let percent = (100 * excess / own.iter().map(|(part, _)| part.share_of(limit)).sum::<u64>().max(1)).min(75);
+        for (part, budget) in own {
+            let bytes = config.memory_budget(part);
+            budget.set_total((bytes - bytes / 100 * percent) as usize);
+        }
+    }
+
     /// Frees the pooled buffers.
     fn shrink(&self) {
         for pool in [&self.requests, &self.node_requests, &self.logins] {
             pool.shrink();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_config::{BrokerConfig, Properties};
+    use ottla_peers::Identity;
+    use ottla_vocabulary::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn derived_budgets_yield_to_stored_state_and_return() {
+        let text = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
+                    controller.quorum.bootstrap.servers=127.0.0.1:9093\n\
+                    ottla.memory.limit.bytes=100000000\nqueued.max.request.bytes=200000000";
+        let (config, _) = BrokerConfig::load(&Properties::parse(text).unwrap()).unwrap();
+        let view =
+            ClusterView::new(Identity { cluster_id: String::new(), node_id: config.node_id }, Uuid::ZERO, config);
+        let memory = Memory::new(&view);
+        for (stored, stalled) in
+            [(79_000_000, 12_000_000), (87_000_000, 6_000_000), (99_000_000, 3_000_000), (0, 12_000_000)]
+        {
+            let _charge = view.usage(Part::Partitions).charge(stored);
+            memory.make_room(&view);
+            assert_eq!((memory.stalled.total(), memory.requests.budget.total()), (stalled, 200_000_000));
         }
     }
 }

@@ -33,6 +33,10 @@ impl<'a> Responses<'a> {
         WEIGHT_MAX <= self.weight
     }
 
+    pub(crate) fn clear(&mut self) {
+        *self = Responses::new(self.times);
+    }
+
     pub(crate) fn push(&mut self, answer: MaybeReady<Answer>, started: Started, weight: usize) {
         self.weight += weight;
         self.queue.push_back((answer, started, weight));

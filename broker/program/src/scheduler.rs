@@ -2,10 +2,11 @@
 //!
 //! The runtime's queues are first come, first served, so thousands of ready clients would hold every other task up for seconds.
 //! Clients' tasks therefore get only a few milliseconds for each pass of a *dispatcher* through those queues. Beyond that they
-//! wait here, and callers get equal time (start-time fair queuing). A task holds nothing while it runs, so it may block on a disk.
+//! wait in a [`queue`], and callers get equal time. A task holds nothing while it runs, so it may block on a disk.
+
+mod queue;
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+use self::queue::{Queue, Ticket};
 use crate::memory::Caller;
 use crate::threads::step_back;
 
@@ -23,13 +25,14 @@ use crate::threads::step_back;
 const SLICE: Duration = Duration::from_millis(8);
 /// A caller's connections whose last poll was shorter, such as those for group heartbeats, have their own queue.
 const LIGHT_NANOS_MAX: u64 = 100_000;
-/// The tasks that a dispatcher wakes in one pass.
-const WOKEN: usize = 2;
+/// The turn of a task that had to queue. A replicated write passes through the runtime's queues about ten times, behind a few of these.
+const CROWDED_TURN: Duration = Duration::from_millis(1);
 /// The resolution of tokio's timers.
 const TICK: Duration = Duration::from_millis(1);
 
 thread_local! {
-    static POLLED_SINCE: Cell<Option<Instant>> = const { Cell::new(None) };
+    /// The caller of the running task, and the end of its turn.
+    static TURN: Cell<Option<(Caller, Instant)>> = const { Cell::new(None) };
 }
 
 #[derive(Debug)]
@@ -43,22 +46,14 @@ pub(crate) struct Scheduler {
     pass_is_due: Notify,
 }
 
-/// The virtual time at which a task may start, and a number that breaks ties.
-type Ticket = (u64, u64);
-
-#[derive(Debug, Default)]
-struct Queue {
-    waiting: BTreeMap<Ticket, Waker>,
-    /// The start of the task that was woken last.
-    now: u64,
-    /// The start of each caller's next light or heavy task.
-    next_starts: BTreeMap<(Caller, bool), u64>,
-    tickets: u64,
-}
-
 /// Returns whether a client's task has run for so long that it should [step back](step_back).
 pub(crate) fn has_had_its_turn(now: Instant) -> bool {
-    POLLED_SINCE.get().is_some_and(|since| since + SLICE / 2 < now)
+    TURN.get().is_some_and(|(_, end)| end < now)
+}
+
+/// Returns the caller of the client's task that this thread is running.
+pub(crate) fn current_caller() -> Option<Caller> {
+    TURN.get().map(|(caller, _)| caller)
 }
 
 impl Scheduler {
@@ -70,6 +65,10 @@ impl Scheduler {
             queue: Mutex::default(),
             pass_is_due: Notify::new(),
         })
+    }
+
+    pub(crate) fn is_crowded(&self) -> bool {
+        self.is_crowded.load(Ordering::Relaxed)
     }
 
     /// Runs the work of a connection. Another node's has no caller, and never waits.
@@ -84,20 +83,22 @@ impl Scheduler {
             let Some(caller) = caller() else { return work.as_mut().poll(task) };
             let is_spent = self.spent_nanos_max < self.spent_nanos.load(Ordering::Relaxed);
             if let Some(own) = ticket {
-                if self.queue.lock().waiting.contains_key(&own) {
+                if self.queue.lock().contains(own) {
                     return Poll::Pending;
                 }
-                ticket = None;
-            } else if is_spent || self.is_crowded.load(Ordering::Relaxed) {
+            } else if is_spent || self.is_crowded() {
                 ticket = Some(self.enqueue(caller, last_nanos, task.waker()));
                 self.pass_is_due.notify_one();
                 return Poll::Pending;
             }
             let start = Instant::now();
-            POLLED_SINCE.set(Some(start));
+            TURN.set(Some((caller, start + ticket.map_or(SLICE / 2, |_| CROWDED_TURN))));
             let polled = work.as_mut().poll(task);
-            POLLED_SINCE.set(None);
+            TURN.set(None);
             last_nanos = start.elapsed().min(SLICE).as_nanos() as u64;
+            if let Some(ticket) = ticket.take() {
+                self.queue.lock().charge(ticket.0, last_nanos);
+            }
             let before = self.spent_nanos.fetch_add(last_nanos, Ordering::Relaxed);
             // Unless the queues are long, the pass is then over before the time is up.
             if (before..before + last_nanos).contains(&(self.spent_nanos_max / 2)) {
@@ -108,38 +109,31 @@ impl Scheduler {
     }
 
     fn enqueue(&self, caller: Caller, nanos: u64, waker: &Waker) -> Ticket {
-        let queue = &mut *self.queue.lock();
-        queue.tickets += 1;
-        if queue.tickets.is_multiple_of(4096) {
-            queue.next_starts.retain(|_, start| queue.now < *start);
-        }
-        let next_start = queue.next_starts.entry((caller, nanos <= LIGHT_NANOS_MAX)).or_default();
-        let ticket = (queue.now.max(*next_start), queue.tickets);
-        *next_start = ticket.0 + nanos.max(LIGHT_NANOS_MAX / 10);
-        queue.waiting.insert(ticket, waker.clone());
+        let mut queue = self.queue.lock();
         self.is_crowded.store(true, Ordering::Relaxed);
-        ticket
+        queue.push((caller, nanos <= LIGHT_NANOS_MAX), waker.clone())
     }
 
     /// Runs a dispatcher until it is dropped. Start one for each worker, because a worker that hangs on a disk can keep one from running.
     pub(crate) async fn dispatch(self: Arc<Self>) {
         loop {
-            if !self.is_crowded.load(Ordering::Relaxed) {
+            if !self.is_crowded() {
                 self.pass_is_due.notified().await;
             }
             // Busy workers rarely poll the sockets and timers. This completes once they have done so within the last tick.
             tokio::time::sleep_until(tokio::time::Instant::now() - TICK).await;
             step_back().await;
             self.spent_nanos.store(0, Ordering::Relaxed);
-            std::iter::from_fn(|| self.dequeue()).take(WOKEN).for_each(Waker::wake);
+            if let Some(task) = self.dequeue() {
+                task.wake();
+            }
         }
     }
 
     fn dequeue(&self) -> Option<Waker> {
         let mut queue = self.queue.lock();
-        let ((start, _), waker) = queue.waiting.pop_first()?;
-        queue.now = start;
-        self.is_crowded.store(!queue.waiting.is_empty(), Ordering::Relaxed);
+        let waker = queue.pop()?;
+        self.is_crowded.store(!queue.is_empty(), Ordering::Relaxed);
         Some(waker)
     }
 }
@@ -182,6 +176,6 @@ mod tests {
             assert!(ahead < 40, "{ahead} tasks ran before {other:?}");
         }
         crowd.join_all().await;
-        assert!(!scheduler.is_crowded.load(Ordering::Relaxed));
+        assert!(!scheduler.is_crowded());
     }
 }

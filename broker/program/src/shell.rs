@@ -19,7 +19,7 @@ use crate::memory::Memory;
 use crate::metrics::RequestTimes;
 use crate::request_trace::Tracer;
 use crate::scheduler::Scheduler;
-use crate::threads::processors;
+use crate::threads::Threads;
 use crate::tls::Stores;
 
 /// Both clocks of this process.
@@ -91,7 +91,7 @@ pub(crate) struct Traffic {
 impl Shell {
     pub(crate) fn new(
         apis: Arc<Apis>,
-        disks: Disks,
+        threads: Arc<Threads>,
         clocks: Clocks,
         audit: AuditLog,
         services: Arc<Services>,
@@ -101,11 +101,11 @@ impl Shell {
         Arc::new(Shell {
             apis,
             node,
-            disks,
             clocks,
             memory,
             listings: Listings::new(),
-            scheduler: Scheduler::new(processors()),
+            scheduler: Arc::clone(&threads.scheduler),
+            disks: Disks::new(threads),
             traffic: Traffic::default(),
             tracer: Tracer::default(),
             audit,

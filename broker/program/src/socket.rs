@@ -5,6 +5,7 @@ use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
@@ -59,6 +60,14 @@ impl Socket {
     pub(crate) fn set_reading(&mut self, reading: Reading) {
         assert_eq!(self.read_ahead_bytes(), 0, "no received bytes are dropped");
         self.reading = reading;
+    }
+
+    /// Frees the bytes that were read ahead, and keeps the peer from sending many more. The stream then has a gap.
+    pub(crate) fn stop_reading(&mut self) {
+        self.reading = Reading::Direct;
+        if let Err(error) = SockRef::from(&self.tcp).set_recv_buffer_size(0) {
+            tracing::debug!("set SO_RCVBUF: {error}");
+        }
     }
 
     /// Returns the number of received bytes that wait here rather than in the kernel.

@@ -43,6 +43,14 @@ impl Stream {
         }
     }
 
+    /// See [`Socket::stop_reading`].
+    pub(crate) fn stop_reading(&mut self) {
+        match self {
+            Stream::Plain(socket) => socket.stop_reading(),
+            Stream::Tls(stream) => stream.get_mut().0.stop_reading(),
+        }
+    }
+
     /// Returns the number of bytes that were taken from the socket ahead of their use.
     pub(crate) fn read_ahead_bytes(&self) -> usize {
         if let Stream::Tls(stream) = self { stream.get_ref().0.read_ahead_bytes() } else { 0 }

@@ -12,7 +12,8 @@
 //! nobody polls the sockets, because idle workers are parked elsewhere. So [`Threads::watch`] detects blocked workers
 //! and wakes replacements from the [`Reserve`].
 
-use std::collections::VecDeque;
+mod lane;
+
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::task::Poll;
@@ -22,10 +23,12 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use ottla_vocabulary::{Instant, Now};
 use ottla_waiting::{BoxFuture, Disk, Job, Runtime, Work};
-use parking_lot::Mutex;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
+use self::lane::Lane;
+use crate::memory::Caller;
 use crate::reserve::{RESERVE, Reserve};
+use crate::scheduler::{Scheduler, current_caller};
 use crate::shell::Clocks;
 
 /// The maximum number of threads that block on disks. They are started on demand, and each lane has its own limit. This
@@ -80,6 +83,7 @@ pub(crate) fn step_back() -> impl Future<Output = ()> {
 pub(crate) struct Threads {
     handle: Handle,
     clocks: Clocks,
+    pub(crate) scheduler: Arc<Scheduler>,
     /// The number of workers that are doing disk I/O.
     at_disks: AtomicUsize,
     at_disks_max: usize,
@@ -100,25 +104,6 @@ struct DiskThreads {
     lanes: [Arc<Lane>; Work::ALL.len()],
 }
 
-/// One kind of work on one disk.
-#[derive(Debug)]
-struct Lane {
-    threads_max: usize,
-    state: Mutex<LaneState>,
-}
-
-#[derive(Default)]
-struct LaneState {
-    jobs: VecDeque<Job>,
-    threads: usize,
-}
-
-impl std::fmt::Debug for LaneState {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("LaneState").field("jobs", &self.jobs.len()).field("threads", &self.threads).finish()
-    }
-}
-
 impl Threads {
     /// Wraps the current runtime, for the metadata log and this many log directories.
     ///
@@ -128,7 +113,7 @@ impl Threads {
         ottla_waiting::set_hand_over(hand_over);
         let handle = Handle::current();
         let at_disks_max = handle.metrics().num_workers().saturating_sub(1);
-        let lane = |disk, work: Work| Arc::new(Lane { threads_max: work.threads_max(disk), state: Mutex::default() });
+        let lane = |disk, work: Work| Arc::new(Lane::new(work.threads_max(disk)));
         let disks = (0..=directories)
             .map(|disk| DiskThreads {
                 present: AtomicUsize::new(0),
@@ -139,6 +124,7 @@ impl Threads {
         let threads = Arc::new(Threads {
             handle,
             clocks,
+            scheduler: Scheduler::new(processors()),
             at_disks: AtomicUsize::new(0),
             at_disks_max,
             at_one_disk_max: at_disks_max.saturating_sub(1).max(1),
@@ -226,36 +212,6 @@ impl Drop for Threads {
     }
 }
 
-impl Lane {
-    /// Adds a job. Returns whether a thread must be started for it.
-    fn push(&self, job: Job) -> bool {
-        let mut state = self.state.lock();
-        state.jobs.push_back(job);
-        let must_start = state.threads < self.threads_max;
-        state.threads += usize::from(must_start);
-        must_start
-    }
-
-    /// Runs jobs until the queue is empty.
-    fn work(&self) {
-        loop {
-            let job = {
-                let mut state = self.state.lock();
-                let job = state.jobs.pop_front();
-                if job.is_none() {
-                    state.threads -= 1;
-                }
-                job
-            };
-            let Some(job) = job else { return };
-            // If a job panics, its caller sees the result dropped. The remaining jobs still run.
-            if std::panic::catch_unwind(std::panic::AssertUnwindSafe(job)).is_err() {
-                tracing::error!("work on a disk broke an invariant");
-            }
-        }
-    }
-}
-
 impl Runtime for Threads {
     fn now(&self) -> Now {
         self.clocks.now()
@@ -280,6 +236,14 @@ impl Runtime for Threads {
         self.at_one_disk_max
     }
 
+    fn caller(&self) -> u64 {
+        current_caller().map_or(0, Caller::user)
+    }
+
+    fn is_crowded(&self) -> bool {
+        self.scheduler.is_crowded()
+    }
+
     fn may_wait(&self, disk: Disk) -> bool {
         let present = &self.disk(disk).present;
         if !Threads::enter(present, self.at_one_disk_max) {
@@ -302,7 +266,8 @@ impl Runtime for Threads {
 
     fn queue(&self, disk: Disk, work: Work, job: Job) {
         let lane = &self.disk(disk).lanes[work as usize];
-        if lane.push(job) {
+        // A sync serves every earlier writer.
+        if lane.push(current_caller().filter(|_| work != Work::Sync), job) {
             let lane = Arc::clone(lane);
             self.handle.spawn_blocking(move || lane.work());
         }
@@ -315,6 +280,7 @@ mod tests {
     use std::sync::mpsc::{self, Receiver};
 
     use ottla_waiting::Disks;
+    use parking_lot::Mutex;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
 

@@ -21,6 +21,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The number of logs that are synced at once before a checkpoint. That covers 20,000 logs in seconds, and leaves most of
 /// the disk's queue to requests.
 const SWEEP_THREADS: usize = 8;
+/// The number of logs after which a sweep adapts to the load.
+const SWEEP_STEP_LOGS: usize = 128;
 
 /// The unsynced bytes of a directory above which its busy logs are synced early, before Linux throttles their writers.
 const UNSYNCED_BYTES_MAX: u64 = 256 << 20;
@@ -108,10 +110,17 @@ impl Replicas {
     async fn keep_recovery_points(self: Arc<Self>, place: usize) {
         let (disks, disk) = (&self.disks, self.directories[place].disk);
         loop {
-            disks.sleep(self.view.config().log.recovery_point_interval.max(INTERVAL)).await;
-            let (this, team) = (Arc::clone(&self), Team::new(disks, disk, SWEEP_THREADS));
+            let interval = self.view.config().log.recovery_point_interval.max(INTERVAL);
+            disks.sleep(interval).await;
+            let this = Arc::clone(&self);
             let partitions = disks.later(disk, Work::Sweep, move || this.unsettled(place)).await;
-            team.map(partitions, |partition| partition.sync_for_checkpoint()).await;
+            let overdue = disks.runtime().now().instant + interval;
+            for step in partitions.chunks(SWEEP_STEP_LOGS) {
+                // Each thread takes as much of a busy processor as one that serves connections.
+                let gives_way = disks.runtime().is_crowded() && disks.runtime().now().instant < overdue;
+                let team = Team::new(disks, disk, if gives_way { 1 } else { SWEEP_THREADS });
+                team.map(step.to_vec(), |partition| partition.sync_for_checkpoint()).await;
+            }
             let this = Arc::clone(&self);
             disks.later(disk, Work::Upkeep, move || this.checkpoint(place, Checkpoint::All)).await;
         }

@@ -109,6 +109,16 @@ pub trait Runtime: fmt::Debug + Send + Sync + 'static {
     /// Returns how many tasks can run at the same time.
     fn processors(&self) -> usize;
 
+    /// Identifies the user for whom this thread works, if users take turns in the disks' queues.
+    fn caller(&self) -> u64 {
+        0
+    }
+
+    /// Returns whether clients are waiting for a processor.
+    fn is_crowded(&self) -> bool {
+        false
+    }
+
     /// Returns whether this thread may block on the disk now. If it may, [`Runtime::waited`] must be called afterwards.
     fn may_wait(&self, disk: Disk) -> bool;
 
@@ -208,7 +218,7 @@ impl Disks {
     ) -> BoxFuture<T> {
         let (done, result) = oneshot::channel();
         let job = Box::new(self.charged(work, move || drop(done.send(act()))));
-        let (tenancy, entry) = self.vacancies.occupy((disk, work), job);
+        let (tenancy, entry) = self.vacancies.occupy((disk, work, self.runtime.caller()), job);
         if let Some(entry) = entry {
             self.enqueue(disk, work, entry);
         }

@@ -13,7 +13,10 @@ use crate::runtime::{Disk, Job, Work};
 
 /// The places that were left in each queue. The disk may have passed them since.
 #[derive(Default)]
-pub(crate) struct Vacancies(Mutex<BTreeMap<(Disk, Work), Vec<Place>>>);
+pub(crate) struct Vacancies(Mutex<BTreeMap<Line, Vec<Place>>>);
+
+/// The jobs of one [caller](crate::Runtime::caller) in a queue.
+type Line = (Disk, Work, u64);
 
 /// `None` once a thread of the disk has reached the place, and `Some(None)` while it is vacant.
 type Place = Arc<Mutex<Option<Option<Job>>>>;
@@ -21,13 +24,13 @@ type Place = Arc<Mutex<Option<Option<Job>>>>;
 /// A job's hold on its place. Dropping it cancels the job, unless that has started.
 pub(crate) struct Tenancy {
     vacancies: Arc<Vacancies>,
-    queue: (Disk, Work),
+    queue: Line,
     place: Place,
 }
 
 impl Vacancies {
     /// Puts a job into a vacant place, or into a new one. For a new one, also returns the entry to queue.
-    pub(crate) fn occupy(self: &Arc<Self>, queue: (Disk, Work), job: Job) -> (Tenancy, Option<Job>) {
+    pub(crate) fn occupy(self: &Arc<Self>, queue: Line, job: Job) -> (Tenancy, Option<Job>) {
         let tenancy = |place| Tenancy { vacancies: Arc::clone(self), queue, place };
         while let Some(place) = self.pop(queue) {
             if let Some(vacant) = place.lock().as_mut() {
@@ -44,7 +47,7 @@ impl Vacancies {
         (tenancy(place), Some(Box::new(entry)))
     }
 
-    fn pop(&self, queue: (Disk, Work)) -> Option<Place> {
+    fn pop(&self, queue: Line) -> Option<Place> {
         self.0.lock().get_mut(&queue)?.pop()
     }
 }
@@ -60,7 +63,12 @@ impl Drop for Tenancy {
         // The job is dropped outside of the locks.
         let cancelled = self.place.lock().as_mut().and_then(Option::take);
         if cancelled.is_some() {
-            self.vacancies.0.lock().entry(self.queue).or_default().push(Arc::clone(&self.place));
+            let mut lines = self.vacancies.0.lock();
+            if !lines.contains_key(&self.queue) {
+                // Other callers may never return for their places. The disk holds those that it has not passed.
+                lines.retain(|_, places| places.iter().any(|place| 1 < Arc::strong_count(place)));
+            }
+            lines.entry(self.queue).or_default().push(Arc::clone(&self.place));
         }
     }
 }

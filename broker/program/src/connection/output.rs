@@ -12,14 +12,16 @@ use tokio::time::timeout;
 use super::{End, Limits, unsent};
 use crate::memory::{Caller, ClientMemory, GUARANTEED_BYTES, Lane, Share};
 use crate::responses::Responses;
-use crate::send::{send, send_within};
+use crate::send::send_within;
 use crate::shell::Shell;
 use crate::stream::Stream;
 
 /// A response that has reserved no memory is counted from this size on.
 const COUNTED_BYTES_MIN: usize = 16 << 10;
-/// How long a connection that does not fit may keep its socket, to send the responses that it owes.
-const LEAVE_MAX: Duration = Duration::from_millis(100);
+/// The longest wait for the last responses: the default timeout of clients.
+const LEAVE_MAX: Duration = Duration::from_secs(30);
+/// The time in which a client can read its last response. Closing a socket with unread bytes resets the connection.
+const LINGER: Duration = Duration::from_millis(250);
 
 pub(super) struct Output<'a> {
     shell: &'a Shell,
@@ -69,9 +71,7 @@ impl<'a> Output<'a> {
         handle: impl FnOnce() -> Result<Handled, String>,
     ) -> Result<Handled, End> {
         let Some(client) = &mut self.client else { return Ok(handle()?) };
-        if let Err(reason) = client.on_request(stream, frame.len()) {
-            return Err(Box::pin(self.take_leave(stream, reason)).await);
-        }
+        client.on_request(stream, frame.len())?;
         let Shell { memory, listings, .. } = self.shell;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
         match Cost::of(frame, memory.is_limited) {
@@ -127,24 +127,17 @@ impl<'a> Output<'a> {
                 false => wait(stream, self.owed.next(), self.idle_max).await,
             }
         };
-        let answer = held_back(&mut self.client, stream, std::pin::pin!(answer)).await;
-        match answer {
-            Ok(answer) => self.deliver(stream, answer.ok_or(None)?).await,
-            Err(reason) => Err(Box::pin(self.take_leave(stream, reason)).await),
-        }
+        let answer = held_back(&mut self.client, stream, std::pin::pin!(answer)).await?;
+        self.deliver(stream, answer.ok_or(None)?).await
     }
 
-    /// Sends the responses that become ready soon, before a connection is closed for lack of memory. A producer would repeat their batches.
-    async fn take_leave(&mut self, stream: &mut Stream, reason: String) -> End {
-        let flushed = async {
-            while !self.owed.is_empty() {
-                let Answer::Reply(reply) = self.owed.next().await else { break };
-                send(stream, &self.shell.disks, reply).await?;
-            }
-            std::io::Result::Ok(())
-        };
-        let _closed_anyway = timeout(LEAVE_MAX, flushed).await;
-        Some(reason)
+    /// Sends the remaining responses if the connection ends for lack of memory. A producer would otherwise repeat their batches.
+    pub(super) async fn take_leave(&mut self, stream: &mut Stream) -> Result<(), End> {
+        let Some(client) = self.client.as_mut().filter(|client| client.has_overflowed) else { return Ok(()) };
+        stream.stop_reading();
+        client.count_unread(stream)?;
+        timeout(LEAVE_MAX, self.flush(stream)).await.map_err(|_elapsed| None)??;
+        Ok(held_back(&mut self.client, stream, tokio::time::sleep(LINGER)).await?)
     }
 
     /// Sends an answer, and then waits for its throttle time.
@@ -157,7 +150,8 @@ impl<'a> Output<'a> {
             Answer::Close(Close::UnacknowledgedProduce) => return Err(None),
             Answer::Close(reason) => return Err(Some(reason.to_string())),
         };
-        let muted = (0 < mute_ms).then(|| Box::pin(mute(mute_ms, self.idle_max)));
+        let is_leaving = self.client.as_ref().is_some_and(|client| client.has_overflowed);
+        let muted = (0 < mute_ms && !is_leaving).then(|| Box::pin(mute(mute_ms, self.idle_max)));
         if let Answer::Reply(reply) = answer {
             self.send(stream, reply).await?;
         }
@@ -178,7 +172,11 @@ impl<'a> Output<'a> {
         }
         let caller = self.caller.at_pace(self.pace);
         let buffers = match self.client.as_ref().and_then(|client| client.reserve_sending(caller, length)) {
-            Some(reserved) => Some((Box::pin(self.wait(stream, reserved)).await?, Instant::now())),
+            Some(reserved) => {
+                // No later response may take the place of this one.
+                let share = Box::pin(self.wait(stream, reserved)).await.inspect_err(|_| self.owed.clear())?;
+                Some((share, Instant::now()))
+            }
             None => None,
         };
         let unsent_max =

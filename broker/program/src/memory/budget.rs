@@ -52,6 +52,10 @@ impl Caller {
         Caller(!self.0, self.1)
     }
 
+    pub(crate) fn user(self) -> u64 {
+        self.0
+    }
+
     pub(crate) fn in_lane(self, lane: Lane) -> Caller {
         Caller(self.0, lane)
     }
@@ -114,6 +118,11 @@ impl Budget {
 
     pub(crate) fn total(&self) -> usize {
         self.state.lock().total
+    }
+
+    /// Changes the total. Existing shares stay.
+    pub(super) fn set_total(self: &Arc<Self>, total: usize) {
+        self.change(|state| state.total = total);
     }
 
     /// Reserves bytes if half of the budget then remains.
@@ -270,7 +279,7 @@ impl Share {
         self.charge.resize(bytes as u64);
     }
 
-    /// Grows the share to at least this size if that fits, without waiting. Otherwise counts a refusal, and returns false.
+    /// Grows the share to at least this size if that fits, without waiting. Returns whether it fits.
     pub(crate) fn try_grow(&mut self, bytes: usize) -> bool {
         if bytes <= self.bytes {
             return true;
@@ -280,9 +289,8 @@ impl Share {
         let is_first = state.held_by_user(self.caller) == 0 && (state.used + bytes) / 9 <= state.total / 8;
         let fits = is_first || state.fits(self.caller, bytes - self.bytes);
         drop(state);
-        match fits {
-            true => self.resize(bytes),
-            false => self.budget.usage.count_refusal(),
+        if fits {
+            self.resize(bytes);
         }
         fits
     }
@@ -384,7 +392,6 @@ mod tests {
             share
         });
         assert!(shares.iter().all(|share| MIB / 2 < share.bytes) && budget.used() <= 32 * MIB * 4 / 5);
-        assert_eq!(budget.usage.refusals(), 3);
     }
 
     #[test]

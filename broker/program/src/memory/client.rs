@@ -1,13 +1,14 @@
 //! Counts the memory of one client's connection: its fixed cost, and the buffers that fill while it is held back or reads slowly.
 //!
-//! Back-pressure is not free, because each waiting connection keeps a full socket. When those exceed their budget, only closing
-//! a connection frees memory. Its client then backs off and retries.
+//! Back-pressure is not free, because each waiting connection keeps a full socket. When those exceed their budget, a connection
+//! answers the requests that it has begun, discards the others, and closes. Its client then backs off and retries.
 
 use std::future::pending;
 use std::time::Duration;
 
 use super::sockets::{LARGE_BYTES, SocketBuffers};
 use super::{Caller, Lane, Memory, Share};
+use crate::listener::connections_max_of;
 use crate::shell::Shell;
 use crate::stream::Stream;
 
@@ -32,27 +33,28 @@ pub(crate) struct ClientMemory<'a> {
     _fixed: Share,
     pub(crate) buffers: SocketBuffers<'a>,
     unread: Option<Share>,
+    /// True once its unread requests did not fit. They are discarded from then on.
+    pub(crate) has_overflowed: bool,
 }
 
 impl<'a> ClientMemory<'a> {
-    /// Reserves the fixed cost, or returns the reason to close the connection.
-    pub(crate) fn new(
-        shell: &'a Shell,
-        listener: &str,
-        caller: Caller,
-        stream: &Stream,
-    ) -> Result<ClientMemory<'a>, String> {
+    /// Reserves the fixed cost, if it fits.
+    pub(crate) fn new(shell: &'a Shell, listener: &str, caller: Caller, stream: &Stream) -> Option<ClientMemory<'a>> {
         let memory = &shell.memory;
         let bytes = if matches!(stream, Stream::Tls(_)) { TLS_CONNECTION_BYTES } else { CONNECTION_BYTES };
         let config = shell.node.config();
-        let is_overridden = config.values.is_set("max.connections")
-            || config.network.connections_max_of.iter().any(|(name, _)| name.eq_ignore_ascii_case(listener));
+        let is_overridden =
+            config.values.is_set("max.connections") || connections_max_of(&config.network, listener).is_some();
         let mut fixed = memory.connections.charge(caller, if is_overridden { bytes } else { 0 });
-        if !fixed.try_grow(bytes) {
-            return Err("its user has as many connections as the memory limit allows; raise that limit".to_owned());
-        }
         let buffers = SocketBuffers::new(&memory.receive_buffers, &memory.send_buffers);
-        Ok(ClientMemory { memory, caller, _fixed: fixed, buffers, unread: None })
+        fixed.try_grow(bytes).then(|| ClientMemory {
+            memory,
+            caller,
+            _fixed: fixed,
+            buffers,
+            unread: None,
+            has_overflowed: false,
+        })
     }
 
     /// Sizes the receive buffer for a request.
@@ -92,9 +94,12 @@ impl<'a> ClientMemory<'a> {
 
     /// The share covers a full socket, and stays until the connection has caught up. So new connections are closed rather than those
     /// that make progress.
-    fn count_unread(&mut self, stream: &Stream) -> Result<(), String> {
+    pub(crate) fn count_unread(&mut self, stream: &Stream) -> Result<(), String> {
         let bytes = unread_bytes(stream);
-        if bytes < UNREAD_BYTES_MIN {
+        if self.has_overflowed {
+            discard(stream, bytes);
+        }
+        if self.has_overflowed || bytes < UNREAD_BYTES_MIN {
             self.unread = None;
             return Ok(());
         }
@@ -103,6 +108,8 @@ impl<'a> ClientMemory<'a> {
         if when_full < share.bytes() {
             share.resize(when_full);
         } else if !share.try_grow(if bytes < LARGE_BYTES { bytes } else { when_full }) {
+            self.has_overflowed = true;
+            self.memory.stalled.usage.count_refusal();
             return Err(format!(
                 "no memory is left to hold back {bytes} bytes of its requests; raise the memory limit"
             ));
@@ -119,6 +126,12 @@ impl<'a> ClientMemory<'a> {
         let memory = self.memory;
         (memory.is_limited && LARGE_BYTES <= length).then(|| memory.stalled.reserve(caller, SENDING_BYTES))
     }
+}
+
+fn discard(stream: &Stream, bytes: usize) {
+    let mut piece = [0; 16 << 10];
+    let _has_gone =
+        (0..bytes).step_by(piece.len()).try_for_each(|_| rustix::io::read(stream.socket(), &mut piece).map(drop));
 }
 
 fn unread_bytes(stream: &Stream) -> usize {

@@ -1,4 +1,4 @@
-//! Gives memory back once a load has ended.
+//! Adapts the budgets to the stored state, and gives memory back once a load has ended.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +12,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const RELEASED_BYTES_MIN: u64 = 8 << 20;
 const RELEASED_INTERVALS: u32 = 3;
 
-/// Frees the pooled buffers whenever the broker is idle, and trims the heaps after a peak, until the task is dropped.
-pub(crate) async fn give_back(shell: Arc<Shell>) {
+/// Resizes the budgets, frees the pooled buffers whenever the broker is idle, and trims the heaps after a peak, until the task is dropped.
+pub(crate) async fn keep_up(shell: Arc<Shell>) {
     let view = shell.node.view();
     // Decompression is counted for the whole process, in a crate that knows no node.
     let mut decompression = view.usage(Part::Decompression).charge(0);
@@ -27,6 +27,7 @@ pub(crate) async fn give_back(shell: Arc<Shell>) {
             shell.memory.shrink();
         }
         decompression.resize(ottla_records::compression::memory::reserved_bytes());
+        shell.memory.make_room(view);
         let counted = PARTS.iter().map(|(part, ..)| view.usage(*part).bytes()).sum();
         peak = u64::max(peak, counted);
         intervals = if counted + RELEASED_BYTES_MIN < peak { intervals + 1 } else { 0 };

@@ -89,10 +89,14 @@ fn until<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {
 }
 
 fn produce() -> Vec<u8> {
+    produce_to(0, BATCH_BYTES)
+}
+
+fn produce_to(index: i32, bytes: usize) -> Vec<u8> {
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.push(Timestamp(1_700_000_000_000), None, Some(&vec![7; BATCH_BYTES]), &[]);
+    builder.push(Timestamp(1_700_000_000_000), None, Some(&vec![7; bytes]), &[]);
     let batch = builder.finish().unwrap();
-    let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) }].into();
+    let partition_data = vec![PartitionProduceData { index, records: Some(Records::Bytes(&batch)) }].into();
     let topic_data = vec![TopicProduceData { name: TARGET.into(), partition_data, ..Default::default() }].into();
     frame(&ProduceRequest { acks: -1, timeout_ms: 60_000, topic_data, ..Default::default() }, 12)
 }
@@ -148,6 +152,22 @@ fn slow_producers_wait_for_each_other_and_lose_nothing() {
 }
 
 #[test]
+fn a_connection_that_does_not_fit_still_answers_the_requests_that_it_has_read() {
+    let (mut stage, mut heavy) = Stage::start(2);
+    let requests = [with_length(&fetch(1..2, 1)), with_length(&produce())].concat();
+    for client in &mut heavy {
+        client.encrypted().write_all(&requests[..80_000]).unwrap();
+    }
+    stage.wait_for("refusals_total", "stalled", |count| CLIENTS / 4 < count);
+    stage.broker.wait_for_log("no memory is left to hold back");
+    until("a written batch", || offset_in(&stage.modest.ask(&produce_to(1, 1)).unwrap()));
+    for mut client in heavy {
+        receive(&mut client.encrypted()).unwrap();
+    }
+    stage.finish();
+}
+
+#[test]
 fn slow_consumers_leave_little_in_their_sockets() {
     let (mut stage, mut heavy) = Stage::start(1);
     while stage.serve_modest() < 5 {}
@@ -189,6 +209,7 @@ fn a_user_with_too_many_connections_leaves_room_for_other_users_and_for_nodes() 
     assert!((200..300).contains(&heavy.len()), "{} connections", heavy.len());
     stage.broker.wait_for_log("as many connections as the memory limit allows");
     assert!(connect("alice", "application").is_some() && connect("mallory", "ottla-2").is_some());
+    stage.wait_for("refusals_total", "connections", |count| count == 1);
     drop(heavy);
     stage.finish();
 }

@@ -48,7 +48,8 @@ pub(super) const BROKER: &[Key] = &[
     ),
     int("max.connections", MAX_INT).at_least(0).cluster_wide().by("connections").doc(
         "The maximum number of open connections, from clients and brokers together. At the limit, new clients \
-             wait, and a new broker evicts the least recently active client. It can also be set per listener.",
+             wait, and a new broker evicts the least recently active client. It can also be set per listener. \
+             Unless it is set, the memory limit bounds the connections of clients.",
     ),
     int("max.connections.per.ip", MAX_INT).at_least(0).cluster_wide().by("connections").doc(
         "The maximum number of open connections from one address. Zero is allowed only together with \
@@ -91,7 +92,8 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .by("connections")
-        .doc("The maximum size of a request. A larger request closes the connection."),
+        .doc("The maximum size of a request. A larger request closes the connection. Unless it is set, a request may \
+             take at most an eighth of the memory limit."),
     int("socket.send.buffer.bytes", "102400").high().by("listeners").doc(
         "The size of the send buffer of accepted sockets. With −1, the operating system sizes it. If unset, it does \
          so within a share of the memory limit.",
