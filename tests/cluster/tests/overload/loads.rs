@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use ottla_records::{BatchOptions, Codec, Compression};
 use ottla_wire::{ErrorCode, MetadataRequest};
+use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use crate::client::{self, Client, Listeners, batch, fetch, frame, idempotent, produce, produced};
@@ -16,6 +17,9 @@ use crate::topics::{BOMBS, FROZEN, IDLE_TOPICS, KEYS, OLD, PAIRS, PAIRS_PARTITIO
 const BACKOFF: Duration = Duration::from_secs(1);
 /// librdkafka's `reconnect.backoff.max.ms`.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// The connections that begin in one pass through the runtime's queue. All clients share a thread, so each step of a login would otherwise
+/// wait for 20,000 others, and the broker would time it out.
+static STARTS: Semaphore = Semaphore::const_new(500);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Load {
@@ -89,6 +93,9 @@ impl Heavy {
     pub(crate) async fn run(self: Rc<Self>, load: Load, place: usize) {
         let mut backoff = BACKOFF;
         loop {
+            let start = STARTS.acquire().await;
+            tokio::task::yield_now().await;
+            drop(start);
             if let Ok(mut client) = self.listeners.log_in(place, "heavy").await {
                 while self.step(&mut client, load, place).await.is_ok() {
                     backoff = BACKOFF;

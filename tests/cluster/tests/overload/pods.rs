@@ -89,12 +89,14 @@ impl Pods {
     pub(crate) fn memory(&mut self) -> Result<[u64; 2]> {
         self.cluster.all_run()?;
         let sockets = std::fs::read_to_string("/proc/net/tcp")?;
+        let sockets = Vec::from_iter(sockets.lines().filter_map(|line| Some(line.split_once(':')?.1)));
         let mut fullest = [0, 0];
         for (id, &process) in BROKERS.into_iter().zip(&self.cluster.process_ids()[1..]) {
             // The local address is followed by a port, the peer and the state, and then by both queues.
-            let local = format!(": {:08X}:", u32::from_ne_bytes([127, 0, 0, id as u8 + 1]));
+            let local = format!(" {:08X}:", u32::from_ne_bytes([127, 0, 0, id as u8 + 1]));
+            let own = sockets.iter().filter_map(|row| row.strip_prefix(&local));
             // The table can repeat rows while it changes.
-            let rows = BTreeMap::from_iter(sockets.split(&local).skip(1).map(|row| (&row[..18], &row[22..39])));
+            let rows = BTreeMap::from_iter(own.map(|row| (&row[..18], &row[22..39])));
             let queues = rows.values().flat_map(|both| both.split(':'));
             let queued = queues.map(|bytes| u64::from_str_radix(bytes, 16)).sum::<Result<u64, _>>()?;
             fullest = fuller(fullest, [anonymous_bytes(process)? >> 20, queued >> 20]);
