@@ -131,13 +131,17 @@ impl Estimate {
     }
 }
 
-/// Returns the part of the limit at which a record is refused. Ordinary users must leave room for administrators, and those for the
-/// throttles of reassignments.
+/// Returns the part of the limit at which a record is refused. The fewer rights it needs, the more room it must leave.
 fn divisor(record: &Record) -> u64 {
     match record {
         Record::DelegationToken(_) => 12,
-        Record::Config(record) if record.resource_type == ResourceType::GROUP.0 => 12,
-        Record::Config(record) if record.name.contains(".throttled.") => 6,
-        _ => 8,
+        Record::Config(record) => match ResourceType(record.resource_type) {
+            ResourceType::GROUP => 12,
+            // These relieve a full broker.
+            ResourceType::TOPIC if record.name.contains(".throttled.") || record.name.contains("retention.") => 6,
+            ResourceType::TOPIC => 8,
+            _ => 5,
+        },
+        _ => 5,
     }
 }

@@ -70,8 +70,10 @@ fn the_settings_of_all_groups_are_bounded() {
 fn filled(expected: usize, add: impl Fn(&mut Controller, &str) -> Result<(), Refusal>) -> Controller {
     let mut controller = Controller::new();
     controller.config.ottla.memory_limit = Some(32 << 20);
-    controller.perform("activate");
-    let refused = (0..100).find_map(|count| Some((count, add(&mut controller, &long_name(count)).err()?)));
+    for command in ["activate", "register 1", "heartbeat 1"] {
+        controller.perform(command);
+    }
+    let refused = (0..200).find_map(|count| Some((count, add(&mut controller, &long_name(count)).err()?)));
     let (count, refusal) = refused.expect("not all fit");
     assert_eq!((count, refusal.code), (expected, ErrorCode::PolicyViolation), "{refusal}");
     assert!(refusal.to_string().contains("of the 32 MiB of node 1"), "{refusal}");
@@ -100,16 +102,16 @@ fn set_password(controller: &mut Controller, user: &str) -> Result<(), Refusal> 
 }
 
 #[test]
-fn quotas_and_credentials_stop_at_an_eighth_of_the_limit_and_can_still_be_changed() {
-    set_password(&mut filled(69, set_password), &long_name(0)).unwrap();
-    let full = &mut filled(34, |controller, user| set_quota(controller, user, Some(1.0)));
+fn quotas_and_credentials_stop_at_a_fifth_of_the_limit_and_can_still_be_changed() {
+    set_password(&mut filled(110, set_password), &long_name(0)).unwrap();
+    let full = &mut filled(55, |controller, user| set_quota(controller, user, Some(1.0)));
     for (user, rate) in [(0, Some(2.0)), (1, None), (99, Some(1.0))] {
         set_quota(full, &long_name(user), rate).unwrap();
     }
 }
 
 #[test]
-fn tokens_and_the_settings_of_groups_leave_room_for_administrators() {
+fn tokens_and_the_settings_of_groups_and_topics_leave_room_for_administrators() {
     let of_groups = filled(45, |controller, group| {
         let changes = vec![ConfigChange::set("consumer.session.timeout.ms", "50000")];
         let asked = [(resource(&format!("group/{group}")), changes)];
@@ -122,7 +124,14 @@ fn tokens_and_the_settings_of_groups_leave_room_for_administrators() {
             .decide(|context, _, dice| decide_create_token(context, &mut || next(dice), new, Timestamp(0)))
             .map(drop)
     });
-    for mut controller in [of_groups, of_tokens] {
+    let of_topics = filled(91, |controller, digits| {
+        let topic = format!("t{}", digits.trim_start_matches('0'));
+        controller.perform(&format!("create-topic {topic} partitions=1"));
+        let changes = vec![ConfigChange::set("leader.replication.throttled.replicas", format!("{digits}:1"))];
+        let asked = [(resource(&format!("topic/{topic}")), changes)];
+        controller.decide(|context, _, _| decide_incremental_alter_configs(context, &asked, false, true)).remove(0)
+    });
+    for mut controller in [of_groups, of_tokens, of_topics] {
         set_password(&mut controller, &long_name(0)).unwrap();
     }
 }
