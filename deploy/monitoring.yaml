@@ -209,7 +209,7 @@ spec:
           max by (namespace, strimzi_io_cluster, pod, part) (
             increase(ottla_memory_refusals_total[5m]) > 0
             or ottla_memory_reserved_bytes{part=~"groups|producers|transactions"} / ottla_memory_budget_bytes > 0.9
-            or ottla_memory_reserved_bytes{part="partitions"} / ignoring (part) group_left () (ottla_memory_limit_bytes > 0) > 0.45
+            or ottla_memory_reserved_bytes{part="partitions"} / ignoring (part) group_left () (ottla_memory_limit_bytes > 0) > 0.36
           )
         for: 15m
         labels:

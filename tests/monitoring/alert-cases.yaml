@@ -102,7 +102,7 @@ OttlaMemoryShort:
   partitions near their refusal:
     fires: '@,part="partitions"'
     series:
-      ottla_memory_reserved_bytes{@,part="partitions"}: 46x90
+      ottla_memory_reserved_bytes{@,part="partitions"}: 37x90
       ottla_memory_limit_bytes{@}: 100x90
   partitions over their budget:
     series:

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use ottla_api::REPORTS;
-use ottla_config::memory::{PARTS, Part};
+use ottla_config::memory::Part;
 use ottla_peers::ClusterView;
+use ottla_waiting::Usage;
 
 pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Lane, Share};
 pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES};
 pub(crate) use self::sockets::LARGE_BYTES;
-use self::sockets::Leases;
 pub(crate) use self::upkeep::keep_up;
 use crate::frames::Pool;
 
@@ -35,17 +35,17 @@ pub(crate) struct Memory {
     pub(crate) connections: Arc<Budget>,
     stalled: Arc<Budget>,
     /// Most receive buffers are empty, so together they may be larger than `stalled`, which counts their contents.
-    receive_buffers: Leases,
-    send_buffers: Leases,
+    receive_buffers: Arc<Usage>,
+    send_buffers: Arc<Usage>,
 }
 
 impl Memory {
     pub(crate) fn new(view: &ClusterView) -> Memory {
         let config = view.config();
-        let bytes = |part| usize::try_from(config.memory_budget(part)).unwrap_or(usize::MAX);
-        let budget = |part| Budget::counted_in(view.usage(part), bytes(part));
+        let budget = |part| Budget::counted_in(view.usage(part));
         let is_receive_buffer_set = config.values.is_set("socket.receive.buffer.bytes");
-        let receive_bytes = if is_receive_buffer_set { usize::MAX } else { bytes(Part::Stalled).saturating_mul(4) };
+        let receive_bytes =
+            if is_receive_buffer_set { u64::MAX } else { config.memory_budget(Part::Stalled).saturating_mul(4) };
         Memory {
             is_limited: config.ottla.memory_limit.is_some(),
             requests: Pool::new(budget(Part::Requests)),
@@ -55,8 +55,8 @@ impl Memory {
             report_bytes: Default::default(),
             connections: budget(Part::Connections),
             stalled: budget(Part::Stalled),
-            receive_buffers: Leases { total: receive_bytes, usage: Arc::default() },
-            send_buffers: Leases { total: bytes(Part::SendBuffers), usage: Arc::clone(view.usage(Part::SendBuffers)) },
+            receive_buffers: Arc::new(Usage::within(receive_bytes)),
+            send_buffers: Arc::clone(view.usage(Part::SendBuffers)),
         }
     }
 
@@ -71,22 +71,11 @@ impl Memory {
         }
     }
 
-    /// Shrinks the budgets of messages, down to a quarter, by as much as all other parts together exceed their shares. Stored state can do that,
-    /// because it always loads.
+    /// Fits the budgets to the stored state.
     fn make_room(&self, view: &ClusterView) {
-        let config = view.config();
-        let Some(limit) = config.ottla.memory_limit else { return };
-        let mut own = vec![(Part::Stalled, &self.stalled), (Part::Responses, &self.responses)];
-        own.extend(
-            config.network.queued_request_bytes_max.is_none().then_some((Part::Requests, &self.requests.budget)),
-        );
-        let others = || PARTS.iter().map(|(part, ..)| *part).filter(|part| own.iter().all(|(one, _)| one != part));
-        let held: u64 = others().map(|part| view.usage(part).bytes()).sum();
-        let excess = held.saturating_sub(others().map(|part| part.share_of(limit)).sum());
-        let percent = (100 * excess / own.iter().map(|(part, _)| part.share_of(limit)).sum::<u64>().max(1)).min(75);
-        for (part, budget) in own {
-            let bytes = config.memory_budget(part);
-            budget.set_total((bytes - bytes / 100 * percent) as usize);
+        view.divide_memory();
+        for budget in [&self.stalled, &self.responses, &self.requests.budget] {
+            budget.resize();
         }
     }
 
@@ -116,11 +105,14 @@ mod tests {
             ClusterView::new(Identity { cluster_id: String::new(), node_id: config.node_id }, Uuid::ZERO, config);
         let memory = Memory::new(&view);
         for (stored, stalled) in
-            [(79_000_000, 12_000_000), (87_000_000, 6_000_000), (99_000_000, 3_000_000), (0, 12_000_000)]
+            [(72_000_000, 12_000_000), (83_500_000, 6_000_000), (99_000_000, 1_440_000), (0, 12_000_000)]
         {
             let _charge = view.usage(Part::Partitions).charge(stored);
             memory.make_room(&view);
             assert_eq!((memory.stalled.total(), memory.requests.budget.total()), (stalled, 200_000_000));
+            let caller = Caller::of(&ottla_vocabulary::Principal::new("User", "alice"));
+            let fits = |bytes| memory.stalled.reserve_spare(caller, bytes).is_some();
+            assert!(fits(stalled / 2) && !fits(stalled / 2 + 1));
         }
     }
 }

@@ -99,13 +99,13 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} cannot use its object store, so the records of diskless topics cross zones."}
       # Buffers may be full in a healthy broker. The listed parts hold state, which does not shrink when the load ends.
-      # Partitions may exceed their budget, and are refused at half of the limit.
+      # Partitions may exceed their budget, and are refused at 40% of the limit.
       - alert: OttlaMemoryShort
         expr: |-
           max by (namespace, strimzi_io_cluster, pod, part) (
             increase(ottla_memory_refusals_total[5m]) > 0
             or ottla_memory_reserved_bytes{part=~"groups|producers|transactions"} / ottla_memory_budget_bytes > 0.9
-            or ottla_memory_reserved_bytes{part="partitions"} / ignoring (part) group_left () (ottla_memory_limit_bytes > 0) > 0.45
+            or ottla_memory_reserved_bytes{part="partitions"} / ignoring (part) group_left () (ottla_memory_limit_bytes > 0) > 0.36
           )
         for: 15m
         labels: {severity: warning}

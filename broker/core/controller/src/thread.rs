@@ -107,7 +107,7 @@ impl ControllerThread {
         let tail = Watched::new(ranks::PUBLISHED_STATE, controller.tail(), Offset::ZERO);
         let due = Due::new(controller.next_deadline());
         let controller = Lock::new(ranks::CONTROLLER, Some(controller));
-        let backlog = Backlog::new(view.usage(Part::Backlog), view.config().memory_budget(Part::Backlog));
+        let backlog = Backlog::new(view.usage(Part::Backlog));
         let is_joining = AtomicBool::new(view.config().quorum.auto_join);
         let quorum_peers = peers.counted_separately();
         Arc::new(ControllerThread {

@@ -107,6 +107,7 @@ impl ClusterView {
     pub fn new(identity: Identity, incarnation: Uuid, config: BrokerConfig) -> ClusterView {
         let epoch = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
         let leases = Lock::new(ranks::PUBLISHED_STATE, [None; 2]);
+        let usages = PARTS.map(|(part, ..)| Arc::new(Usage::within(config.memory_budget(part))));
         ClusterView {
             identity,
             incarnation,
@@ -114,13 +115,20 @@ impl ClusterView {
             image: ArcSwap::default(),
             epoch,
             leases,
-            usages: Default::default(),
+            usages,
         }
     }
 
     /// Replaces the configuration.
     pub fn set_config(&self, config: BrokerConfig) {
         self.config.store(Arc::new(config));
+        self.divide_memory();
+    }
+
+    /// Fits the budgets of all parts to the memory that is held now.
+    pub fn divide_memory(&self) {
+        let budgets = self.config().memory_budgets(|part| self.usage(part).bytes());
+        self.usages.iter().zip(budgets).for_each(|(usage, bytes)| usage.set_budget(bytes));
     }
 
     /// Replaces the image, and wakes those who wait for it.

@@ -105,7 +105,9 @@ impl Replicas {
     }
 
     async fn run_pass(self: &Arc<Self>, partition: &Arc<Partition>) -> Result<CompactionProgress, CompactionError> {
-        let (this, of, limits) = (Arc::clone(self), Arc::clone(partition), limits(&self.view.config()));
+        let this = Arc::clone(self);
+        let of = Arc::clone(partition);
+        let limits = limits(&self.view.config(), self.view.usage(Part::Compaction).budget());
         let mut pass = self.disks.later(partition.disk(), Work::Upkeep, move || this.begin_pass(&of, limits)).await?;
         let mut charged = 0;
         let mut memory = self.view.usage(Part::Compaction).charge(0);
@@ -162,10 +164,10 @@ impl Replicas {
 }
 
 /// Returns one pass's share of the cleaner's memory.
-fn limits(config: &BrokerConfig) -> CompactionLimits {
+fn limits(config: &BrokerConfig, budget: u64) -> CompactionLimits {
     let passes = config.log.cleaner_threads.max(1);
     CompactionLimits {
-        map_bytes: config.memory_budget(Part::Compaction) / u64::from(passes),
+        map_bytes: budget / u64::from(passes),
         load_factor: config.log.cleaner_load_factor,
         buffer_bytes: (config.log.cleaner_io_bytes / passes / 2) as usize,
     }

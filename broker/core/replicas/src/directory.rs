@@ -65,12 +65,11 @@ impl Directory {
         place: usize,
         found: FoundDirectory,
         backlogs: &Arc<Usage>,
-        backlog_bytes: u64,
         producers: Arc<ProducerBudget>,
     ) -> Directory {
         let FoundDirectory { path, keeps_partitions, opened } = found;
         let (files, health) = match opened {
-            Ok(files) => (Some(files), DirectoryHealth::new(&path, backlogs, backlog_bytes)),
+            Ok(files) => (Some(files), DirectoryHealth::new(&path, backlogs)),
             Err(why) => (None, DirectoryHealth::unopened(&path, why)),
         };
         Directory {

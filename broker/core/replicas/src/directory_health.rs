@@ -31,13 +31,13 @@ pub(crate) struct DirectoryHealth {
 }
 
 impl DirectoryHealth {
-    pub(crate) fn new(path: &Path, backlogs: &Arc<Usage>, backlog_bytes: u64) -> DirectoryHealth {
+    pub(crate) fn new(path: &Path, backlogs: &Arc<Usage>) -> DirectoryHealth {
         DirectoryHealth {
             path: path.to_owned(),
             failure: OnceLock::new(),
             failed: Watched::new(ranks::PUBLISHED_STATE, (), Offset::ZERO),
-            backlog: Backlog::new(backlogs, backlog_bytes),
-            fetched_backlog: Backlog::new(backlogs, backlog_bytes),
+            backlog: Backlog::new(backlogs),
+            fetched_backlog: Backlog::new(backlogs),
             refusals: RefusalLog::default(),
         }
     }
@@ -46,7 +46,7 @@ impl DirectoryHealth {
     pub(crate) fn unopened(path: &Path, why: String) -> DirectoryHealth {
         let directory = path.display();
         tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {why}");
-        DirectoryHealth { failure: OnceLock::from(why), ..DirectoryHealth::new(path, &Arc::default(), 0) }
+        DirectoryHealth { failure: OnceLock::from(why), ..DirectoryHealth::new(path, &Arc::new(Usage::within(0))) }
     }
 
     /// Returns why the directory has failed, if it has.
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_transient_and_a_failed_sync_is_permanent() {
-        let health = DirectoryHealth::new(Path::new("/data"), &Arc::default(), 0);
+        let health = DirectoryHealth::new(Path::new("/data"), &Arc::default());
         let error = |act, fault| FileError { act, path: PathBuf::from("/data/a-0/0.log"), fault };
         health.on_refusal(&error(FileOperation::Write, FileFault::Full));
         health.on_refusal(&error(FileOperation::Read, FileFault::Io("broken".to_owned())));

@@ -205,7 +205,8 @@ impl Fetcher {
         let loads_of = self.due_loads().into();
         let (replication, identity) = (self.replicas.view.config().replication, &self.replicas.view.identity);
         let (partition_max, response_max) = self.size.limits(&replication);
-        let response_max = response_max.min(self.size.share(&self.replicas.view.config()));
+        let budget = self.replicas.view.usage(Part::Replication).budget();
+        let response_max = response_max.min(self.size.share(&self.replicas.view.config(), budget));
         let bytes = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);
         let request = FetchRequest {
             cluster_id: Some(identity.cluster_id.clone().into()),

@@ -156,7 +156,7 @@ impl Replicas {
     /// then keep the memory of that request reserved, which holds producers back.
     pub fn has_backlog_overflow(&self) -> bool {
         self.directories.iter().any(|directory| directory.health.backlog.has_overflow())
-            || self.view.config().memory_budget(Part::Store) < self.view.usage(Part::Store).bytes()
+            || self.view.usage(Part::Store).budget() < self.view.usage(Part::Store).bytes()
     }
 
     /// Appends a batch. The result is ready immediately, unless the disk is slow, a schema id is unknown, or the batch
@@ -352,7 +352,7 @@ impl Replicas {
         const KEY_BYTES: u64 = 20;
         let Ok(view) = BatchView::parse(batch) else { return Ok(()) };
         let bytes = view.cost().memory_bytes.max(KEY_BYTES * view.header().records_count.max(0) as u64);
-        let bytes_max = self.view.config().memory_budget(Part::Decompression).saturating_mul(2).max(USUAL_BYTES_MAX);
+        let bytes_max = self.view.usage(Part::Decompression).budget().saturating_mul(2).max(USUAL_BYTES_MAX);
         if bytes <= bytes_max {
             return Ok(());
         }

@@ -20,7 +20,6 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct ProducerBudget {
     pub(crate) usage: Arc<Usage>,
-    bytes_max: u64,
     /// Counted apart, because state that was loaded or replicated has no user, and may fill the whole budget.
     reserve: Arc<Usage>,
     /// No other lock is taken while it is held.
@@ -41,40 +40,35 @@ pub(crate) struct Grant {
 }
 
 impl ProducerBudget {
-    pub(crate) fn new(usage: &Arc<Usage>, bytes_max: u64) -> Arc<ProducerBudget> {
-        Arc::new(ProducerBudget {
-            usage: Arc::clone(usage),
-            bytes_max,
-            reserve: Arc::default(),
-            users: Mutex::default(),
-        })
+    pub(crate) fn new(usage: &Arc<Usage>) -> Arc<ProducerBudget> {
+        Arc::new(ProducerBudget { usage: Arc::clone(usage), reserve: Arc::default(), users: Mutex::default() })
     }
 
     /// Returns whether the broker has a memory limit.
     pub(crate) fn is_limited(&self) -> bool {
-        self.bytes_max != u64::MAX
+        self.usage.budget() != u64::MAX
     }
 
     /// Returns whether the replicas hold more than the whole budget.
     pub(crate) fn is_exceeded(&self) -> bool {
-        self.bytes_max < self.usage.bytes()
+        self.usage.budget() < self.usage.bytes()
     }
 
     /// Returns whether the broker holds at most half of the budget.
     pub(crate) fn is_ample(&self) -> bool {
-        self.usage.bytes() <= self.bytes_max / 2
+        self.usage.bytes() <= self.usage.budget() / 2
     }
 
     /// Returns whether the broker or a user is close enough to refusals that idle producers should be forgotten.
     pub(crate) fn is_short(&self) -> bool {
         let mut users = self.users.lock();
         users.retain(|_, user| 0 < user.usage.bytes());
-        !self.is_ample() || users.values().any(|user| self.bytes_max / 2 < user.usage.bytes())
+        !self.is_ample() || users.values().any(|user| self.usage.budget() / 2 < user.usage.bytes())
     }
 
     /// Returns how many producers each of so many partitions may hold in all its replicas without causing a shortage.
     pub(crate) fn fair_share(&self, partitions: usize) -> usize {
-        (self.bytes_max / 4 / PRODUCER_BYTES) as usize / partitions.max(1)
+        (self.usage.budget() / 4 / PRODUCER_BYTES) as usize / partitions.max(1)
     }
 
     /// Charges a user for a producer. Only a new producer can be refused.
@@ -86,11 +80,11 @@ impl ProducerBudget {
         now: Instant,
     ) -> Option<Grant> {
         let bytes = PRODUCER_BYTES * replicas as u64;
-        let reserve_max = self.bytes_max / 4;
+        let reserve_max = self.usage.budget() / 4;
         let mut users = self.users.lock();
         let user = users.entry(principal.cloned()).or_default();
         let held_bytes = user.usage.bytes();
-        let needs_reserve = is_new && self.bytes_max - reserve_max <= self.usage.bytes().max(held_bytes);
+        let needs_reserve = is_new && self.usage.budget() - reserve_max <= self.usage.bytes().max(held_bytes);
         if !needs_reserve || held_bytes + self.reserve.bytes() < reserve_max {
             let of_reserve = needs_reserve.then(|| self.reserve.charge(bytes));
             return Some(Grant { _of_user: user.usage.charge(bytes), of_reserve });
@@ -115,7 +109,7 @@ mod tests {
     #[test]
     fn a_leader_leaves_room_for_the_other_leaders_of_its_followers() {
         let granted = |replicas| {
-            let budget = ProducerBudget::new(&Arc::default(), 400 * PRODUCER_BYTES);
+            let budget = ProducerBudget::new(&Arc::new(Usage::within(400 * PRODUCER_BYTES)));
             Vec::from_iter(std::iter::from_fn(|| budget.grant(None, replicas, true, Instant::default()))).len()
         };
         assert_eq!([1, 3].map(granted), [300, 100]);

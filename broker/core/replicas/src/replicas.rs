@@ -125,12 +125,12 @@ impl Replicas {
             }
         }
         let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
-        let backlog_bytes = view.config().memory_budget(Part::Backlog);
         let backlogs = Arc::clone(view.usage(Part::Backlog));
-        let producers = ProducerBudget::new(view.usage(Part::Producers), view.config().memory_budget(Part::Producers));
-        let directories = directories.into_iter().enumerate().map(|(place, found)| {
-            Arc::new(Directory::new(place, found, &backlogs, backlog_bytes, Arc::clone(&producers)))
-        });
+        let producers = ProducerBudget::new(view.usage(Part::Producers));
+        let directories = directories
+            .into_iter()
+            .enumerate()
+            .map(|(place, found)| Arc::new(Directory::new(place, found, &backlogs, Arc::clone(&producers))));
         let throttles = Throttles::default();
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);

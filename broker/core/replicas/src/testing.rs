@@ -35,8 +35,8 @@ pub fn lone_partition(
     let path = folder.join("directory");
     let opened = Ok(LogDirectory::open(files, &path).expect("the test's folder is usable"));
     let found = FoundDirectory { path, keeps_partitions: true, opened };
-    let producers = ProducerBudget::new(&Arc::default(), config.memory_budget(Part::Producers));
-    let directory = Arc::new(Directory::new(0, found, &Arc::default(), u64::MAX, producers));
+    let producers = ProducerBudget::new(&Arc::new(ottla_waiting::Usage::within(config.memory_budget(Part::Producers))));
+    let directory = Arc::new(Directory::new(0, found, &Arc::default(), producers));
     let followers = Followers::new(node, described, now.instant);
     let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers, None));
     partition.open(log);

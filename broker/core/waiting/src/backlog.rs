@@ -34,7 +34,6 @@ pub struct Backlog {
     own: Arc<Usage>,
     /// The bytes of all backlogs.
     total: Arc<Usage>,
-    budget: u64,
     /// The bytes beyond the budget. Their connections keep the memory of their requests reserved instead.
     overflow: Arc<Usage>,
     /// The nanosecond of the first overflow since the last progress, or `u64::MAX`.
@@ -51,15 +50,9 @@ pub struct Waiting {
 
 impl Backlog {
     /// Creates an empty backlog that shares a budget with all others that count in `total`.
-    pub fn new(total: &Arc<Usage>, budget: u64) -> Arc<Backlog> {
+    pub fn new(total: &Arc<Usage>) -> Arc<Backlog> {
         let full_since = AtomicU64::new(u64::MAX);
-        Arc::new(Backlog {
-            own: Arc::default(),
-            total: Arc::clone(total),
-            budget,
-            overflow: Arc::default(),
-            full_since,
-        })
+        Arc::new(Backlog { own: Arc::default(), total: Arc::clone(total), overflow: Arc::default(), full_since })
     }
 
     /// Copies bytes that must wait. Returns `None` if the backlog is full, in which case the client has to retry.
@@ -69,7 +62,7 @@ impl Backlog {
 
     /// Like [`Backlog::hold`], for a request that its connection waits for.
     pub fn hold_request(&self, frame: &[u8]) -> Option<Waiting> {
-        let exempt_bytes = if self.budget == u64::MAX { SMALL_BYTES_MAX } else { TINY_BYTES_MAX };
+        let exempt_bytes = if self.total.budget() == u64::MAX { SMALL_BYTES_MAX } else { TINY_BYTES_MAX };
         self.try_hold(frame, exempt_bytes).or_else(|| self.refuse())
     }
 
@@ -83,7 +76,7 @@ impl Backlog {
     pub fn hold_batch(&self, batch: &[u8], is_retried: bool, now: Instant) -> Option<Waiting> {
         self.try_hold(batch, 0).or_else(|| {
             let full_since = Instant { nanos: self.full_since.fetch_min(now.nanos, Ordering::Relaxed).min(now.nanos) };
-            if is_retried && (self.budget == u64::MAX || STALL <= now.since(full_since)) {
+            if is_retried && (self.total.budget() == u64::MAX || STALL <= now.since(full_since)) {
                 return self.refuse();
             }
             Some(Waiting { bytes: batch.to_vec(), _own: self.overflow.charge(batch.len() as u64), total: None })
@@ -107,7 +100,7 @@ impl Backlog {
         let is_exempt = bytes.len() <= exempt_bytes || self.own.bytes() == 0;
         let own = self.own.charge(bytes.len() as u64);
         let total = self.total.charge(bytes.len() as u64);
-        let free = self.budget.saturating_sub(self.total.bytes());
+        let free = self.total.free_bytes();
         let room = if bytes.len() <= SMALL_BYTES_MAX { free.saturating_mul(2) } else { free };
         let fits = self.own.bytes() <= room.min(BYTES_MAX);
         (is_exempt || fits).then(|| Waiting { bytes: bytes.to_vec(), _own: own, total: Some(total) })
@@ -144,7 +137,7 @@ mod tests {
 
     #[test]
     fn queued_bytes_are_bounded_and_released() {
-        let backlog = Backlog::new(&Arc::default(), u64::MAX);
+        let backlog = Backlog::new(&Arc::default());
         assert_eq!(fill(&backlog, 100 << 20).len(), 2);
         assert_eq!(backlog.total.bytes(), 0);
         assert!(backlog.hold(&vec![0; 300 << 20]).is_some(), "one batch may always wait");
@@ -152,8 +145,8 @@ mod tests {
 
     #[test]
     fn a_full_backlog_leaves_room_for_other_backlogs_and_for_small_batches() {
-        let total = Arc::default();
-        let backlogs = [(); 3].map(|()| Backlog::new(&total, 8 << 20));
+        let total = Arc::new(Usage::within(8 << 20));
+        let backlogs = [(); 3].map(|()| Backlog::new(&total));
         let large = fill(&backlogs[0], 1 << 20);
         assert_eq!((large.len(), fill(&backlogs[0], 64 << 10).len()), (4, 21));
         let more = backlogs.each_ref().map(|backlog| fill(backlog, 256 << 10));
@@ -163,7 +156,7 @@ mod tests {
 
     #[test]
     fn a_full_backlog_still_takes_small_requests() {
-        let backlog = Backlog::new(&Arc::default(), 0);
+        let backlog = Backlog::new(&Arc::new(Usage::within(0)));
         let _full = fill(&backlog, 1);
         let frame = vec![0; SMALL_BYTES_MAX + 1];
         assert!(backlog.hold_node_request(&frame).is_none());

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The bytes that one part of the broker holds, and how often it has refused to hold more.
-#[derive(Debug, Default)]
+/// The bytes that one part of the broker holds and may hold, and how often it has refused to hold more.
+#[derive(Debug)]
 pub struct Usage {
     bytes: AtomicU64,
+    budget: AtomicU64,
     refusals: AtomicU64,
 }
 
@@ -17,7 +18,33 @@ pub struct Charge {
     bytes: u64,
 }
 
+impl Default for Usage {
+    fn default() -> Usage {
+        Usage::within(u64::MAX)
+    }
+}
+
 impl Usage {
+    /// Creates a counter with a budget. Its users enforce that, each in its own way.
+    pub fn within(budget: u64) -> Usage {
+        Usage { bytes: AtomicU64::new(0), budget: AtomicU64::new(budget), refusals: AtomicU64::new(0) }
+    }
+
+    /// Returns the current budget, or `u64::MAX` if there is none.
+    pub fn budget(&self) -> u64 {
+        self.budget.load(Ordering::Relaxed)
+    }
+
+    /// Changes the budget. Existing charges stay.
+    pub fn set_budget(&self, bytes: u64) {
+        self.budget.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Returns the bytes that remain of the budget.
+    pub fn free_bytes(&self) -> u64 {
+        self.budget().saturating_sub(self.bytes())
+    }
+
     /// Returns the sum of all charges.
     pub fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)

@@ -135,7 +135,7 @@ impl<'a> Output<'a> {
     pub(super) async fn take_leave(&mut self, stream: &mut Stream) -> Result<(), End> {
         let Some(client) = self.client.as_mut().filter(|client| client.has_overflowed) else { return Ok(()) };
         stream.stop_reading();
-        client.count_unread(stream)?;
+        client.count_or_discard_unread(stream)?;
         timeout(LEAVE_MAX, self.flush(stream)).await.map_err(|_elapsed| None)??;
         Ok(held_back(&mut self.client, stream, tokio::time::sleep(LINGER)).await?)
     }

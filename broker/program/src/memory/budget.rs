@@ -109,20 +109,21 @@ struct Queued<'a>(&'a Arc<Budget>, Class, Ticket);
 
 impl Budget {
     pub(crate) fn new(total: usize) -> Arc<Budget> {
-        Budget::counted_in(&Arc::default(), total)
+        Budget::counted_in(&Arc::new(Usage::within(total as u64)))
     }
 
-    pub(crate) fn counted_in(usage: &Arc<Usage>, total: usize) -> Arc<Budget> {
+    pub(crate) fn counted_in(usage: &Arc<Usage>) -> Arc<Budget> {
+        let total = usage.budget() as usize;
         Arc::new(Budget { state: Mutex::new(State { total, ..State::default() }), usage: Arc::clone(usage) })
     }
 
     pub(crate) fn total(&self) -> usize {
-        self.state.lock().total
+        self.usage.budget() as usize
     }
 
-    /// Changes the total. Existing shares stay.
-    pub(super) fn set_total(self: &Arc<Self>, total: usize) {
-        self.change(|state| state.total = total);
+    /// Takes over the current budget of its counter, and grants what fits now. Existing shares stay.
+    pub(super) fn resize(self: &Arc<Self>) {
+        self.change(|state| state.total = self.total());
     }
 
     /// Reserves bytes if half of the budget then remains.

@@ -65,7 +65,7 @@ impl<'a> ClientMemory<'a> {
     /// Sizes the receive buffer after a request, and counts the requests behind this one.
     pub(crate) fn on_request(&mut self, stream: &Stream, length: usize) -> Result<(), String> {
         self.size_socket(stream, length);
-        if LARGE_BYTES <= length && self.memory.is_limited { self.count_unread(stream) } else { Ok(()) }
+        if LARGE_BYTES <= length && self.memory.is_limited { self.count_or_discard_unread(stream) } else { Ok(()) }
     }
 
     /// Releases the receive buffer, because all requests that were read are answered.
@@ -84,7 +84,7 @@ impl<'a> ClientMemory<'a> {
         }
         let mut pause = PAUSE_MIN;
         loop {
-            if let Err(reason) = self.count_unread(stream) {
+            if let Err(reason) = self.count_or_discard_unread(stream) {
                 return reason;
             }
             tokio::time::sleep(pause).await;
@@ -94,7 +94,7 @@ impl<'a> ClientMemory<'a> {
 
     /// The share covers a full socket, and stays until the connection has caught up. So new connections are closed rather than those
     /// that make progress.
-    pub(crate) fn count_unread(&mut self, stream: &Stream) -> Result<(), String> {
+    pub(crate) fn count_or_discard_unread(&mut self, stream: &Stream) -> Result<(), String> {
         let bytes = unread_bytes(stream);
         if self.has_overflowed {
             discard(stream, bytes);

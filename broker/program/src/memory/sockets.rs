@@ -20,22 +20,10 @@ const RECEIVE_BYTES_MIN: usize = 128 << 10;
 /// One TLS record.
 const UNSENT_BYTES_MIN: usize = 16 << 10;
 
-/// The budget for one direction of all sockets.
-#[derive(Debug)]
-pub(super) struct Leases {
-    pub(super) total: usize,
-    pub(super) usage: Arc<Usage>,
-}
-
-impl Leases {
-    fn used(&self) -> usize {
-        self.usage.bytes() as usize
-    }
-}
-
 #[derive(Debug)]
 struct Lease<'a> {
-    leases: &'a Leases,
+    /// The leases of all sockets in this direction.
+    leases: &'a Usage,
     /// The limit that the socket has. It is left alone while this is the largest lease.
     limit: usize,
     /// The limit, or 0 while the lease is released.
@@ -47,7 +35,7 @@ impl Lease<'_> {
     /// receive buffer drops the packets in flight.
     fn renew(&mut self, bytes_min: usize, bytes_max: usize) -> bool {
         self.held.resize(0);
-        let fair = (self.leases.total.saturating_sub(self.leases.used()) / 8).clamp(bytes_min, bytes_max);
+        let fair = (self.leases.free_bytes() as usize / 8).clamp(bytes_min, bytes_max);
         let has_changed = !(self.limit / 2..self.limit * 2).contains(&fair);
         if has_changed {
             self.limit = fair;
@@ -65,8 +53,8 @@ pub(crate) struct SocketBuffers<'a> {
 }
 
 impl<'a> SocketBuffers<'a> {
-    pub(super) fn new(receive: &'a Leases, send: &'a Leases) -> SocketBuffers<'a> {
-        let lease = |leases| Lease { leases, limit: LEASE_BYTES_MAX, held: leases.usage.charge(0) };
+    pub(super) fn new(receive: &'a Arc<Usage>, send: &'a Arc<Usage>) -> SocketBuffers<'a> {
+        let lease = |leases: &'a Arc<Usage>| Lease { leases, limit: LEASE_BYTES_MAX, held: leases.charge(0) };
         SocketBuffers { receive: lease(receive), send: lease(send) }
     }
 
@@ -74,7 +62,7 @@ impl<'a> SocketBuffers<'a> {
     pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, stalled: &Budget) {
         // The client has presumably read its last response.
         self.send.held.resize(0);
-        if length < LARGE_BYTES || self.receive.leases.total == usize::MAX {
+        if length < LARGE_BYTES || self.receive.leases.budget() == u64::MAX {
             return;
         }
         // A few dozen sockets must be able to fill at once.
@@ -122,8 +110,8 @@ mod tests {
         };
         let stalled = &Budget::new(usize::MAX);
         let untouched = options();
-        let receive = Leases { total: 64 << 20, usage: Arc::default() };
-        let send = Leases { total: 64 << 20, usage: Arc::default() };
+        let receive = Arc::new(Usage::within(64 << 20));
+        let send = Arc::new(Usage::within(64 << 20));
         let mut all = Vec::from_iter((0..100).map(|_| SocketBuffers::new(&receive, &send)));
         let exchange = |some: &mut [SocketBuffers<'_>]| {
             for one in some {
@@ -139,10 +127,10 @@ mod tests {
         assert_eq!(options(), untouched);
         exchange(&mut all[8..]);
         assert_eq!(options(), (RECEIVE_BYTES_MIN, UNSENT_BYTES_MIN as u32));
-        assert!(send.used() <= (64 << 20) + 100 * UNSENT_BYTES_MIN);
+        assert!(send.bytes() <= (64 << 20) + 100 * UNSENT_BYTES_MIN as u64);
         (0..20).for_each(|_| exchange(&mut all));
-        assert!(all.iter().all(|one| (150_000..2_500_000).contains(&one.send.limit)) && receive.used() <= 64 << 20);
+        assert!(all.iter().all(|one| (150_000..2_500_000).contains(&one.send.limit)) && receive.bytes() <= 64 << 20);
         drop(all);
-        assert_eq!([receive.used(), send.used()], [0, 0]);
+        assert_eq!([receive.bytes(), send.bytes()], [0, 0]);
     }
 }

@@ -10,7 +10,7 @@ pub(super) fn render(page: &mut Page, view: &ClusterView, memory: &Memory) {
     let config = view.config();
     page.add("ottla_memory_limit_bytes", &[], config.ottla.memory_limit.unwrap_or(0));
     for (part, name, _) in PARTS {
-        let budget = config.memory_budget(part);
+        let budget = view.usage(part).budget();
         if budget < u64::MAX {
             page.add("ottla_memory_budget_bytes", &[name], budget);
         }

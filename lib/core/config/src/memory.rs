@@ -8,6 +8,10 @@ pub const LIMIT: &str = "ottla.memory.limit.bytes";
 pub const LIMIT_BYTES_MIN: u64 = 32 << 20;
 /// The memory of one partition in a fetch that waits, or in its session.
 pub const FETCHED_PARTITION_BYTES: u64 = 700;
+/// The percentage of the limit at which new partitions and ACLs are refused.
+pub const PARTITIONS_PERCENT_MAX: u64 = 40;
+/// The percentage that remains of a budget that yields. With it, all parts fit when each is as full as clients can make it.
+const YIELDED_PERCENT_MIN: u64 = 12;
 
 /// A use of memory that has a budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +84,7 @@ impl Part {
 }
 
 impl BrokerConfig {
-    /// Returns the budget of a part in bytes, or `u64::MAX` if it has none. Kafka's key for a part overrides its share.
+    /// Returns the full budget of a part in bytes, or `u64::MAX` if it has none. Kafka's key for a part overrides its share.
     pub fn memory_budget(&self, part: Part) -> u64 {
         let share = self.ottla.memory_limit.map_or(u64::MAX, |limit| part.share_of(limit));
         let requests = self.network.queued_request_bytes_max;
@@ -93,6 +97,34 @@ impl BrokerConfig {
             Part::Compaction if self.values.is_set("log.cleaner.dedupe.buffer.size") => self.log.cleaner_dedupe_bytes,
             Part::Compaction => share.min(self.log.cleaner_dedupe_bytes),
             _ => share,
+        }
+    }
+
+    /// Returns the budgets of all [`PARTS`], given the bytes that each holds. Stored state always loads, so it can exceed its share. The
+    /// budgets of transient buffers then shrink to the room that is left.
+    pub fn memory_budgets(&self, held: impl Fn(Part) -> u64) -> [u64; PARTS.len()] {
+        let parts = PARTS.map(|(part, ..)| part);
+        let Some(limit) = self.ottla.memory_limit else { return parts.map(|part| self.memory_budget(part)) };
+        let shares: u64 = parts.iter().map(|part| part.share_of(limit)).sum();
+        let taken: u64 = parts.into_iter().filter(|part| !self.yields(*part)).map(held).sum();
+        let wanted: u64 =
+            parts.into_iter().filter(|part| self.yields(*part)).map(|part| self.memory_budget(part)).sum();
+        let percent = (shares.saturating_sub(taken) / (wanted / 100).max(1)).clamp(YIELDED_PERCENT_MIN, 100);
+        parts.map(|part| match self.memory_budget(part) {
+            bytes if percent < 100 && self.yields(part) => bytes / 100 * percent,
+            bytes => bytes,
+        })
+    }
+
+    /// Returns whether a part's budget may shrink: its memory is soon free again, and the user has not set it.
+    fn yields(&self, part: Part) -> bool {
+        match part {
+            Part::Stalled | Part::Responses => true,
+            Part::Requests | Part::Backlog => self.network.queued_request_bytes_max.is_none(),
+            Part::SendBuffers => !self.values.is_set("socket.send.buffer.bytes"),
+            Part::Replication => !self.values.is_set("replica.fetch.response.max.bytes"),
+            Part::Compaction => !self.values.is_set("log.cleaner.dedupe.buffer.size"),
+            _ => false,
         }
     }
 }

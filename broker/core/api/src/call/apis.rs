@@ -79,7 +79,7 @@ impl Apis {
     /// Creates the APIs of a node.
     pub fn new(node: Arc<Node>, hooks: Hooks) -> Arc<Apis> {
         Arc::new(Apis {
-            undecided: Backlog::new(node.view().usage(Part::Backlog), node.config().memory_budget(Part::Backlog)),
+            undecided: Backlog::new(node.view().usage(Part::Backlog)),
             node,
             hooks,
             metadata_cache: MetadataCache::new(),

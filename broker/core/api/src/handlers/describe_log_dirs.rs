@@ -54,7 +54,7 @@ fn broker_figures(node: &Node) -> DescribeLogDirsResponse<'static> {
     let parts = PARTS.into_iter().map(|(part, name, _)| DescribeLogDirsMemoryPart {
         name: name.into(),
         reserved_bytes: signed(node.view().usage(part).bytes()),
-        budget_bytes: i64::try_from(config.memory_budget(part)).unwrap_or(-1),
+        budget_bytes: i64::try_from(node.view().usage(part).budget()).unwrap_or(-1),
         refusals: signed(node.view().usage(part).refusals()),
     });
     DescribeLogDirsResponse {

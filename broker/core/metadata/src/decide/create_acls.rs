@@ -35,7 +35,7 @@ pub fn decide_create_acls(
     }
     let mut estimates = Estimates::new(context);
     let counted = check_count(context.image.access_rules.len(), created.len());
-    if let Err(refusal) = counted.and_then(|()| estimates.check_acls(created.len())) {
+    if let Err(refusal) = counted.and_then(|()| estimates.add_acls(created.len())) {
         return outcome(Err(refusal));
     }
     let mut ids = BTreeSet::new();

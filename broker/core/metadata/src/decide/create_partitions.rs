@@ -111,6 +111,6 @@ fn create_partitions(
         let partition = new_partition(context, replicas).ok_or_else(nobody)?;
         records.push(partition.to_record(topic.id.0, index, &context.image.features).into());
     }
-    estimates.add(&topic.name, replicas.iter())?;
+    estimates.add(&topic.name, replicas.iter(), &[])?;
     Ok(records)
 }

@@ -49,10 +49,7 @@ fn create_topics(
     let mut estimates = Estimates::new(context);
     let admit = &mut |name: &TopicName, partitions: &[Partition], settings: &[Record]| {
         admit(partitions.len())?;
-        if !name.is_internal() {
-            estimates.add_settings(settings)?;
-        }
-        estimates.add(name, partitions.iter().map(|partition| &partition.replicas))
+        estimates.add(name, partitions.iter().map(|partition| &partition.replicas), settings)
     };
     for topic in topics {
         let made = match named.insert(&*topic.name) {

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_config::memory::PARTITIONS_PERCENT_MAX;
 use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::ErrorCode;
 
@@ -21,6 +22,7 @@ const REPLICA_BYTES: usize = 7680;
 const NAME_COPIES: usize = 32;
 
 /// The estimated memory of each node that has a limit, including the earlier items of a request.
+#[derive(Clone)]
 pub(super) struct Estimates<'a> {
     image: &'a Image,
     nodes: BTreeMap<NodeId, Estimate>,
@@ -58,8 +60,7 @@ impl Estimates<'_> {
         Estimates { image: context.image, nodes, setting_bytes: context.image.setting_bytes }
     }
 
-    /// Adds the settings, quotas, credentials or tokens in these records if they fit. Partitions do not count here, because a full cluster
-    /// needs throttles to move them.
+    /// Adds the settings, quotas, credentials or tokens in these records if they fit.
     pub(super) fn add_settings(&mut self, records: &[Record]) -> Result<(), Refusal> {
         let Ok(added @ 1..) = usize::try_from(records.iter().map(|record| growth(self.image, record)).sum::<isize>())
         else {
@@ -67,52 +68,75 @@ impl Estimates<'_> {
         };
         let bytes = self.setting_bytes + added;
         let divisor = records.iter().map(divisor).max().unwrap_or(1);
-        let is_full = |node: &Estimate| !node.is_limit_assumed && node.limit / divisor < bytes as u64;
+        let is_relief = records.iter().all(is_relief);
+        let bytes_max = |node: &Estimate| match is_relief {
+            true => node.limit / divisor,
+            false => node.setting_bytes_max(self.setting_bytes, divisor),
+        };
+        let is_full = |node: &Estimate| !node.is_limit_assumed && bytes_max(node) < bytes as u64;
         if let Some((node, full)) = self.nodes.iter().find(|(_, node)| is_full(node)) {
             let message = format!(
-                "For this change, all settings, quotas, credentials, tokens and names in ACLs must fit into 1/{divisor} of a node's \
-                 memory limit. They would take {} MiB of the {} MiB of node {node}. Raise its limit, or delete some.",
-                bytes.div_ceil(1 << 20),
-                full.limit >> 20
+                "For this change, all settings, quotas, credentials, tokens and names in ACLs must fit into {} KiB of the {} MiB \
+                 of node {node} (got {} KiB). Raise its memory limit, or delete unused settings or topics.",
+                bytes_max(full) >> 10,
+                full.limit >> 20,
+                bytes.div_ceil(1 << 10)
             );
             return Err(Refusal::new(ErrorCode::PolicyViolation, message));
         }
         self.setting_bytes = bytes;
+        self.nodes.values_mut().for_each(|node| node.bytes += added as u64);
         Ok(())
     }
 
-    /// Checks that this many further ACLs fit.
-    pub(super) fn check_acls(&self, count: usize) -> Result<(), Refusal> {
-        let grown =
-            |estimate: &Estimate| Estimate { bytes: estimate.bytes + (count * ENTRY_BYTES) as u64, ..*estimate };
-        self.nodes.iter().filter(|_| 0 < count).try_for_each(|(node, estimate)| grown(estimate).check(*node, count))
+    /// Adds ACLs, and checks that they fit.
+    pub(super) fn add_acls(&mut self, count: usize) -> Result<(), Refusal> {
+        self.nodes.values_mut().for_each(|node| node.bytes += (count * ENTRY_BYTES) as u64);
+        self.check(count)
     }
 
-    /// Adds partitions of a topic, given by their replicas, unless they would take more than half of a node's limit.
+    /// Adds partitions of a topic, given by their replicas, and its new settings, if all of that fits.
     pub(super) fn add<'a>(
         &mut self,
         topic: &TopicName,
         partitions: impl ExactSizeIterator<Item = &'a Vec<NodeId>>,
+        settings: &[Record],
     ) -> Result<(), Refusal> {
         let count = partitions.len();
-        let mut grown = self.nodes.clone();
-        grown.values_mut().for_each(|node| node.bytes += ((1 + count) * ENTRY_BYTES) as u64);
+        let mut grown = self.clone();
+        grown.nodes.values_mut().for_each(|node| node.bytes += ((1 + count) * ENTRY_BYTES) as u64);
         let replica_bytes = (REPLICA_BYTES + topic.as_str().len() * NAME_COPIES) as u64;
         for replica in partitions.flatten() {
-            grown.entry(*replica).and_modify(|node| node.bytes += replica_bytes);
+            grown.nodes.entry(*replica).and_modify(|node| node.bytes += replica_bytes);
         }
         // Groups and transactions must work in a full cluster too.
         if !topic.is_internal() {
-            grown.iter().try_for_each(|(node, estimate)| estimate.check(*node, count))?;
+            grown.check(count)?;
+            grown.add_settings(settings)?;
         }
-        self.nodes = grown;
+        *self = grown;
         Ok(())
+    }
+
+    fn check(&self, added: usize) -> Result<(), Refusal> {
+        self.nodes.iter().filter(|_| 0 < added).try_for_each(|(node, estimate)| estimate.check(*node, added))
     }
 }
 
 impl Estimate {
+    fn bytes_max(self) -> u64 {
+        self.limit / 100 * PARTITIONS_PERCENT_MAX
+    }
+
+    /// Returns the bytes that all settings may take, which take `setting_bytes` now. A quarter of their fraction of the limit is theirs
+    /// whatever the partitions take.
+    fn setting_bytes_max(self, setting_bytes: usize, divisor: u64) -> u64 {
+        let fraction = self.limit / divisor;
+        fraction.min(fraction / 4 + self.bytes_max().saturating_sub(self.bytes - setting_bytes as u64))
+    }
+
     fn check(self, node: NodeId, added: usize) -> Result<(), Refusal> {
-        if self.bytes <= self.limit / 2 {
+        if self.bytes <= self.bytes_max() {
             return Ok(());
         }
         if self.is_limit_assumed {
@@ -122,7 +146,7 @@ impl Estimate {
             return Err(Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message));
         }
         let message = format!(
-            "Partitions, ACLs and settings may take half of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
+            "Partitions, ACLs and settings may take {PARTITIONS_PERCENT_MAX}% of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
              node {node}. Raise its limit, delete some, or move replicas to other brokers.",
             self.bytes.div_ceil(1 << 20),
             self.limit >> 20
@@ -131,14 +155,19 @@ impl Estimate {
     }
 }
 
+/// Returns whether a record sets a throttle or a retention, which an administrator needs to relieve a full broker.
+fn is_relief(record: &Record) -> bool {
+    let words = [".throttled.", "replica.alter.log.dirs.io.", "retention."];
+    matches!(record, Record::Config(setting) if words.iter().any(|word| setting.name.contains(word)))
+}
+
 /// Returns the part of the limit at which a record is refused. The fewer rights it needs, the more room it must leave.
 fn divisor(record: &Record) -> u64 {
     match record {
         Record::DelegationToken(_) => 12,
-        Record::Config(record) => match ResourceType(record.resource_type) {
+        Record::Config(setting) => match ResourceType(setting.resource_type) {
             ResourceType::GROUP => 12,
-            // These relieve a full broker.
-            ResourceType::TOPIC if record.name.contains(".throttled.") || record.name.contains("retention.") => 6,
+            ResourceType::TOPIC if is_relief(record) => 6,
             ResourceType::TOPIC => 8,
             _ => 5,
         },

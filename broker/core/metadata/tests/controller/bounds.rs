@@ -111,6 +111,18 @@ fn quotas_and_credentials_stop_at_a_fifth_of_the_limit_and_can_still_be_changed(
 }
 
 #[test]
+fn settings_get_a_twentieth_of_the_limit_beyond_the_most_partitions_and_throttles_get_more() {
+    let mut full = filled(28, |controller, user| {
+        if user == long_name(0) {
+            controller.perform("create-topic a partitions=1448");
+        }
+        set_password(controller, user)
+    });
+    let asked = [(resource("topic/a"), vec![ConfigChange::set("leader.replication.throttled.replicas", "*")])];
+    full.decide(|context, _, _| decide_incremental_alter_configs(context, &asked, false, true)).remove(0).unwrap();
+}
+
+#[test]
 fn tokens_and_the_settings_of_groups_and_topics_leave_room_for_administrators() {
     let of_groups = filled(45, |controller, group| {
         let changes = vec![ConfigChange::set("consumer.session.timeout.ms", "50000")];

@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use ottla_config::BrokerConfig;
 use ottla_config::broker::sections::ReplicationConfig;
-use ottla_config::memory::Part;
 use ottla_vocabulary::Duration;
 
 /// With the default limits, a partition gets at most 16 MiB, and a response twice that.
@@ -54,13 +53,13 @@ impl FetchSize {
     }
 
     /// Returns the most that the memory limit allows for a response.
-    pub(super) fn share(&self, config: &BrokerConfig) -> u32 {
+    pub(super) fn share(&self, config: &BrokerConfig, budget: u64) -> u32 {
         if config.ottla.memory_limit.is_none() || config.values.is_set("replica.fetch.response.max.bytes") {
             return u32::MAX;
         }
         // The table of lanes has one reference, and each running lane another.
         let lanes = (Arc::strong_count(&self.growth) as u64 - 1).max(1);
-        u32::try_from((config.memory_budget(Part::Replication) / lanes).max(SHARE_BYTES_MIN)).unwrap_or(u32::MAX)
+        u32::try_from((budget / lanes).max(SHARE_BYTES_MIN)).unwrap_or(u32::MAX)
     }
 
     /// Measures the round trip of a response, without the time for which the leader had no records.
@@ -141,8 +140,8 @@ mod tests {
         };
         let growth = Arc::default();
         let lanes = [(); 4].map(|()| FetchSize::new(&growth));
-        assert_eq!(u64::from(lanes[0].share(&config(""))), Part::Replication.share_of(256 << 20) / 4);
-        assert_eq!(lanes[0].share(&config("replica.fetch.response.max.bytes=10485760")), u32::MAX);
+        assert_eq!(lanes[0].share(&config(""), 8 << 20), 2 << 20);
+        assert_eq!(lanes[0].share(&config("replica.fetch.response.max.bytes=10485760"), 8 << 20), u32::MAX);
     }
 
     #[test]

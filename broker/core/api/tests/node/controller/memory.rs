@@ -16,7 +16,7 @@ use ottla_wire::{
 use super::{Other, listener};
 use crate::world::{World, read};
 
-/// Room for about 1,800 partitions.
+/// Room for about 1,400 partitions.
 const SMALL: &str = "ottla.memory.limit.bytes=33554432\nnum.partitions=2000";
 
 fn topic(name: &str, num_partitions: i32) -> CreatableTopic<'_> {
@@ -38,7 +38,7 @@ fn add_broker(world: &mut World, broker_id: i32, memory_limit: i64) {
 }
 
 #[test]
-fn every_way_to_create_partitions_stops_at_half_of_the_limit() {
+fn every_way_to_create_partitions_stops_at_two_fifths_of_the_limit() {
     let folder = tempfile::tempdir().unwrap();
     let world = &mut World::new(folder.path(), SMALL);
     assert_eq!(world.create("a", 2000), ErrorCode::PolicyViolation.code());
@@ -77,8 +77,8 @@ fn a_controller_without_a_limit_protects_a_broker_that_has_one() {
     let folder = tempfile::tempdir().unwrap();
     let world = &mut World::new(folder.path(), "");
     add_broker(world, 2, 32 << 20);
-    assert_eq!(validate(world, vec![topic("a", 3000)]), [""]);
-    assert!(validate(world, vec![topic("a", 4000)])[0].contains("32 MiB of node 2"));
+    assert_eq!(validate(world, vec![topic("a", 2400)]), [""]);
+    assert!(validate(world, vec![topic("a", 2600)])[0].contains("32 MiB of node 2"));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn a_new_controller_has_clients_retry_large_requests_until_it_knows_the_limits()
 }
 
 #[test]
-fn acls_stop_at_half_of_the_limit_too() {
+fn acls_stop_at_two_fifths_of_the_limit_too() {
     let folder = tempfile::tempdir().unwrap();
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let mut world = World::new(folder.path(), &format!("{SMALL}\n{authorizer}\nallow.everyone.if.no.acl.found=true"));
