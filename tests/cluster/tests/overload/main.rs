@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use futures::future::{try_join, try_join_all};
 use ottla_harness::http;
+use ottla_test_cluster::until;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::{JoinSet, LocalSet};
 
@@ -106,7 +107,10 @@ impl Run {
         let Run { pods, heavy, modest } = self;
         let is_over = &AtomicBool::new(false);
         let [of_modest, of_heavy] = [runtime()?, runtime()?];
-        let clients = of_modest.block_on(try_join_all((0..3).map(|place| pods.listeners.log_in(place, "modest"))))?;
+        let log_in = || of_modest.block_on(try_join_all((0..3).map(|place| pods.listeners.log_in(place, "modest"))));
+        let clients = if pods.setup.is_kafka { until("Kafka has recovered", || log_in().map(Some)) } else { log_in() };
+        pods.cluster.all_run()?;
+        let clients = clients?;
         let listeners = &pods.listeners.clone();
         pods.limit_cpu(stage.millicores)?;
         let freezes = stage.clients.iter().any(|(load, _)| *load == Load::FrozenFollower);
@@ -217,19 +221,26 @@ fn in_full() -> Result<()> {
     let [idle, _] = run.pods.memory()?;
     println!("| no load | {idle} |");
     let mut slow = Vec::new();
-    for stage in &stages {
+    let mut judge = |run: &mut Run, stage: &Stage| {
         let Figures { probe, p99, has_progress, .. } = run.apply(stage)?;
         ensure!(has_progress || is_kafka, "{}: all were refused", stage.name);
         // A throttled process stands still for most of every 100 ms, and a record passes through three of them.
         if PROBE_MAX <= probe || (P99_MAX <= p99 && stage.millicores.is_none()) {
             slow.push(format!("{}: p99 {p99:?}, slowest probe {probe:?}", stage.name));
         }
-    }
+        Ok(())
+    };
+    stages.iter().try_for_each(|stage| judge(&mut run, stage))?;
     if !is_kafka {
         audit::wait_for_free_budgets(&run.pods)?;
         audit::wait_for_free_memory(&mut run.pods, idle)?;
     }
     println!("| afterwards | {} |", run.pods.memory()?[0]);
+    // A larger limit admits more replicas than a small machine can open in time.
+    if !is_kafka && limit_mib <= 256 {
+        topics::fill_metadata(&run.pods)?;
+        judge(&mut run, &Stage::together(100, 30, ", partitions and quotas at their limits"))?;
+    }
     let batches = run.audit(|pods| pods.cluster.kill_node(BROKERS[0]))?;
     ensure!(is_kafka || slow.is_empty(), "{slow:#?}");
     println!("result: {batches} batches were kept at {limit_mib} MiB");

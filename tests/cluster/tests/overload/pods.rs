@@ -69,7 +69,7 @@ impl Pods {
             // Strimzi gives the heap half of the limit, and ends a JVM that has run out of it.
             let java = kafka.insert(as_its_script_does(Jars::Kafka, &format!("{}m", self.setup.limit_mib / 2))?);
             java.args(["-XX:+ExitOnOutOfMemoryError", "-Djava.net.preferIPv4Stack=true"]);
-            // At each login, a network thread looks up the name of its own address, which no DNS server knows.
+            // The machine's DNS server must not affect the times.
             java.args(["-Djdk.net.hosts.file=/etc/hosts", "kafka.Kafka"]);
             java.arg(self.cluster.folder().join(format!("node-{id}/server.properties")));
         }

@@ -1,9 +1,10 @@
 //! The topics of the loads. Partition `n` of each is led by the broker at place `n % 3`.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use ottla_test_clients::Peer;
 use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::{TIMEOUT, until};
+use ottla_wire::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
 use ottla_wire::*;
 
@@ -27,8 +28,6 @@ const COMPACTED: &[(&str, &str)] =
     &[("cleanup.policy", "compact"), ("segment.ms", "5000"), ("min.cleanable.dirty.ratio", "0.01")];
 
 pub(crate) fn create_all(pods: &mut Pods, idle_partitions: usize) -> Result<()> {
-    let replicas =
-        |count: usize| move |partition: usize| Vec::from_iter((0..count).map(|n| BROKERS[(partition + n) % 3]));
     create(pods, MODEST, 3, replicas(3), &[("min.insync.replicas", "2")])?;
     // The offsets topic must get no replica on the broker that will be frozen.
     until("the offsets topic exists", || {
@@ -58,6 +57,31 @@ pub(crate) fn create_all(pods: &mut Pods, idle_partitions: usize) -> Result<()> 
         })?;
     }
     Ok(())
+}
+
+/// Adds replicated partitions almost up to their limit, and then quotas until they are refused.
+pub(crate) fn fill_metadata(pods: &Pods) -> Result<()> {
+    let reserved = || pods.cluster.metric(BROKERS[0], "ottla_memory_reserved_bytes{part=\"partitions\"}");
+    let mut names = (0..).map(|number| format!("filler-{number}"));
+    while reserved()? < 0.39 * (pods.setup.limit_mib << 20) as f64 {
+        create(pods, &names.next().expect("it has no end"), 150, replicas(3), &[])?;
+    }
+    let mut peer = pods.connect(0)?;
+    for name in names.take(1000) {
+        let user = EntityData { entity_type: "user".into(), entity_name: Some(format!("{name:30000}").into()) };
+        let rate = OpData { key: "producer_byte_rate".into(), value: 1.0, remove: false };
+        let entries = vec![EntryData { entity: vec![user].into(), ops: vec![rate].into() }].into();
+        let answer = peer.ask(&AlterClientQuotasRequest { entries, validate_only: false }, 1)?;
+        let results = peer.read::<AlterClientQuotasResponse<'_>>(&answer).entries;
+        if results.iter().any(|result| result.error_code == ErrorCode::PolicyViolation.code()) {
+            return Ok(());
+        }
+    }
+    bail!("no quota was refused")
+}
+
+fn replicas(count: usize) -> impl Fn(usize) -> Vec<i32> {
+    move |partition| Vec::from_iter((0..count).map(|n| BROKERS[(partition + n) % 3]))
 }
 
 fn create(
