@@ -68,8 +68,10 @@ impl Estimates<'_> {
         };
         let bytes = self.setting_bytes + added;
         let divisor = records.iter().map(divisor).max().unwrap_or(1);
-        let is_relief = records.iter().all(is_relief);
-        let bytes_max = |node: &Estimate| match is_relief {
+        // Moving replicas off a broker may need its throttles, however full it is.
+        let is_of_brokers =
+            records.iter().all(|one| matches!(one, Record::Config(one) if one.resource_type == ResourceType::BROKER.0));
+        let bytes_max = |node: &Estimate| match is_of_brokers {
             true => node.limit / divisor,
             false => node.setting_bytes_max(self.setting_bytes, divisor),
         };
@@ -155,19 +157,14 @@ impl Estimate {
     }
 }
 
-/// Returns whether a record sets a throttle or a retention, which an administrator needs to relieve a full broker.
-fn is_relief(record: &Record) -> bool {
-    let words = [".throttled.", "replica.alter.log.dirs.io.", "retention."];
-    matches!(record, Record::Config(setting) if words.iter().any(|word| setting.name.contains(word)))
-}
-
 /// Returns the part of the limit at which a record is refused. The fewer rights it needs, the more room it must leave.
 fn divisor(record: &Record) -> u64 {
     match record {
         Record::DelegationToken(_) => 12,
-        Record::Config(setting) => match ResourceType(setting.resource_type) {
+        Record::Config(record) => match ResourceType(record.resource_type) {
             ResourceType::GROUP => 12,
-            ResourceType::TOPIC if is_relief(record) => 6,
+            // These relieve a full broker.
+            ResourceType::TOPIC if record.name.contains(".throttled.") || record.name.contains("retention.") => 6,
             ResourceType::TOPIC => 8,
             _ => 5,
         },

@@ -111,15 +111,19 @@ fn quotas_and_credentials_stop_at_a_fifth_of_the_limit_and_can_still_be_changed(
 }
 
 #[test]
-fn settings_get_a_twentieth_of_the_limit_beyond_the_most_partitions_and_throttles_get_more() {
+fn settings_get_a_twentieth_of_the_limit_beyond_the_most_partitions_and_only_brokers_get_more() {
     let mut full = filled(28, |controller, user| {
         if user == long_name(0) {
             controller.perform("create-topic a partitions=1448");
         }
         set_password(controller, user)
     });
-    let asked = [(resource("topic/a"), vec![ConfigChange::set("leader.replication.throttled.replicas", "*")])];
-    full.decide(|context, _, _| decide_incremental_alter_configs(context, &asked, false, true)).remove(0).unwrap();
+    let asked = [
+        (resource("topic/a"), vec![ConfigChange::set("leader.replication.throttled.replicas", "*")]),
+        (resource("broker/1"), vec![ConfigChange::set("leader.replication.throttled.rate", long_name(1))]),
+    ];
+    let replies = full.decide(|context, _, _| decide_incremental_alter_configs(context, &asked, false, true));
+    assert!(matches!(replies[..], [Err(_), Ok(())]), "{replies:?}");
 }
 
 #[test]
