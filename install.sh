@@ -64,9 +64,9 @@ request() {
   curl --silent --show-error --location --retry 3 --connect-timeout 30 --speed-time 60 --proto "=https,$scheme" "$@"
 }
 
-# Prints the value of a text field in the JSON on the input.
+# Prints the first value in the JSON on the input that is a text, is not empty, and has a matching name.
 field() {
-  sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p"
+  grep -E -o "\"$1\": *\"[^\"]+" | sed -n '1s/.*"//p'
 }
 
 # Gets the list of the release's files. Even public registries demand a token, which they give to anybody.
@@ -83,7 +83,7 @@ open_registry() {
   if [ -n "$challenge" ]; then
     realm=${challenge#*realm=\"} service=${challenge#*service=\"}
     token=$(request --fail --get --data-urlencode "service=${service%%\"*}" \
-      --data-urlencode "scope=repository:$repository:pull" --url "${realm%%\"*}" | field '[a-z_]*token')
+      --data-urlencode "scope=repository:$repository:pull" --url "${realm%%\"*}" | field '(access_)?token')
   fi
   ask_registry manifest "manifests/$version" ||
     fail "cannot get version $version from $from; if it needs a login, download the files with 'oras pull'"

@@ -119,6 +119,29 @@ fn the_installer_takes_the_signed_archive_for_its_machine_or_changes_nothing() {
 }
 
 #[test]
+fn the_installer_finds_the_token_in_the_replies_of_common_registries() {
+    let folder = tempfile::tempdir().unwrap();
+    let curl = r#"case $* in
+        *--dump-header*) until [ "$1" = --dump-header ]; do shift; done; echo 'Www-Authenticate: Bearer realm="r"' >"$2" ;;
+        *scope=*) echo "$TOKENS" ;;
+        *) printf '<%s>' "$@" >&2; exit 22 ;;
+        esac"#;
+    write_script(&folder.path().join("curl"), curl);
+    for reply in [
+        r#"{"token":"t"}"#,
+        r#"{"access_token":"t","refresh_token":"other"}"#,
+        r#"{"token":"t","access_token":""}"#,
+        "{\n  \"token\": \"t\",\n  \"access_token\": \"t\"\n}",
+    ] {
+        let mut installer = Command::new("sh");
+        installer.arg(place::checkout().join(dist::INSTALLER)).args(["--version", VERSION, "oci://127.0.0.1/ottla"]);
+        installer.env("HOME", folder.path()).env("PATH", format!("{}:/usr/bin:/bin", folder.path().display()));
+        let errors = String::from_utf8(installer.env("TOKENS", reply).output().unwrap().stderr).unwrap();
+        assert!(errors.contains("<Authorization: Bearer t>"), "{reply}: {errors}");
+    }
+}
+
+#[test]
 fn the_workflow_runs_the_two_commands_and_nothing_else() {
     let text = fs::read_to_string(place::checkout().join(".github/workflows/release.yaml")).unwrap();
     let workflow: serde_json::Value = serde_yaml::from_str(&text).unwrap();
