@@ -200,6 +200,7 @@ impl<Action: Subcommand> Administration<Action> {
 }
 
 fn main() -> ExitCode {
+    ottla_glibc::avoid_nss_modules();
     let (state, command) = parse();
     let done = match command {
         Command::Up(arguments) => up::run(&state, &arguments),

@@ -1,8 +1,8 @@
 //! The release build that images, the demo, Kubernetes tests, benchmarks and releases share. The binaries are statically
 //! linked. Only the tests, and the long runs that share their build, take their own [`PROGRAMS`] instead.
 //!
-//! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules. We therefore
-//! do not need the musl target, whose allocator is slow with many threads.
+//! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules, and `ottla_glibc` rules out all
+//! other sources. We therefore do not need the musl target, whose allocator is slow with many threads.
 //!
 //! The binaries do not depend on where the checkout, cargo's home or the toolchain are, because rustc is told to replace
 //! these paths. C code needs no such flag: AWS-LC replaces its own paths, and the codecs are compiled with relative ones.

@@ -13,5 +13,6 @@ struct Command {
 }
 
 fn main() -> ExitCode {
+    ottla_glibc::avoid_nss_modules();
     ottla_bridge::run(Command::parse().arguments)
 }

@@ -26,6 +26,7 @@ struct Program {
 }
 
 fn main() -> ExitCode {
+    ottla_glibc::avoid_nss_modules();
     let mut words: Vec<OsString> = std::env::args_os().collect();
     if words.first().is_some_and(|name| Path::new(name).ends_with("kafka_connect_run.sh")) {
         words.insert(1, "run".into());

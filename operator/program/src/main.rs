@@ -85,6 +85,7 @@ enum Command {
 }
 
 fn main() -> Result<ExitCode> {
+    ottla_glibc::avoid_nss_modules();
     let arguments = Arguments::parse();
     let settings = Settings::from_environment(&|name| std::env::var(name).ok()).context("read the environment")?;
     match arguments.command.unwrap_or(Command::Run) {

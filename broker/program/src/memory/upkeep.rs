@@ -32,7 +32,7 @@ pub(crate) async fn keep_up(shell: Arc<Shell>) {
         peak = u64::max(peak, counted);
         intervals = if counted + RELEASED_BYTES_MIN < peak { intervals + 1 } else { 0 };
         if intervals == RELEASED_INTERVALS {
-            ottla_waiting::blocking(ottla_heap::trim);
+            ottla_waiting::blocking(ottla_glibc::trim_heaps);
             peak = counted;
         }
     }
