@@ -10,6 +10,8 @@ pub const LIMIT_BYTES_MIN: u64 = 32 << 20;
 pub const FETCHED_PARTITION_BYTES: u64 = 700;
 /// The percentage of the limit at which new partitions and ACLs are refused.
 pub const PARTITIONS_PERCENT_MAX: u64 = 40;
+/// The percentage at which reassignments to a broker are refused. It is higher, so that replicas can move in a full cluster.
+pub const MOVES_PERCENT_MAX: u64 = 45;
 /// The percentage that remains of a budget that yields. With it, all parts fit when each is as full as clients can make it.
 const YIELDED_PERCENT_MIN: u64 = 12;
 

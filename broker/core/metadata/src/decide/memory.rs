@@ -1,12 +1,11 @@
 //! Refuses new metadata that would fill a node's memory. It returns at every start, so a node that it has
 //! killed would never run again.
 //!
-//! Only the controller sees all creations in order, and where their replicas go. Reassignments are not checked, because
-//! healing must go on.
+//! Only the controller sees all creations and reassignments in order, and where their replicas go.
 
 use std::collections::BTreeMap;
 
-use ottla_config::memory::PARTITIONS_PERCENT_MAX;
+use ottla_config::memory::{MOVES_PERCENT_MAX, PARTITIONS_PERCENT_MAX};
 use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::ErrorCode;
 
@@ -107,9 +106,8 @@ impl Estimates<'_> {
         let count = partitions.len();
         let mut grown = self.clone();
         grown.nodes.values_mut().for_each(|node| node.bytes += ((1 + count) * ENTRY_BYTES) as u64);
-        let replica_bytes = (REPLICA_BYTES + topic.as_str().len() * NAME_COPIES) as u64;
         for replica in partitions.flatten() {
-            grown.nodes.entry(*replica).and_modify(|node| node.bytes += replica_bytes);
+            grown.nodes.entry(*replica).and_modify(|node| node.bytes += replica_bytes(topic));
         }
         // Groups and transactions must work in a full cluster too.
         if !topic.is_internal() {
@@ -120,25 +118,42 @@ impl Estimates<'_> {
         Ok(())
     }
 
+    /// Adds a replica of an existing partition to each of these brokers, if all have room. A replica that leaves counts until it is gone.
+    pub(super) fn add_replicas(&mut self, topic: &TopicName, brokers: &[NodeId]) -> Result<(), Refusal> {
+        let mut grown = Vec::from_iter(brokers.iter().filter_map(|broker| Some((*broker, *self.nodes.get(broker)?))));
+        for (broker, estimate) in &mut grown {
+            estimate.bytes += replica_bytes(topic);
+            if !topic.is_internal() {
+                estimate.check(*broker, 1, MOVES_PERCENT_MAX)?;
+            }
+        }
+        self.nodes.extend(grown);
+        Ok(())
+    }
+
     fn check(&self, added: usize) -> Result<(), Refusal> {
-        self.nodes.iter().filter(|_| 0 < added).try_for_each(|(node, estimate)| estimate.check(*node, added))
+        self.nodes
+            .iter()
+            .filter(|_| 0 < added)
+            .try_for_each(|(node, estimate)| estimate.check(*node, added, PARTITIONS_PERCENT_MAX))
     }
 }
 
 impl Estimate {
-    fn bytes_max(self) -> u64 {
-        self.limit / 100 * PARTITIONS_PERCENT_MAX
+    fn share(self, percent: u64) -> u64 {
+        self.limit / 100 * percent
     }
 
     /// Returns the bytes that all settings may take, which take `setting_bytes` now. A quarter of their fraction of the limit is theirs
     /// whatever the partitions take.
     fn setting_bytes_max(self, setting_bytes: usize, divisor: u64) -> u64 {
         let fraction = self.limit / divisor;
-        fraction.min(fraction / 4 + self.bytes_max().saturating_sub(self.bytes - setting_bytes as u64))
+        fraction
+            .min(fraction / 4 + self.share(PARTITIONS_PERCENT_MAX).saturating_sub(self.bytes - setting_bytes as u64))
     }
 
-    fn check(self, node: NodeId, added: usize) -> Result<(), Refusal> {
-        if self.bytes <= self.bytes_max() {
+    fn check(self, node: NodeId, added: usize, percent_max: u64) -> Result<(), Refusal> {
+        if self.bytes <= self.share(percent_max) {
             return Ok(());
         }
         if self.is_limit_assumed {
@@ -148,13 +163,17 @@ impl Estimate {
             return Err(Refusal::new(ErrorCode::ThrottlingQuotaExceeded, message));
         }
         let message = format!(
-            "Partitions, ACLs and settings may take {PARTITIONS_PERCENT_MAX}% of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
+            "Partitions, ACLs and settings may take {percent_max}% of a node's memory limit. With {added} more, they would take {} MiB of the {} MiB of \
              node {node}. Raise its limit, delete some, or move replicas to other brokers.",
             self.bytes.div_ceil(1 << 20),
             self.limit >> 20
         );
         Err(Refusal::new(ErrorCode::PolicyViolation, message))
     }
+}
+
+fn replica_bytes(topic: &TopicName) -> u64 {
+    (REPLICA_BYTES + topic.as_str().len() * NAME_COPIES) as u64
 }
 
 /// Returns the part of the limit at which a record is refused. The fewer rights it needs, the more room it must leave.

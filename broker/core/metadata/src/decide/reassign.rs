@@ -12,6 +12,7 @@ use ottla_wire::ErrorCode;
 
 use super::create_topics::check_assignment;
 use super::leadership::{Assignment, Election, PartitionChange};
+use super::memory::Estimates;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Partition, Topic};
 
@@ -36,10 +37,11 @@ pub fn decide_reassign(
 ) -> Decision<Vec<Result<(), Refusal>>> {
     let (mut records, mut replies) = (Vec::new(), Vec::with_capacity(asked.len()));
     let mut named = BTreeSet::new();
+    let mut estimates = Estimates::new(context);
     for one in asked {
         // Two records would both be based on the same state, and together would produce neither assignment.
         let record = match named.insert((one.topic, one.index)) {
-            true => reassign(context, one, allows_factor_change),
+            true => reassign(context, &mut estimates, one, allows_factor_change),
             false => Err(Refusal::new(ErrorCode::InvalidRequest, "The partition is named more than once.")),
         };
         replies.push(record.map(|record| records.extend(record)));
@@ -49,6 +51,7 @@ pub fn decide_reassign(
 
 fn reassign(
     context: Context<'_>,
+    estimates: &mut Estimates<'_>,
     asked: &Reassignment<'_>,
     allows_factor_change: bool,
 ) -> Result<Option<Record>, Refusal> {
@@ -65,6 +68,8 @@ fn reassign(
             if !allows_factor_change {
                 check_factor(partition, target.len())?;
             }
+            let added = Vec::from_iter(target.iter().copied().filter(|broker| !partition.replicas.contains(broker)));
+            estimates.add_replicas(&topic.name, &added)?;
             let mut change = PartitionChange::new(context, topic, index, partition);
             change.election = Election::Online;
             change.assignment = Assignment { rate_max: asked.rate_max, ..towards(partition, target) };

@@ -1,13 +1,16 @@
 //! Tests of requests that are too large to write as commands.
 
+use std::ops::Range;
+
 use ottla_authorization::{Filter, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_metadata::Refusal;
 use ottla_metadata::decide::configs::{ConfigChange, decide_incremental_alter_configs};
 use ottla_metadata::decide::quotas::{Alteration, decide_alter_quotas};
+use ottla_metadata::decide::reassign::{Reassignment, decide_reassign};
 use ottla_metadata::decide::scram::decide_alter_scram_credentials;
 use ottla_metadata::decide::tokens::{NewToken, decide_create_token};
-use ottla_metadata::decide::{create_acls, delete_acls};
-use ottla_vocabulary::{Principal, Timestamp};
+use ottla_metadata::decide::{Context, create_acls, delete_acls};
+use ottla_vocabulary::{NodeId, PartitionIndex, Principal, Timestamp};
 use ottla_wire::ErrorCode;
 use ottla_wire::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 
@@ -150,4 +153,32 @@ fn tokens_and_the_settings_of_groups_and_topics_leave_room_for_administrators() 
     for mut controller in [of_groups, of_tokens, of_topics] {
         set_password(&mut controller, &long_name(0)).unwrap();
     }
+}
+
+#[test]
+fn reassignments_fill_a_broker_only_a_little_further_than_creations() {
+    let mut controller = Controller::new();
+    // The topic is created without a limit, so broker 1 is beyond every ceiling.
+    for command in
+        ["activate", "register 1", "heartbeat 1", "create-topic a partitions=2000", "register 2", "heartbeat 2"]
+    {
+        controller.perform(command);
+    }
+    controller.config.ottla.memory_limit = Some(32 << 20);
+    let reassign = |controller: &mut Controller, indexes: Range<i32>, to: Option<[i32; 2]>| {
+        let replicas = to.map(|ids| ids.map(NodeId).to_vec());
+        let one = |index| Reassignment { topic: "a", index, replicas: replicas.clone(), rate_max: None };
+        let asked = Vec::from_iter(indexes.map(PartitionIndex).map(one));
+        let memory_limits = &[(NodeId(2), Some(32 << 20))].into();
+        let replies =
+            controller.decide(|context, _, _| decide_reassign(Context { memory_limits, ..context }, &asked, true));
+        Vec::from_iter(replies.into_iter().filter_map(Result::err))
+    };
+    let refusals = reassign(&mut controller, 0..2000, Some([1, 2]));
+    assert_eq!(2000 - refusals.len(), 1559, "45% of the limit, less 2,001 entries, in replicas of 7,712 bytes");
+    assert_eq!(refusals[0].code, ErrorCode::PolicyViolation);
+    assert!(refusals[0].to_string().contains("of the 32 MiB of node 2"), "{}", refusals[0]);
+    assert_eq!(reassign(&mut controller, 0..5, Some([2, 1])), [], "another order adds nothing");
+    assert_eq!(reassign(&mut controller, 0..5, None), [], "a cancellation makes room");
+    assert_eq!(reassign(&mut controller, 1990..2000, Some([1, 2])).len(), 5);
 }

@@ -232,10 +232,10 @@ fn the_shares_of_memory_are_in_order_and_leave_room_for_the_program() {
 
 #[test]
 fn all_budgets_can_be_full_beside_the_most_metadata_that_is_accepted() {
-    use ottla_config::memory::{PARTITIONS_PERCENT_MAX, Part};
+    use ottla_config::memory::{MOVES_PERCENT_MAX, PARTITIONS_PERCENT_MAX, Part};
     let config = load("ottla.memory.limit.bytes=100000000").expect("a good file").0;
     // Settings other than the brokers' own may take a twentieth of the limit beyond the partitions.
-    for metadata in (0..=PARTITIONS_PERCENT_MAX + 5).map(|percent| percent * 1_000_000) {
+    for metadata in (0..=MOVES_PERCENT_MAX.max(PARTITIONS_PERCENT_MAX + 5)).map(|percent| percent * 1_000_000) {
         let mut full =
             config.memory_budgets(|part| if part == Part::Partitions { metadata } else { config.memory_budget(part) });
         full[Part::Partitions as usize] = metadata;
