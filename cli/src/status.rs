@@ -41,9 +41,9 @@ pub(crate) struct Arguments {
     /// List the clusters on Kubernetes and their pending upgrades, with kubectl [default: in all namespaces].
     #[arg(long, value_name = "NAMESPACE", conflicts_with = "cluster")]
     kubernetes: Option<Option<String>>,
-    /// The price of one GiB between zones, for both directions together.
-    #[arg(long, value_name = "DOLLARS", default_value_t, allow_negative_numbers = true, conflicts_with = "kubernetes")]
-    zone_price: Price,
+    /// The price of one GiB between zones, for both directions together [default: 0 on Azure, 0.01 on Google Cloud, else 0.02].
+    #[arg(long, value_name = "DOLLARS", allow_negative_numbers = true, conflicts_with = "kubernetes")]
+    zone_price: Option<Price>,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]
@@ -99,7 +99,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 }
 
 impl Advice {
-    fn new(Observation { facts, traffic, settings }: &Observation, price: Price) -> Advice {
+    fn new(Observation { facts, traffic, settings }: &Observation, price: Option<Price>) -> Advice {
         Advice { report: inspect_cluster(facts, now()), zone_costs: estimate(facts, traffic, *settings, price) }
     }
 

@@ -17,6 +17,7 @@ use ottla_vocabulary::{Duration, NodeId};
 use serde::Serialize;
 
 use self::crossings::{Crossings, Mode, Racks};
+use self::price::Cloud;
 use self::routing::Routing;
 use self::store::Uploads;
 use crate::ClusterFacts;
@@ -175,14 +176,17 @@ pub fn has_zones(facts: &ClusterFacts) -> bool {
 }
 
 /// Returns the estimate for the topics in `facts`, or `None` for a cluster with fewer than two racks. The traffic of any
-/// other topic has no effect on the figures. `settings` is `None` if they could not be read.
+/// other topic has no effect on the figures. `settings` is `None` if they could not be read. Without a `price`, the list price
+/// of the cloud applies.
 pub fn estimate(
     facts: &ClusterFacts,
     traffic: &Traffic,
     settings: Option<BrokerSettings>,
-    price: Price,
+    price: Option<Price>,
 ) -> Option<Estimate> {
     let racks = Some(Racks::of(facts)).filter(|racks| 1 < racks.count)?;
+    let priced_cloud = racks.cloud().filter(|_| price.is_none());
+    let price = price.or(priced_cloud.map(Cloud::list_price)).unwrap_or_default();
     let (Traffic::Measured(replicas), Some(topics)) = (traffic, &facts.topics) else {
         return Some(Estimate { summary: sentences::no_figure(traffic), price_per_gib: price, ..Estimate::default() });
     };
@@ -203,6 +207,7 @@ pub fn estimate(
     let moving = all.iter().map(|topic| topic.moving_bytes).fold(0, u64::saturating_add);
     let has_others = replicas.keys().any(|name| !topics.value.contains_key(name));
     let mut notes = Vec::from_iter(is_busy.then(|| sentences::assumptions(racks.count)));
+    notes.extend(priced_cloud.map(sentences::list_price));
     notes.extend(sentences::range(total_min, total));
     notes.extend(sentences::omissions(&all, &racks, has_others));
     notes.extend(without_store);
@@ -210,7 +215,7 @@ pub fn estimate(
     notes.extend(Some(uploads.loss(price)).filter(|loss| SAVING_MIN <= *loss).map(sentences::loss));
     let (advised, saved) = choose_diskless(&all, uploads, price);
     let savings = [
-        (!advised.is_empty()).then(|| sentences::diskless(&advised, saved, settings)),
+        (!advised.is_empty()).then(|| sentences::diskless(&advised, saved, settings, racks.cloud())),
         routing_saving([diskless, advised].concat(), settings, price),
         consumer_saving(&all, settings, price),
     ];

@@ -68,8 +68,8 @@ pub struct ClusterSettings {
     pub services: Services,
     /// The parts of messages that no visitor sees.
     pub masks: Vec<MaskRule>,
-    /// The price of its traffic between zones.
-    pub zone_price: Price,
+    /// The price of its traffic between zones, unless that is the list price of its cloud.
+    pub zone_price: Option<Price>,
     /// Its resources and pods, if an operator runs it.
     pub platform: Option<Arc<dyn Platform>>,
 }

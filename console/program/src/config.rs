@@ -29,7 +29,7 @@ pub(crate) struct Config {
     /// The masks of all clusters.
     pub(crate) masks: Vec<MaskRule>,
     /// The price of traffic between zones, for clusters that set none.
-    pub(crate) zone_price: Price,
+    pub(crate) zone_price: Option<Price>,
     /// The clusters that the file lists.
     pub(crate) clusters: Vec<String>,
     /// The keys after `cluster.`. They also apply to clusters that are found at run time.
@@ -59,7 +59,7 @@ impl Config {
             tls: listener.is_tls.then(tls).transpose()?,
             is_read_only: keys.flag("read.only")?.unwrap_or(false),
             masks: cluster::masks(keys)?,
-            zone_price: cluster::zone_price(keys)?.unwrap_or_default(),
+            zone_price: cluster::zone_price(keys)?,
             clusters: keys
                 .convert("clusters", "a list of names of letters, digits, - and _", names)?
                 .unwrap_or_default(),

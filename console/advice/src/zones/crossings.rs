@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_vocabulary::NodeId;
 
 use super::Replica;
+use super::price::Cloud;
 use crate::cluster::{ClusterFacts, Partition, Topic};
 
 /// The racks of the registered brokers. Fenced ones count, so that the outage of a zone does not change the estimate.
@@ -91,6 +92,12 @@ impl<'a> Racks<'a> {
     /// Returns the share of clients that are outside of so many zones.
     fn share_outside(&self, zones: usize) -> f64 {
         (self.count - zones) as f64 / self.count as f64
+    }
+
+    /// Returns the cloud after whose zones all racks are named.
+    pub(super) fn cloud(&self) -> Option<Cloud> {
+        let mut clouds = self.of_broker.values().map(|rack| Cloud::of(rack));
+        clouds.next()?.filter(|first| clouds.all(|other| other == Some(*first)))
     }
 }
 

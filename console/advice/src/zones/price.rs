@@ -14,6 +14,36 @@ const GIB: f64 = (1 << 30) as f64;
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Price(f64);
 
+/// A cloud whose prices differ from those of AWS.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cloud {
+    Azure,
+    Google,
+}
+
+impl Cloud {
+    /// Recognizes a cloud by the name that its Kubernetes gives a zone: `westeurope-1` or `europe-west4-a`.
+    pub(super) fn of(zone: &str) -> Option<Cloud> {
+        let is_region = |name: &str| {
+            ["north", "east", "south", "west", "central"].iter().any(|side| name.contains(side) && name != *side)
+        };
+        match Vec::from_iter(zone.split('-'))[..] {
+            [region, "1" | "2" | "3" | "4"] if is_region(region) => Some(Cloud::Azure),
+            [_, region, letter] if is_region(region) && matches!(letter.as_bytes(), [b'a'..=b'z']) => {
+                Some(Cloud::Google)
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) fn list_price(self) -> Price {
+        match self {
+            Cloud::Azure => Price(0.0),
+            Cloud::Google => Price(0.01),
+        }
+    }
+}
+
 impl Price {
     /// The rule for a price, as it follows "must be" in an error. The upper bound keeps all sums finite.
     pub const RULE: &str =

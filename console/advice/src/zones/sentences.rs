@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::crossings::{Crossings, Mode, Racks};
+use super::price::Cloud;
 use super::store::Uploads;
 use super::{BrokerSettings, Cause, Cost, Estimate, Moves, Price, Saving, Traffic};
 use crate::report::Escaped;
@@ -97,6 +98,14 @@ pub(super) fn assumptions(zones: usize) -> String {
     )
 }
 
+pub(super) fn list_price(cloud: Cloud) -> String {
+    let whose = match cloud {
+        Cloud::Azure => "Azure, which does not charge for this traffic",
+        Cloud::Google => "Google Cloud, so this is its list price",
+    };
+    format!("The racks are named like the zones of {whose}.")
+}
+
 pub(super) fn range(low: f64, high: f64) -> Option<String> {
     let note = "The lower sum holds if all clients of diskless topics are routed to their zones. The loads do not show \
                 that, but the metric ottla_zone_traffic_bytes_total does.";
@@ -154,7 +163,12 @@ pub(super) fn moves(bytes: u64, price: Price) -> Moves {
     Moves { what, bytes, dollars: cost }
 }
 
-pub(super) fn diskless(topics: &[&Crossings<'_>], saved: f64, settings: Option<BrokerSettings>) -> Saving {
+pub(super) fn diskless(
+    topics: &[&Crossings<'_>],
+    saved: f64,
+    settings: Option<BrokerSettings>,
+    cloud: Option<Cloud>,
+) -> Saving {
     let topics = names(topics);
     let what = format!(
         "`diskless.enable=true` on {} would save about {} a month, after the store's requests.",
@@ -166,8 +180,14 @@ pub(super) fn diskless(topics: &[&Crossings<'_>], saved: f64, settings: Option<B
         Some(false) => " It needs the object store of tiered storage, which these brokers do not have yet.",
         None => " It needs the object store of tiered storage.",
     };
+    let bucket = match cloud {
+        Some(Cloud::Google) => {
+            " The bucket must be regional and without soft delete, or it can cost more than it saves."
+        }
+        Some(Cloud::Azure) | None => "",
+    };
     let latency = settings.unwrap_or_default().window.as_millis() / 2 + STORE_LATENCY_MS;
-    let remedy = format!("Set it where producers and consumers can wait about {latency} ms longer.{store}");
+    let remedy = format!("Set it where producers and consumers can wait about {latency} ms longer.{store}{bucket}");
     Saving { setting: "diskless.enable", dollars_per_month: saved, topics, what, remedy }
 }
 

@@ -23,7 +23,7 @@ struct Cluster {
     facts: ClusterFacts,
     replicas: BTreeMap<String, Vec<Replica>>,
     settings: Option<BrokerSettings>,
-    price: Price,
+    price: Option<Price>,
 }
 
 impl Cluster {
@@ -33,7 +33,7 @@ impl Cluster {
         let brokers = Some(seen((0..).map(NodeId).zip(racks.chars().map(broker)).collect()));
         let facts = ClusterFacts { brokers, topics: Some(seen(BTreeMap::new())), ..ClusterFacts::default() };
         let settings = Some(BrokerSettings { window: Duration::from_millis(250), ..BrokerSettings::default() });
-        Cluster { facts, replicas: BTreeMap::new(), settings, price: Price::default() }
+        Cluster { facts, replicas: BTreeMap::new(), settings, price: None }
     }
 
     /// Adds a topic. Each partition gets `written` MiB/s, and consumers read `read` MiB/s from its replicas in order.
@@ -104,12 +104,34 @@ fn a_gib_that_is_produced_to_three_zones_costs_five_cents_and_a_third() {
 }
 
 #[test]
+fn the_names_of_the_zones_choose_the_price_unless_it_is_given() {
+    let named = |zones: &str| {
+        let mut cluster = Cluster::new("abc").with("orders", SPREAD, 16.0, &[]);
+        let brokers = cluster.facts.brokers.as_mut().unwrap().value.values_mut();
+        brokers.zip(zones.split(' ').cycle()).for_each(|(broker, zone)| broker.rack = Some(zone.to_owned()));
+        cluster
+    };
+    let azure = named("eastus2-1 eastus2-2 eastus2-3");
+    azure.check("0.00 0.00 0.00");
+    azure.says("Azure, which does not charge");
+    Cluster { price: "0.02".parse().ok(), ..azure }.check("4927.50 1642.50 0.00 | diskless.enable orders 4744.59");
+    let google = named("us-central1-a us-central1-b us-central1-f");
+    google.check("2463.75 821.25 0.00 | diskless.enable orders 2280.84");
+    google.says("must be regional and without soft delete");
+    for zones in
+        ["ap-southeast-1a ap-southeast-1b", "use1-az1 use1-az2", "zone-1 zone-2", "east-1 west-1", "eastus-1 home"]
+    {
+        named(zones).says("at $0.02 per GiB");
+    }
+}
+
+#[test]
 fn the_text_and_the_json_have_the_same_figures() {
     let mut cluster = Cluster::new("abca").with("orders", SPREAD, 16.0, &[4.0]);
     // Broker 3 is in the zone of the first partition's leader, and has copied a third of the second partition.
     let arriving = |partition| Replica { partition, broker: NodeId(3), bytes: 50 << 30, load: None };
     cluster.replicas.get_mut("orders").unwrap().extend([arriving(0), arriving(1)]);
-    cluster.price = "0.04".parse().unwrap();
+    cluster.price = "0.04".parse().ok();
     let expected = "\
 Traffic between the 3 zones costs an estimated $13,961 a month, at $0.04 per GiB.
   replication      $9,855  96 MiB/s
@@ -230,7 +252,7 @@ fn diskless_is_advised_only_where_it_pays() {
     let mut mirrored = one("t", 16.0);
     mirrored.topics().get_mut("t").unwrap().settings.as_mut().unwrap().is_importing = true;
     mirrored.check("4927.50 1642.50 0.00");
-    Cluster { price: "0".parse().unwrap(), ..one("t", 16.0) }.check("0.00 0.00 0.00");
+    Cluster { price: "0".parse().ok(), ..one("t", 16.0) }.check("0.00 0.00 0.00");
 }
 
 #[test]
@@ -290,7 +312,7 @@ fn missing_facts_are_named() {
 
 #[test]
 fn there_is_no_figure_without_two_racks_or_without_loads() {
-    let of = |racks, traffic| estimate(&Cluster::new(racks).facts, &traffic, None, Price::default());
+    let of = |racks, traffic| estimate(&Cluster::new(racks).facts, &traffic, None, None);
     for racks in ["", "---", "aaa", "a--"] {
         assert_eq!(of(racks, Traffic::Measured(BTreeMap::new())), None, "{racks}");
     }

@@ -33,7 +33,7 @@ pub(crate) struct ClusterConfig {
     pub(crate) principal_rules: PrincipalRules,
     pub(crate) is_read_only: bool,
     pub(crate) masks: Vec<MaskRule>,
-    pub(crate) zone_price: Price,
+    pub(crate) zone_price: Option<Price>,
     pub(crate) services: Services,
 }
 
@@ -68,7 +68,7 @@ impl ClusterConfig {
             principal_rules: rules.map_err(|why| anyhow!("principal.mapping.rules: {why}"))?.unwrap_or_default(),
             is_read_only: keys.flag("read.only")?.unwrap_or(is_shared) || console.is_read_only,
             masks: [console.masks.clone(), masks(&keys)?].concat(),
-            zone_price: zone_price(&keys)?.unwrap_or(console.zone_price),
+            zone_price: zone_price(&keys)?.or(console.zone_price),
             services: Services::read(&keys.under("", |key, _| Services::honors(key)))?,
         };
         for key in keys.unused() {
@@ -131,9 +131,9 @@ mod tests {
     #[test]
     fn the_price_of_a_cluster_overrides_that_of_the_console() {
         for (console, cluster, expected) in
-            [("", "", "0.02"), ("zone.price=0.01", "", "0.01"), ("zone.price=0.01", "zone.price=0", "0")]
+            [("", "", ""), ("zone.price=0.01", "", "0.01"), ("zone.price=0.01", "zone.price=0", "0")]
         {
-            assert_eq!(read(console, cluster).unwrap().zone_price.to_string(), expected);
+            assert_eq!(read(console, cluster).unwrap().zone_price, expected.parse().ok());
         }
         let error = read("", "zone.price=0,02").unwrap_err().to_string();
         assert!(
