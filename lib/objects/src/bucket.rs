@@ -22,6 +22,7 @@ pub(crate) struct Bucket {
     client: Client,
     pages: Arc<dyn PaginatedListStore>,
     timeout: Duration,
+    has_real_folders: bool,
 }
 
 /// Leaves out the client's credentials.
@@ -34,7 +35,12 @@ impl std::fmt::Debug for Bucket {
 impl Bucket {
     pub(crate) fn new(client: impl object_store::ObjectStore + PaginatedListStore, timeout: Duration) -> Bucket {
         let client = Arc::new(client);
-        Bucket { pages: client.clone(), client, timeout }
+        Bucket { pages: client.clone(), client, timeout, has_real_folders: false }
+    }
+
+    /// Marks a store whose folders may outlive their objects, as in an Azure account with a hierarchical namespace.
+    pub(crate) fn with_real_folders(self) -> Bucket {
+        Bucket { has_real_folders: true, ..self }
     }
 
     fn request<T, R>(&self, verb: &str, key: &str, request: impl FnOnce(Client, Path) -> R) -> Stored<T>
@@ -93,14 +99,33 @@ impl ObjectStore for Bucket {
     }
 
     fn delete_folder(&self, folder: &str) -> Stored<()> {
-        self.request("delete", folder, |client, path| async move {
+        let objects = self.request("delete", folder, |client, path| async move {
             let mut deleted = client.delete_stream(client.list(Some(&path)).map_ok(|object| object.location).boxed());
             while let Some(result) = deleted.next().await {
                 if_found(result)?;
             }
             Ok(())
+        });
+        let folders = self.has_real_folders.then(|| self.request("delete", folder, delete_empty_folders));
+        Box::pin(async move {
+            objects.await?;
+            if let Some(folders) = folders {
+                // The data is gone. A folder that stays, as when someone has just written to it, only costs listings.
+                _ = folders.await;
+            }
+            Ok(())
         })
     }
+}
+
+/// Deletes a folder and those below it, innermost first.
+async fn delete_empty_folders(client: Client, folder: Path) -> Result<()> {
+    for inner in client.list_with_delimiter(Some(&folder)).await?.common_prefixes {
+        if inner != folder {
+            Box::pin(delete_empty_folders(Arc::clone(&client), inner)).await?;
+        }
+    }
+    if_found(client.delete(&folder).await).map(drop)
 }
 
 /// Lists a folder. The timeout applies to each page, so that no folder is too large for it.

@@ -32,7 +32,7 @@ pub fn open(config: &StoreConfig) -> Result<Arc<dyn ObjectStore>> {
     Ok(match config.backend {
         Backend::S3 => Arc::new(Bucket::new(backends::s3(config)?.build()?, timeout)),
         Backend::Gcs => Arc::new(Bucket::new(backends::gcs(config)?.build()?, timeout)),
-        Backend::Azure => Arc::new(Bucket::new(backends::azure(config)?.build()?, timeout)),
+        Backend::Azure => Arc::new(Bucket::new(backends::azure(config)?.build()?, timeout).with_real_folders()),
         Backend::Directory => Arc::new(Directory::new(config)),
     })
 }

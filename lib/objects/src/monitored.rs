@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_config::broker::tiered::TieredConfig;
+use ottla_config::broker::tiered::{StoreConfig, TieredConfig};
 use ottla_store::{ObjectStore, StoreError, Stored};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -25,6 +25,8 @@ const REPORT_CHARS_MAX: usize = 1000;
 pub struct Monitored {
     store: Result<Arc<dyn ObjectStore>, String>,
     health: Arc<Mutex<Health>>,
+    /// The prefix of all keys, and the bucket for parcels if they have their own. Diskless topics report its failures themselves.
+    parcels: Option<(String, Arc<dyn ObjectStore>)>,
 }
 
 #[derive(Debug)]
@@ -46,12 +48,15 @@ struct Outage {
 impl Monitored {
     /// Creates the client of a broker's store, without contacting it.
     pub fn open(config: &TieredConfig) -> Monitored {
-        let store = crate::open(&config.store).map_err(|error| {
+        let parcels = config.parcels_location.clone().map(|location| StoreConfig { location, ..config.store.clone() });
+        let parcels = parcels.map(|store| crate::open(&store).map(|client| (store.key_prefix, client))).transpose();
+        let opened = parcels.as_ref().ok().cloned().flatten();
+        let store = parcels.and_then(|_| crate::open(&config.store)).map_err(|error| {
             let error: String = redact(&format!("{error:#}")).chars().take(REPORT_CHARS_MAX).collect();
             format!("tiered storage cannot be set up: {error}; correct that and restart the broker")
         });
         let memory = FAILING_MIN.max(config.interval.saturating_add(config.store.timeout).saturating_mul(2));
-        Monitored { store, health: Arc::new(Mutex::new(Health { memory, outages: BTreeMap::new() })) }
+        Monitored { store, parcels: opened, health: Arc::new(Mutex::new(Health { memory, outages: BTreeMap::new() })) }
     }
 
     /// Returns the error if the store could not be set up, or if one kind of request has kept failing for minutes.
@@ -62,8 +67,14 @@ impl Monitored {
     fn request<T: Send + 'static>(
         &self,
         kind: &'static str,
+        key: &str,
         request: impl FnOnce(&dyn ObjectStore) -> Stored<T>,
     ) -> Stored<T> {
+        if let Some((prefix, parcels)) = &self.parcels
+            && key.strip_prefix(prefix).and_then(|key| key.split('/').nth(1)) == Some(ottla_store::PARCELS)
+        {
+            return request(parcels.as_ref());
+        }
         let (request, health) = match &self.store {
             Ok(store) => (request(store.as_ref()), Arc::clone(&self.health)),
             Err(why) => return Box::pin(std::future::ready(Err(StoreError(why.clone())))),
@@ -96,27 +107,27 @@ impl Health {
 
 impl ObjectStore for Monitored {
     fn put(&self, key: &str, bytes: Vec<u8>) -> Stored<()> {
-        self.request("write", |store| store.put(key, bytes))
+        self.request("write", key, |store| store.put(key, bytes))
     }
 
     fn get(&self, key: &str) -> Stored<Option<Vec<u8>>> {
-        self.request("read", |store| store.get(key))
+        self.request("read", key, |store| store.get(key))
     }
 
     fn get_range(&self, key: &str, range: Range<u64>) -> Stored<Option<Vec<u8>>> {
-        self.request("read", |store| store.get_range(key, range))
+        self.request("read", key, |store| store.get_range(key, range))
     }
 
     fn list(&self, folder: &str) -> Stored<Vec<String>> {
-        self.request("list", |store| store.list(folder))
+        self.request("list", folder, |store| store.list(folder))
     }
 
     fn delete(&self, key: &str) -> Stored<()> {
-        self.request("delete", |store| store.delete(key))
+        self.request("delete", key, |store| store.delete(key))
     }
 
     fn delete_folder(&self, folder: &str) -> Stored<()> {
-        self.request("delete", |store| store.delete_folder(folder))
+        self.request("delete", folder, |store| store.delete_folder(folder))
     }
 }
 

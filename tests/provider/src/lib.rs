@@ -7,6 +7,7 @@
 
 mod bucket;
 mod environment;
+mod folders;
 mod proxy;
 mod server;
 
@@ -24,6 +25,7 @@ use serde_json::{Value, json};
 
 pub use crate::bucket::LockedBucket;
 pub use crate::environment::{is_rerun, rerun_with};
+pub use crate::folders::start_azure_folders;
 pub use crate::proxy::{PROXIED_HOST, start_proxy};
 pub use crate::server::Request;
 use crate::server::Server;

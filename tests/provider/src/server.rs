@@ -12,6 +12,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::Value;
 
+/// The boundary with which a multipart response begins.
+pub(crate) const BOUNDARY: &str = "batch";
+
 type Endpoints = Mutex<BTreeMap<String, Arc<dyn Fn(&Request) -> (u16, Value) + Send + Sync>>>;
 
 pub(crate) struct Server {
@@ -108,10 +111,16 @@ fn answer(stream: impl Read + Write, respond: impl Fn(&Request) -> (u16, Vec<u8>
     // Firewalls commonly have this rule. Clients of other projects request tokens too, and need not follow it.
     let is_blocked = request.header("user-agent").is_empty() && request.path() != "/token";
     let (status, body) = if is_blocked { (403, Vec::new()) } else { respond(&request) };
+    let kind = match body.starts_with(format!("--{BOUNDARY}").as_bytes()) {
+        true => &format!("multipart/mixed; boundary={BOUNDARY}"),
+        false => "application/json",
+    };
     // The clients of stores require the last two.
-    let headers = "Connection: close\r\nContent-Type: application/json\r\n\
-                   ETag: \"1\"\r\nLast-Modified: Thu, 01 Jan 2026 00:00:00 GMT";
-    let head = format!("HTTP/1.1 {status} Test\r\n{headers}\r\nContent-Length: {}\r\n\r\n", body.len());
+    let headers = "Connection: close\r\nETag: \"1\"\r\nLast-Modified: Thu, 01 Jan 2026 00:00:00 GMT";
+    let head = format!(
+        "HTTP/1.1 {status} Test\r\n{headers}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    );
     stream.get_mut().write_all(&[head.into_bytes(), body].concat())?;
     stream.get_mut().flush()
 }

@@ -9,7 +9,7 @@
 use ottla_vocabulary::{Duration, Timestamp, Uuid};
 
 /// The name of the folder in the cluster's folder.
-pub const FOLDER: &str = "parcels";
+pub const FOLDER: &str = ottla_store::PARCELS;
 
 /// The time from the end of an upload until the writer deletes the parcel. It exceeds the life of a pointer by more than
 /// the longest timeout of a download.

@@ -3,6 +3,9 @@
 use std::ops::Range;
 use std::pin::Pin;
 
+/// The name of the folder for the parcels of diskless topics, in a cluster's folder.
+pub const PARCELS: &str = "parcels";
+
 /// The outcome of a request. It arrives within a bounded time. A write that failed may still take effect, even later.
 pub type Stored<T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send>>;
 
@@ -32,6 +35,6 @@ pub trait ObjectStore: std::fmt::Debug + Send + Sync + 'static {
     /// Deletes an object, if it exists.
     fn delete(&self, key: &str) -> Stored<()>;
 
-    /// Deletes everything in and below a folder.
+    /// Deletes everything in and below a folder. No object may have the folder's own name.
     fn delete_folder(&self, folder: &str) -> Stored<()>;
 }

@@ -82,7 +82,8 @@ impl Tier {
                 swept = swept.and(self.sweep_topic(id, image.end).await);
             }
         }
-        if names.iter().any(|name| name == ottla_parcels::FOLDER) {
+        let are_elsewhere = self.view.config().tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
+        if are_elsewhere || names.iter().any(|name| name == ottla_parcels::FOLDER) {
             diskless::sweep(self.store.as_ref(), &self.root, self.now().wall).await?;
         }
         swept

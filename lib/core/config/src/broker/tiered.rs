@@ -24,6 +24,8 @@ pub const STORE_FAILURES: &str = "ottla.tiered.failures";
 pub struct TieredConfig {
     /// The plug-in's settings.
     pub store: StoreConfig,
+    /// `parcels.bucket.name` among them: another location in that store for the parcels of diskless topics.
+    pub parcels_location: Option<String>,
     /// `remote.log.manager.task.interval.ms`.
     pub interval: Duration,
     /// `remote.log.manager.copier.thread.pool.size`.
@@ -157,9 +159,12 @@ pub(super) fn read(
         warnings.push(Warning::new(name, "has no effect: there is no topic __remote_log_metadata"));
     }
     let prefix = values.text("remote.log.storage.manager.impl.prefix").unwrap_or_default();
-    let store = StoreConfig::read(file, &prefix, warnings).map_err(|problem| problems.push(problem)).ok()?;
+    let mut file = file.clone();
+    let parcels_location = file.remove(&format!("{prefix}parcels.bucket.name"));
+    let store = StoreConfig::read(&file, &prefix, warnings).map_err(|problem| problems.push(problem)).ok()?;
     Some(TieredConfig {
         store,
+        parcels_location: parcels_location.map(|name| name.trim().to_owned()).filter(|name| !name.is_empty()),
         interval: values.millis("remote.log.manager.task.interval.ms"),
         copies_max: values.size("remote.log.manager.copier.thread.pool.size") as usize,
         reads_max: values.size("remote.log.reader.threads") as usize,
