@@ -54,6 +54,9 @@ const RUNC: &[Package] = &[
     package("libseccomp-dev", "pkg-config --exists libseccomp"),
 ];
 
+/// Unpacks another release of Debian.
+pub const MMDEBSTRAP: Package = package("mmdebstrap", "mmdebstrap --version");
+
 /// Fetches jars.
 pub const MAVEN: Package = package("maven", "mvn --version");
 

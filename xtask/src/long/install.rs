@@ -1,5 +1,6 @@
 //! The long runs that get `ottla` as users do, and run the quick start's commands with it outside the checkout.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
@@ -10,7 +11,7 @@ use ottla_harness::quick_start::QuickStart;
 use super::{Finding, listen};
 use crate::build::{self, Target};
 use crate::release::rehearsal::Rehearsal;
-use crate::{dist, place, program};
+use crate::{dist, packages, place, program};
 
 const RECORDS: u32 = 1_000_000;
 
@@ -50,7 +51,25 @@ pub(super) fn from_archive() -> Result<Finding> {
     let folder = tempfile::tempdir().context("make a folder")?;
     let mut tar = Command::new("tar");
     program::run(tar.args(["--extract", "--strip-components=1", "--file"]).arg(archive).current_dir(&folder))?;
-    Ok(finding("archive", &format!("profile {}", build::profile()), play(folder.path())))
+    let played = look_up_on_newer_debian(&folder.path().join("ottla")).and_then(|()| play(folder.path()));
+    Ok(finding("archive", &format!("profile {}", build::profile()), played))
+}
+
+/// Checks that the static program survives name lookups on a host whose NSS modules belong to another glibc.
+fn look_up_on_newer_debian(ottla: &Path) -> Result<()> {
+    packages::ensure(&[packages::MMDEBSTRAP])?;
+    let root = tempfile::tempdir().context("make a folder")?;
+    let mut unpack = Command::new("mmdebstrap");
+    program::run(unpack.args(["--variant=extract", "--include=libnss-myhostname", "trixie"]).arg(root.path()))?;
+    fs::copy(ottla, root.path().join("ottla"))?;
+    fs::write(root.path().join("etc/nsswitch.conf"), "hosts: files myhostname dns\n")?;
+    let mut isolated = Command::new("unshare");
+    isolated.args(["--net", "--root"]).arg(root.path());
+    let output = isolated.args(["/ottla", "topics", "list", "--bootstrap-server", "kafka.invalid:9092"]).output()?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let is_reported = output.status.code().is_some() && errors.contains("kafka.invalid");
+    ensure!(is_reported, "on Debian 13, ottla must report an unknown name; got {}: {errors}", output.status);
+    Ok(())
 }
 
 /// Builds a release with a new key, publishes it on loopback, verifies it, and installs its program.
