@@ -77,3 +77,24 @@ jobs:
           OTTLA_REGISTRY: ${{ vars.OTTLA_REGISTRY }}
           OTTLA_REGISTRY_USERNAME: ${{ secrets.OTTLA_REGISTRY_USERNAME }}
           OTTLA_REGISTRY_PASSWORD: ${{ secrets.OTTLA_REGISTRY_PASSWORD }}
+
+  # Installs the release as a stranger would, without a login.
+  install:
+    needs: publish
+    runs-on: ubuntu-24.04
+    environment: release
+    timeout-minutes: 20
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: dist
+      - if: vars.OTTLA_REGISTRY_IS_PRIVATE != 'true'
+        run: |
+          sh install.sh --to bin "oci://$OTTLA_REGISTRY"
+          bin/ottla --version
+          helm show chart "oci://$OTTLA_REGISTRY/ottla" --version "${GITHUB_REF_NAME#v}"
+          for image in broker operator connect mirror http kafka bundle; do
+            docker pull "$OTTLA_REGISTRY/$image:${GITHUB_REF_NAME#v}"
+          done
+        env:
+          OTTLA_REGISTRY: ${{ vars.OTTLA_REGISTRY }}

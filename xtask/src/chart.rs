@@ -207,7 +207,7 @@ pub fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 3]> {
 }
 
 /// Renders the chart with its default values.
-fn render(helm: &Path, chart: &Path, options: &[&str]) -> Result<String> {
+pub fn render(helm: &Path, chart: &Path, options: &[&str]) -> Result<String> {
     let rendered = program::output(
         Command::new(helm)
             .args(["template", "ottla", "--namespace", NAMESPACE, "--skip-crds"])

@@ -170,6 +170,8 @@ mod tests {
         assert_eq!(scope("b, a"), Scope::Some(vec!["b".to_owned(), "a".to_owned()]));
         assert_eq!(scope("b, a, b"), scope("b, a"), "no namespace is served twice");
         assert_eq!(scope("*"), Scope::All);
+        let under_olm = |value| settings(&[("STRIMZI_NAMESPACE", value), ("OTTLA_WATCH_ALL_IF_EMPTY", "true")]);
+        assert_eq!(["", "a"].map(|value| under_olm(value).unwrap().scope), [Scope::All, scope("a")]);
     }
 
     #[test]

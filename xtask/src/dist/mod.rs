@@ -5,6 +5,7 @@
 //! [`crate::release`] publishes the result (docs/internals/releasing.md).
 
 mod archive;
+mod bundle;
 mod defaults;
 pub mod layout;
 pub mod notices;
@@ -241,6 +242,7 @@ impl Release {
         archive::pack(&self.parts, "ottla", &archive, self.time)?;
         self.sign(&name)?;
         self.add_plain_yaml(&chart)?;
+        self.add_bundle(&chart)?;
 
         let mut layout = Layout::create(self.parts.join(CHART))?;
         let metadata = serde_yaml::from_str(&fs::read_to_string(chart.join("Chart.yaml"))?)?;

@@ -20,7 +20,9 @@ use crate::images::Repository;
 use crate::{long, packages, place, program, progress};
 
 /// The repository of the chart. Helm demands that it ends in the chart's name.
-const CHART: &str = "charts/ottla";
+const CHART: &str = "ottla";
+/// A second address of the chart, which is left out in a registry that allows no such depth.
+const NESTED_CHART: &str = "charts/ottla";
 /// The repository of the archives and all other plain files.
 const FILES: &str = "files";
 const LOGIN: [&str; 2] = ["OTTLA_REGISTRY_USERNAME", "OTTLA_REGISTRY_PASSWORD"];
@@ -98,7 +100,15 @@ fn publish(folder: &Path, arguments: &Arguments, login: Option<[&str; 2]>) -> Re
     if let Some([user, password]) = login {
         program::feed(session.oras("login")?.args(["--username", user, "--password-stdin", &to.registry]), password)?;
     }
-    let uploaded = layouts.iter().map(|(name, layout)| session.upload(name, layout)).collect::<Result<Vec<_>>>()?;
+    let mut uploaded = layouts.iter().map(|(name, layout)| session.upload(name, layout)).collect::<Result<Vec<_>>>()?;
+    if let Some((_, chart)) = layouts.last() {
+        match session.upload(NESTED_CHART, chart) {
+            Ok(reference) => uploaded.push(reference),
+            Err(error) => {
+                eprintln!("warning: the chart is only at {to}/{CHART}, and not at {to}/{NESTED_CHART}: {error:#}");
+            }
+        }
+    }
     for reference in uploaded.iter().flatten() {
         program::run(session.oras("tag")?.args([reference, VERSION]))?;
     }

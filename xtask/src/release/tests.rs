@@ -62,14 +62,20 @@ fn a_published_release_verifies_with_its_key_alone_and_is_never_replaced() {
     assert_refused(rehearsal.publish(&second, false), "is already published");
     rehearsal.verify_image("broker").unwrap();
     rehearsal.verify_chart().unwrap();
+    for name in [NESTED_CHART, "bundle"] {
+        rehearsal.verify(&format!("{name}:{VERSION}"), &["slsaprovenance1"]).unwrap();
+    }
     assert_eq!(fs::read(rehearsal.download().unwrap().join(SUMS)).unwrap(), fs::read(first.join(SUMS)).unwrap());
 
     let (mirror, broker) = (Rehearsal::start().unwrap(), format!("broker:{VERSION}"));
     assert_refused(mirror.publish(&first, false), "pass --mirror");
+    // A file in place of its folder makes this registry refuse nested repositories.
+    write_script(&mirror.path("docker/registry/v2/repositories/streams/ottla/charts"), "");
     mirror.publish(&first, true).unwrap();
     assert_refused(mirror.verify(&broker, &[]), "signature");
     fs::copy(rehearsal.path(sign::PUBLIC_KEY), mirror.path(sign::PUBLIC_KEY)).unwrap();
     mirror.verify(&broker, &[]).unwrap();
+    mirror.verify(&format!("{CHART}:{VERSION}"), &[]).unwrap();
 
     fs::write(first.join(dist::INSTALLER), "").unwrap();
     assert_refused(rehearsal.publish(&first, false), "changed after it was signed");
@@ -142,7 +148,7 @@ fn the_installer_finds_the_token_in_the_replies_of_common_registries() {
 }
 
 #[test]
-fn the_workflow_runs_the_two_commands_and_nothing_else() {
+fn the_workflow_builds_and_publishes_with_the_two_commands_alone() {
     let text = fs::read_to_string(place::checkout().join(".github/workflows/release.yaml")).unwrap();
     let workflow: serde_json::Value = serde_yaml::from_str(&text).unwrap();
     let parse = |line: &str| {

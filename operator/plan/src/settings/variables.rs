@@ -69,6 +69,7 @@ impl Variables<'_> {
         let name = "STRIMZI_NAMESPACE";
         match self.text(name).unwrap_or_default().as_str() {
             "*" => Ok(None),
+            "" if self.flag("OTTLA_WATCH_ALL_IF_EMPTY", false)? => Ok(None),
             list if list.contains('*') => Err(self.invalid(name, "a list of namespaces, or * alone")),
             list => Ok(Some(words(list))),
         }
