@@ -57,7 +57,7 @@ fn filters_that_would_stall_the_controller_are_refused() {
 fn the_settings_of_all_groups_are_bounded() {
     let mut controller = Controller::new();
     controller.perform("activate");
-    let mut set = |groups: std::ops::Range<usize>, timeout: &str| {
+    let mut set = |groups: Range<usize>, timeout: &str| {
         let changes = vec![ConfigChange::set("consumer.session.timeout.ms", timeout)];
         let group = |number| (resource(&format!("group/{}{number:03}", "g".repeat(32_000))), changes.clone());
         let asked: Vec<_> = groups.map(group).collect();
