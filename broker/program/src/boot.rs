@@ -153,7 +153,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
         audit: Box::new(audit.clone()),
         kerberos: kerberos.acceptor(),
         policy: services.policy(),
-        reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services), store))),
+        reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services), store, Arc::downgrade(&exposition)))),
         preflight: Some(Box::new(Trials::new(stores.clone()))),
         ..Hooks::default()
     };

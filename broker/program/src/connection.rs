@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use ottla_api::{Handled, Peer, Session, expects_no_response, has_node_client_id, is_produce};
 use ottla_config::BrokerConfig;
+use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
 
 use self::output::{Output, held_back};
@@ -23,8 +24,8 @@ use crate::frames::{Ended, Frame, Frames};
 use crate::listener::is_for_clients;
 use crate::login::Client;
 use crate::memory::{Caller, ClientMemory};
-use crate::metrics::Started;
-use crate::scheduler::has_had_its_turn;
+use crate::metrics::Timing;
+use crate::scheduler::{has_had_its_turn, queue_time};
 use crate::shell::Shell;
 use crate::stream::Stream;
 use crate::threads::step_back;
@@ -128,20 +129,20 @@ async fn requests(
             None => frame,
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
-        let started = Started::now(frames.bytes(&frame));
         let bytes = frames.bytes(&frame);
+        let mut timing = Timing::start(bytes, queue_time());
         let Handled { answer, may_overlap, weight } =
-            out.admit(stream, bytes, || traced(shell, peer, bytes, started)).await?;
+            out.admit(stream, bytes, || traced(shell, peer, bytes, &mut timing)).await?;
         let may_wait = is_early || matches!(answer, MaybeReady::Later(_));
         out.outlives_peer = may_wait && expects_no_response(frames.bytes(&frame));
         // A batch that waits beyond the backlog's budget keeps its request's memory, which holds further requests back.
         let is_copied = may_wait && !may_overlap && is_produce(frames.bytes(&frame));
         out.request = frames.done(frame).filter(|_| is_copied && shell.node.replicas.has_backlog_overflow());
-        out.owed.push(answer, started, weight);
+        out.owed.push(answer, timing, weight);
         while out.owed.is_full() || !(may_overlap || out.owed.is_empty()) {
             out.send_oldest(stream).await?;
         }
-        if has_had_its_turn(started.at) {
+        if has_had_its_turn(timing.read_at) {
             step_back().await;
         }
     }
@@ -225,16 +226,21 @@ pub(crate) fn unsent(error: &std::io::Error) -> Option<String> {
     (!has_gone).then(|| format!("send an answer: {error}"))
 }
 
-/// Handles a request, and reports it if the request log or tracing asks for it.
-fn traced(shell: &Shell, peer: &Peer, frame: &[u8], started: Started) -> Result<Handled, String> {
-    let Some(traced) = shell.tracer.begin(peer, frame, started.at) else { return guarded(shell, peer, frame) };
-    guarded(shell, peer, frame).map(|handled| Handled { answer: traced.until(handled.answer), ..handled })
+/// Handles and times a request, and reports it if the request log or tracing asks for it.
+fn traced(shell: &Shell, peer: &Peer, frame: &[u8], timing: &mut Timing) -> Result<Handled, String> {
+    // A produce never waits for admission, which saves a reading of the clock.
+    let now = shell.clocks.at(if is_produce(frame) { timing.read_at } else { timing.on_admitted() });
+    let traced = shell.tracer.begin(peer, frame, timing.read_at);
+    let handled = guarded(shell, now, peer, frame)?;
+    timing.on_handled();
+    let Some(traced) = traced else { return Ok(handled) };
+    Ok(Handled { answer: traced.until(handled.answer), ..handled })
 }
 
 /// Handles a request. A panic closes this connection instead of ending the process, except in builds that abort on
 /// panic.
-fn guarded(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Handled, String> {
-    catch_unwind(AssertUnwindSafe(|| shell.apis.handle_pipelined(shell.clocks.now(), peer, frame))).map_err(|_panic| {
+fn guarded(shell: &Shell, now: Now, peer: &Peer, frame: &[u8]) -> Result<Handled, String> {
+    catch_unwind(AssertUnwindSafe(|| shell.apis.handle_pipelined(now, peer, frame))).map_err(|_panic| {
         shell.traffic.panics.fetch_add(1, Ordering::Relaxed);
         let key = frame.first_chunk().map_or(-1, |key| i16::from_be_bytes(*key));
         tracing::error!(api_key = key, frame_bytes = frame.len(), "a request's handling broke an invariant");

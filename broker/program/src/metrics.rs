@@ -35,7 +35,7 @@ use tokio::sync::watch;
 
 use self::history::{History, Reading};
 use self::lag::Lag;
-pub(crate) use self::requests::{RequestTimes, Started};
+pub(crate) use self::requests::{Answered, QueueSize, RequestTimes, Sending, Timing};
 use self::spelling::SpelledPage;
 use crate::http::{Answers, Names, ProcessState};
 use crate::listener::Served;
@@ -92,6 +92,13 @@ impl Exposition {
     pub(crate) async fn keep_measuring_lag(self: Arc<Self>) {
         let Some(open) = self.open.get() else { return };
         self.lag.keep_measuring(&open.shell.node).await;
+    }
+
+    /// Describes the slow requests of the last minute, once the node is open.
+    pub(crate) fn slow_requests(&self) -> Option<String> {
+        let open = self.open.get()?;
+        let earlier = Arc::clone(&open.history.lock().oldest().requests);
+        Some(open.shell.traffic.requests.totals().describe_slow(&earlier))
     }
 
     fn render(&self, page: &mut Page) -> String {
@@ -184,12 +191,21 @@ impl Open {
     fn render_requests(&self, page: &mut Page, measures: &NodeMetrics, runtime: &Handle) {
         page.add("ottla_requests_total", &[], measures.requests);
         let reading = Reading::take(runtime, &self.shell);
+        let config = self.shell.node.config();
         let earlier = {
             let mut history = self.history.lock();
             history.render(page, &reading);
-            history.oldest().requests.clone()
+            let roles = [("broker", config.roles.broker), ("controller", config.roles.controller)];
+            for (role, _) in roles.into_iter().filter(|(_, has_role)| *has_role) {
+                history.render_handlers(page, &reading, role);
+            }
+            Arc::clone(&history.oldest().requests)
         };
-        self.shell.traffic.requests.render(page, &earlier);
+        reading.requests.render(page, &earlier);
+        let Shell { traffic, scheduler, .. } = &*self.shell;
+        let waiting = scheduler.waiting() + traffic.requests.waiting_requests.get();
+        page.add("kafka_network_requestchannel_requestqueuesize", &[], waiting);
+        page.add("kafka_network_requestchannel_responsequeuesize", &[], traffic.requests.waiting_responses.get());
         page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Fetch"], measures.waiting_fetches);
         page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Produce"], measures.waiting_produces);
         let (sessions, places, evicted) = measures.sessions;
@@ -213,6 +229,7 @@ impl Open {
             ("ottla_logins_total", &traffic.logins),
             ("ottla_failed_logins_total", &traffic.failed_logins),
             ("ottla_expired_sessions_total", &traffic.expired),
+            ("kafka_network_socketserver_expiredconnectionskilledcount", &traffic.expired),
             ("ottla_handler_panics_total", &traffic.panics),
         ] {
             page.add(name, &[], count.load(Ordering::Relaxed));

@@ -5,7 +5,11 @@
 //! needs a replacement. tokio cannot add threads later, so the runtime starts with spare ones, and a blocking task
 //! parks each of them until it is needed.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Wake, Waker};
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
 use tokio::runtime::Handle;
@@ -30,6 +34,13 @@ pub(crate) struct Reserve {
     idle_checks: u32,
 }
 
+/// Measures how long the threads that serve connections are busy.
+#[derive(Clone, Debug)]
+pub(crate) struct BusyTime {
+    rest: Arc<Rest>,
+    spares: usize,
+}
+
 /// Where the spare threads are parked.
 #[derive(Debug, Default)]
 struct Rest {
@@ -42,16 +53,47 @@ struct Who {
     /// The number of wake-ups that no thread has consumed yet.
     called: usize,
     parked: usize,
+    /// How long the threads that have been woken were parked. tokio counts this as busy time.
+    slept: Duration,
+    /// The largest busy time of all threads that was measured.
+    busy: Duration,
+}
+
+impl BusyTime {
+    /// Returns the busy time so far, for each thread that is not a spare one.
+    pub(crate) fn mean(&self, runtime: &Handle) -> Duration {
+        let runtime = runtime.metrics();
+        let busy: Duration = (0..runtime.num_workers()).map(|thread| runtime.worker_total_busy_duration(thread)).sum();
+        let mut who = self.rest.who.lock();
+        // tokio adds a sleep only some time after its end. Until then, the difference is far too small.
+        who.busy = who.busy.max(busy.saturating_sub(who.slept));
+        who.busy / (runtime.num_workers() - self.spares) as u32
+    }
 }
 
 impl Rest {
+    /// Blocks one of the runtime's workers until it is woken.
+    async fn park_worker(self: Arc<Self>) {
+        loop {
+            // A tokio worker keeps its next task and its yielded tasks where other workers cannot steal them.
+            // `block_in_place` makes it release them, but another thread may take the worker's place meanwhile.
+            tokio::task::block_in_place(|| ());
+            if is_worker() {
+                return self.wait();
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+
     /// Blocks the thread until it is woken.
     fn wait(&self) {
+        let start = Instant::now();
         let mut who = self.who.lock();
         who.parked += 1;
         self.is_called.wait_while(&mut who, |who| who.called == 0);
         who.called -= 1;
         who.parked -= 1;
+        who.slept += start.elapsed();
     }
 
     fn call(&self, count: usize) {
@@ -84,13 +126,7 @@ impl Reserve {
         self.idle_checks = if wanted < self.serving { self.idle_checks + 1 } else { 0 };
         if IDLE_CHECKS < self.idle_checks {
             for _ in wanted..self.serving {
-                let rest = Arc::clone(&self.rest);
-                runtime.spawn(async move {
-                    // A tokio worker keeps its next task and its yielded tasks where other workers cannot steal them.
-                    // `block_in_place` makes it release them.
-                    tokio::task::block_in_place(|| ());
-                    rest.wait();
-                });
+                runtime.spawn(Arc::clone(&self.rest).park_worker());
             }
             self.serving = wanted;
         }
@@ -102,6 +138,24 @@ impl Reserve {
     pub(crate) fn is_parked(&self) -> bool {
         self.parked == self.size
     }
+
+    pub(crate) fn busy_time(&self) -> BusyTime {
+        BusyTime { rest: Arc::clone(&self.rest), spares: self.size }
+    }
+}
+
+/// Returns whether this thread is one of tokio's workers. Only a worker defers the wake-up of a task that yields.
+fn is_worker() -> bool {
+    struct IsWoken(AtomicBool);
+    impl Wake for IsWoken {
+        fn wake(self: Arc<Self>) {
+            self.0.store(true, Ordering::Relaxed);
+        }
+    }
+    let is_woken = Arc::new(IsWoken(AtomicBool::new(false)));
+    let waker = Waker::from(Arc::clone(&is_woken));
+    let _pending = pin!(tokio::task::yield_now()).poll(&mut Context::from_waker(&waker));
+    !is_woken.0.load(Ordering::Relaxed)
 }
 
 /// Wakes all parked threads when the runtime drops it at shutdown, because the runtime waits for its threads.
@@ -120,13 +174,39 @@ impl Drop for End {
 mod tests {
     use std::io::{Read, Write};
     use std::net::TcpStream;
-    use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-    use std::time::Duration;
+    use std::sync::atomic::AtomicUsize;
 
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
     use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_thread_that_has_handed_its_tasks_over_is_no_worker() {
+        let answers = tokio::spawn(async { [is_worker(), tokio::task::block_in_place(is_worker)] });
+        assert_eq!(answers.await.unwrap(), [true, false]);
+    }
+
+    #[test]
+    fn parked_threads_are_neither_busy_nor_idle() {
+        const WORK: Duration = Duration::from_millis(200);
+        let start = Instant::now();
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1 + RESERVE).build().unwrap();
+        let mut reserve = Reserve::new(runtime.handle());
+        while !reserve.is_parked() {
+            reserve.replace(0, runtime.handle());
+            std::thread::yield_now();
+        }
+        runtime.block_on(runtime.spawn(async { std::thread::sleep(WORK) })).unwrap();
+        reserve.replace(RESERVE, runtime.handle());
+        // A worker has published its time when it runs out of tasks, which makes this count odd.
+        while (0..=RESERVE).any(|worker| runtime.metrics().worker_park_unpark_count(worker).is_multiple_of(2)) {
+            std::thread::yield_now();
+        }
+        let busy = reserve.busy_time().mean(runtime.handle());
+        let busy_max = WORK + (1 + RESERVE as u32) * start.elapsed().saturating_sub(WORK);
+        assert!((WORK..=busy_max).contains(&busy), "{busy:?}");
+    }
 
     #[test]
     fn a_parked_thread_leaves_its_tasks_to_others() {

@@ -6,23 +6,24 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::task::{Context, Poll};
 
-use ottla_api::{Answer, WEIGHT_MAX};
+use ottla_api::{Answer, Close, ErrorCounts, WEIGHT_MAX, WEIGHT_USUAL};
 use ottla_waiting::MaybeReady;
 
-use crate::metrics::{RequestTimes, Started};
+use crate::metrics::{Answered, RequestTimes, Sending, Timing};
 
 /// A queue of answers, each available or pending.
 pub(crate) struct Responses<'a> {
-    queue: VecDeque<(MaybeReady<Answer>, Started, usize)>,
+    queue: VecDeque<(MaybeReady<Answer>, Timing, usize)>,
     /// The sum of their weights.
     weight: usize,
-    /// Counts each request when its answer leaves the queue.
+    /// The requests whose answers have left the queue, until these are sent.
+    answered: Vec<Answered>,
     times: &'a RequestTimes,
 }
 
 impl<'a> Responses<'a> {
     pub(crate) fn new(times: &'a RequestTimes) -> Responses<'a> {
-        Responses { queue: VecDeque::new(), weight: 0, times }
+        Responses { queue: VecDeque::new(), weight: 0, answered: Vec::new(), times }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -34,12 +35,14 @@ impl<'a> Responses<'a> {
     }
 
     pub(crate) fn clear(&mut self) {
-        *self = Responses::new(self.times);
+        self.queue = VecDeque::new();
+        self.weight = 0;
     }
 
-    pub(crate) fn push(&mut self, answer: MaybeReady<Answer>, started: Started, weight: usize) {
+    pub(crate) fn push(&mut self, answer: MaybeReady<Answer>, mut timing: Timing, weight: usize) {
+        timing.is_deferred = matches!(answer, MaybeReady::Later(_));
         self.weight += weight;
-        self.queue.push_back((answer, started, weight));
+        self.queue.push_back((answer, timing, weight));
     }
 
     /// Waits for the oldest answer, and joins it with the replies behind it that are ready too. Never completes if the
@@ -58,6 +61,13 @@ impl<'a> Responses<'a> {
         })
     }
 
+    /// Counts the requests behind the last result of [`Responses::next`].
+    pub(crate) fn on_sent(&mut self, sending: &Sending) {
+        self.times.record(&self.answered, sending);
+        self.answered.clear();
+        self.answered.shrink_to(WEIGHT_MAX / WEIGHT_USUAL);
+    }
+
     /// Removes the oldest answer if it is available and wanted.
     fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer) -> bool) -> Option<Answer> {
         let (oldest, ..) = self.queue.front_mut()?;
@@ -66,14 +76,20 @@ impl<'a> Responses<'a> {
         {
             *oldest = MaybeReady::Now(answer);
         }
-        let (answer, started, weight) =
+        let (answer, timing, weight) =
             self.queue.pop_front_if(|(oldest, ..)| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))?;
         self.weight -= weight;
-        self.times.on_answered(started);
-        match answer {
-            MaybeReady::Now(answer) => Some(answer),
-            MaybeReady::Later(_) => None,
-        }
+        let MaybeReady::Now(mut answer) = answer else { return None };
+        let (throttle_ms, errors) = match &mut answer {
+            Answer::Reply(reply) => (reply.mute_ms, std::mem::take(&mut reply.errors)),
+            Answer::Silent { mute_ms } => (*mute_ms, ErrorCounts::default()),
+            Answer::Close(Close::UnacknowledgedProduce(errors)) => (0, std::mem::take(errors)),
+            Answer::Close(_) => (0, ErrorCounts::default()),
+        };
+        // Most connections send one answer at a time, and a vector would start with room for four.
+        self.answered.reserve_exact(usize::from(self.answered.is_empty()));
+        self.answered.push(Answered { timing, throttle_ms, errors });
+        Some(answer)
     }
 }
 
@@ -81,14 +97,15 @@ impl<'a> Responses<'a> {
 mod tests {
     use std::pin::pin;
     use std::task::Waker;
+    use std::time::Duration;
 
-    use ottla_api::{Close, Reply, WEIGHT_USUAL};
+    use ottla_api::Reply;
     use tokio::sync::oneshot;
 
     use super::*;
 
     fn reply(byte: u8) -> Answer {
-        Answer::Reply(Reply { bytes: vec![byte], splices: Vec::new(), mute_ms: 0 })
+        Answer::Reply(Reply { bytes: vec![byte], ..Reply::default() })
     }
 
     /// Polls once, and returns the bytes to send. They are empty for an answer that is no reply.
@@ -102,7 +119,7 @@ mod tests {
 
     #[test]
     fn ready_replies_are_joined_and_never_overtake_a_pending_one() {
-        let (times, started) = (RequestTimes::default(), Started::now(&[]));
+        let (times, started) = (RequestTimes::default(), Timing::start(&[], Duration::ZERO));
         let (mut responses, (commit, committed)) = (Responses::new(&times), oneshot::channel());
         responses.push(MaybeReady::Now(reply(1)), started, 1);
         responses.push(MaybeReady::Now(reply(2)), started, 1);
@@ -119,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_connection_owes_eight_usual_answers_or_many_light_ones() {
-        let (times, started) = (RequestTimes::default(), Started::now(&[]));
+        let (times, started) = (RequestTimes::default(), Timing::start(&[], Duration::ZERO));
         let mut responses = Responses::new(&times);
         for (weight, expected) in [(WEIGHT_USUAL, 8), (4, 2000)] {
             for _ in 0..expected {

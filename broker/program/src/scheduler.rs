@@ -33,6 +33,8 @@ const TICK: Duration = Duration::from_millis(1);
 thread_local! {
     /// The caller of the running task, and the end of its turn.
     static TURN: Cell<Option<(Caller, Instant)>> = const { Cell::new(None) };
+    /// How long the running task waited in the queue.
+    static QUEUED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
 }
 
 #[derive(Debug)]
@@ -56,6 +58,11 @@ pub(crate) fn current_caller() -> Option<Caller> {
     TURN.get().map(|(caller, _)| caller)
 }
 
+/// Returns how long the running task waited for its turn.
+pub(crate) fn queue_time() -> Duration {
+    QUEUED.get()
+}
+
 impl Scheduler {
     pub(crate) fn new(processors: usize) -> Arc<Scheduler> {
         Arc::new(Scheduler {
@@ -71,6 +78,11 @@ impl Scheduler {
         self.is_crowded.load(Ordering::Relaxed)
     }
 
+    /// Returns the number of tasks that wait for their turn.
+    pub(crate) fn waiting(&self) -> usize {
+        self.queue.lock().len()
+    }
+
     /// Runs the work of a connection. Another node's has no caller, and never waits.
     pub(crate) fn run<T>(
         &self,
@@ -78,6 +90,7 @@ impl Scheduler {
         mut work: Pin<&mut impl Future<Output = T>>,
     ) -> impl Future<Output = T> {
         let mut ticket = None;
+        let mut queued_at = None;
         let mut last_nanos = 0;
         poll_fn(move |task| {
             let Some(caller) = caller() else { return work.as_mut().poll(task) };
@@ -87,13 +100,16 @@ impl Scheduler {
                     return Poll::Pending;
                 }
             } else if is_spent || self.is_crowded() {
+                queued_at = Some(Instant::now());
                 ticket = Some(self.enqueue(caller, last_nanos, task.waker()));
                 self.pass_is_due.notify_one();
                 return Poll::Pending;
             }
             let start = Instant::now();
             TURN.set(Some((caller, start + ticket.map_or(SLICE / 2, |_| CROWDED_TURN))));
+            QUEUED.set(queued_at.take().map_or(Duration::ZERO, |queued_at| start - queued_at));
             let polled = work.as_mut().poll(task);
+            QUEUED.set(Duration::ZERO);
             TURN.set(None);
             last_nanos = start.elapsed().min(SLICE).as_nanos() as u64;
             if let Some(ticket) = ticket.take() {

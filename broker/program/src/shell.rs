@@ -1,8 +1,8 @@
 //! The state that all tasks of the server share: the node and its APIs, the clocks, the buffers and the connection
 //! counters.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_api::{Apis, Reports};
@@ -16,8 +16,9 @@ use ottla_waiting::Disks;
 use crate::audit::AuditLog;
 use crate::listings::Listings;
 use crate::memory::Memory;
-use crate::metrics::RequestTimes;
+use crate::metrics::{Exposition, RequestTimes};
 use crate::request_trace::Tracer;
+use crate::reserve::BusyTime;
 use crate::scheduler::Scheduler;
 use crate::threads::Threads;
 use crate::tls::Stores;
@@ -34,8 +35,13 @@ impl Clocks {
     }
 
     pub(crate) fn now(&self) -> Now {
+        self.at(std::time::Instant::now())
+    }
+
+    /// Like [`Clocks::now`], for a caller that has just read the monotonic clock.
+    pub(crate) fn at(&self, now: std::time::Instant) -> Now {
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let instant = Instant { nanos: self.start.elapsed().as_nanos() as u64 };
+        let instant = Instant { nanos: (now - self.start).as_nanos() as u64 };
         Now { instant, wall: Timestamp(wall.as_millis() as i64) }
     }
 
@@ -55,19 +61,27 @@ pub(crate) struct Shell {
     pub(crate) memory: Memory,
     pub(crate) listings: Listings,
     pub(crate) scheduler: Arc<Scheduler>,
+    pub(crate) busy_time: BusyTime,
     pub(crate) traffic: Traffic,
     pub(crate) audit: AuditLog,
     pub(crate) tracer: Tracer,
     pub(crate) services: Arc<Services>,
 }
 
-/// The parts of the shell whose state the operator reads.
-pub(crate) struct Reporters(pub(crate) Stores, pub(crate) Arc<Services>, pub(crate) Option<Arc<Monitored>>);
+/// The parts of the shell whose state the operator and `ottla status` read.
+pub(crate) struct Reporters(
+    pub(crate) Stores,
+    pub(crate) Arc<Services>,
+    pub(crate) Option<Arc<Monitored>>,
+    pub(crate) Weak<Exposition>,
+);
 
 impl Reports for Reporters {
     fn entries(&self) -> Vec<(String, String)> {
         let of_store = self.2.as_ref().and_then(|store| Some((STORE_FAILURES.to_owned(), store.failure()?)));
-        self.0.fingerprints().into_iter().chain(self.1.failures()).chain(of_store).collect()
+        let slow =
+            self.3.upgrade().and_then(|metrics| Some(("ottla.slow.requests".to_owned(), metrics.slow_requests()?)));
+        self.0.fingerprints().into_iter().chain(self.1.failures()).chain(of_store).chain(slow).collect()
     }
 }
 
@@ -105,6 +119,7 @@ impl Shell {
             memory,
             listings: Listings::new(),
             scheduler: Arc::clone(&threads.scheduler),
+            busy_time: threads.busy_time.clone(),
             disks: Disks::new(threads),
             traffic: Traffic::default(),
             tracer: Tracer::default(),

@@ -27,7 +27,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 use self::lane::Lane;
 use crate::memory::Caller;
-use crate::reserve::{RESERVE, Reserve};
+use crate::reserve::{BusyTime, RESERVE, Reserve};
 use crate::scheduler::{Scheduler, current_caller};
 use crate::shell::Clocks;
 
@@ -84,6 +84,7 @@ pub(crate) struct Threads {
     handle: Handle,
     clocks: Clocks,
     pub(crate) scheduler: Arc<Scheduler>,
+    pub(crate) busy_time: BusyTime,
     /// The number of workers that are doing disk I/O.
     at_disks: AtomicUsize,
     at_disks_max: usize,
@@ -121,10 +122,12 @@ impl Threads {
                 lanes: Work::ALL.map(|work| lane(Disk(disk as u16), work)),
             })
             .collect();
+        let reserve = Reserve::new(&handle);
         let threads = Arc::new(Threads {
             handle,
             clocks,
             scheduler: Scheduler::new(processors()),
+            busy_time: reserve.busy_time(),
             at_disks: AtomicUsize::new(0),
             at_disks_max,
             at_one_disk_max: at_disks_max.saturating_sub(1).max(1),
@@ -132,7 +135,7 @@ impl Threads {
             watcher: OnceLock::new(),
             is_watcher_parked: AtomicBool::new(false),
         });
-        let (watched, reserve) = (Arc::downgrade(&threads), Reserve::new(&threads.handle));
+        let watched = Arc::downgrade(&threads);
         let watch = move || Threads::watch(&watched, reserve);
         let watcher = std::thread::Builder::new().name("watcher".to_owned()).spawn(watch);
         let watcher = watcher.context("start the thread that watches the others")?;

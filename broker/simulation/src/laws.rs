@@ -50,10 +50,10 @@ impl World {
         let codes: &[ErrorCode] = match close {
             Close::NoController => &[ErrorCode::NotController],
             // The topic was deleted while the produce waited.
-            Close::UnacknowledgedProduce if question.place().is_some_and(|place| !self.is_current(place)) => {
+            Close::UnacknowledgedProduce(_) if question.place().is_some_and(|place| !self.is_current(place)) => {
                 return Ok(());
             }
-            Close::UnacknowledgedProduce => {
+            Close::UnacknowledgedProduce(_) => {
                 &[ErrorCode::KafkaStorageError, ErrorCode::NotLeaderOrFollower, ErrorCode::RequestTimedOut]
             }
             _ => &[],

@@ -13,6 +13,7 @@ mod hand_over;
 
 mod forward_configs;
 
+pub(crate) mod class;
 pub(crate) mod cost;
 mod forward;
 

@@ -11,7 +11,9 @@ use tokio::time::timeout;
 
 use super::{End, Limits, unsent};
 use crate::memory::{Caller, ClientMemory, GUARANTEED_BYTES, Lane, Share};
+use crate::metrics::{QueueSize, Sending};
 use crate::responses::Responses;
+use crate::scheduler::queue_time;
 use crate::send::send_within;
 use crate::shell::Shell;
 use crate::stream::Stream;
@@ -72,14 +74,19 @@ impl<'a> Output<'a> {
     ) -> Result<Handled, End> {
         let Some(client) = &mut self.client else { return Ok(handle()?) };
         client.on_request(stream, frame.len())?;
-        let Shell { memory, listings, .. } = self.shell;
+        let Shell { memory, listings, traffic, .. } = self.shell;
+        let queue = &traffic.requests.waiting_requests;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
         match Cost::of(frame, memory.is_limited) {
             Cost::Usual => Ok(handle()?),
             Cost::Fetch(bytes) => {
                 self.share = Some(
-                    Box::pin(self.wait(stream, memory.responses.reserve(self.caller.in_lane(Lane::Slow), bytes)))
-                        .await?,
+                    Box::pin(self.wait(
+                        stream,
+                        queue,
+                        memory.responses.reserve(self.caller.in_lane(Lane::Slow), bytes),
+                    ))
+                    .await?,
                 );
                 Ok(handle()?)
             }
@@ -88,7 +95,7 @@ impl<'a> Output<'a> {
                 // The estimate may come from another user.
                 let bytes = if memory.responses.held_by(self.caller) == 0 { 0 } else { bytes };
                 let reserved = memory.responses.reserve(self.caller, bytes.max(GUARANTEED_BYTES));
-                self.share = Some(Box::pin(self.wait(stream, reserved)).await?);
+                self.share = Some(Box::pin(self.wait(stream, queue, reserved)).await?);
                 Ok(handle()?)
             }
             Cost::Listing => {
@@ -100,7 +107,7 @@ impl<'a> Output<'a> {
                     };
                     (handled, bytes)
                 });
-                let (handled, share) = Box::pin(self.wait(stream, listing)).await?;
+                let (handled, share) = Box::pin(self.wait(stream, queue, listing)).await?;
                 self.share = Some(share);
                 Ok(handled?)
             }
@@ -108,7 +115,13 @@ impl<'a> Output<'a> {
     }
 
     /// Waits for memory or for a turn.
-    async fn wait<T>(&mut self, stream: &Stream, granted: impl Future<Output = T>) -> Result<T, End> {
+    async fn wait<T>(
+        &mut self,
+        stream: &Stream,
+        queue: &QueueSize,
+        granted: impl Future<Output = T>,
+    ) -> Result<T, End> {
+        let _waiting = queue.enter();
         held_back(&mut self.client, stream, wait(stream, granted, self.idle_max)).await?.ok_or(None)
     }
 
@@ -145,22 +158,31 @@ impl<'a> Output<'a> {
         if self.owed.is_empty() {
             self.request = None;
         }
+        let mut sending = Sending::start(queue_time());
         let mute_ms = match answer {
             Answer::Reply(Reply { mute_ms, .. }) | Answer::Silent { mute_ms } => mute_ms,
-            Answer::Close(Close::UnacknowledgedProduce) => return Err(None),
-            Answer::Close(reason) => return Err(Some(reason.to_string())),
+            Answer::Close(_) => 0,
         };
         let is_leaving = self.client.as_ref().is_some_and(|client| client.has_overflowed);
         let muted = (0 < mute_ms && !is_leaving).then(|| Box::pin(mute(mute_ms, self.idle_max)));
-        if let Answer::Reply(reply) = answer {
-            self.send(stream, reply).await?;
-        }
+        let sent = match answer {
+            Answer::Reply(reply) => {
+                let sent = self.send(stream, reply, &mut sending).await;
+                sending.elapsed = sending.taken_at.elapsed();
+                sent
+            }
+            Answer::Silent { .. } => Ok(()),
+            Answer::Close(Close::UnacknowledgedProduce(_)) => Err(None),
+            Answer::Close(reason) => Err(Some(reason.to_string())),
+        };
+        self.owed.on_sent(&sending);
+        sent?;
         self.share = None;
         let Some(muted) = muted else { return Ok(()) };
         held_back(&mut self.client, stream, muted).await?.ok_or(None)
     }
 
-    async fn send(&mut self, stream: &mut Stream, reply: Reply) -> Result<(), End> {
+    async fn send(&mut self, stream: &mut Stream, reply: Reply, sending: &mut Sending) -> Result<(), End> {
         let length = reply.length() as usize;
         if let Some(estimate) = self.report_bytes.take() {
             estimate.store(reply.memory().max(estimate.load(Ordering::Relaxed) / 2), Ordering::Relaxed);
@@ -173,9 +195,12 @@ impl<'a> Output<'a> {
         let caller = self.caller.at_pace(self.pace);
         let buffers = match self.client.as_ref().and_then(|client| client.reserve_sending(caller, length)) {
             Some(reserved) => {
+                let queue = &self.shell.traffic.requests.waiting_responses;
                 // No later response may take the place of this one.
-                let share = Box::pin(self.wait(stream, reserved)).await.inspect_err(|_| self.owed.clear())?;
-                Some((share, Instant::now()))
+                let share = Box::pin(self.wait(stream, queue, reserved)).await.inspect_err(|_| self.owed.clear())?;
+                let start = Instant::now();
+                sending.held = start - sending.taken_at;
+                Some((share, start))
             }
             None => None,
         };

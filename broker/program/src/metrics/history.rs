@@ -3,13 +3,14 @@
 //! A timer takes them, and scrapes only read them, so no value depends on how often or by how many it is scraped.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ottla_controller::LogCounts;
 use tokio::runtime::Handle;
 
 use super::Page;
-use super::requests::Buckets;
+use super::requests::Totals;
 use crate::shell::Shell;
 
 /// The time between two readings.
@@ -24,7 +25,7 @@ pub(super) struct Reading {
     /// How long the threads that serve connections were busy, on average.
     busy: Duration,
     log: LogCounts,
-    pub(super) requests: Buckets,
+    pub(super) requests: Arc<Totals>,
 }
 
 #[derive(Debug)]
@@ -38,13 +39,11 @@ pub(super) struct History {
 
 impl Reading {
     pub(super) fn take(runtime: &Handle, shell: &Shell) -> Reading {
-        let runtime = runtime.metrics();
-        let busy: Duration = (0..runtime.num_workers()).map(|thread| runtime.worker_total_busy_duration(thread)).sum();
         Reading {
             at: Instant::now(),
-            busy: busy / runtime.num_workers().max(1) as u32,
+            busy: shell.busy_time.mean(runtime),
             log: shell.node.controller.metrics().counts,
-            requests: shell.traffic.requests.buckets(),
+            requests: Arc::new(shell.traffic.requests.totals()),
         }
     }
 }
@@ -65,19 +64,29 @@ impl History {
         &self.readings[0]
     }
 
+    /// Adds the idle time of the handlers of one role, or of all if `role` is empty. The same threads serve every role.
+    pub(super) fn render_handlers(&self, page: &mut Page, now: &Reading, role: &str) {
+        let name = format!("kafka_server_kafkarequesthandlerpool_{role}requesthandleravgidle");
+        page.add(&format!("{name}percent_count_total"), &[], self.idle.as_nanos());
+        page.add(&format!("{name}_percent"), &[], self.idle_fraction(now));
+    }
+
+    fn idle_fraction(&self, now: &Reading) -> f64 {
+        let then = self.oldest();
+        let seconds = (now.at - then.at).as_secs_f64().max(1e-3);
+        (1.0 - now.busy.saturating_sub(then.busy).as_secs_f64() / seconds).max(0.0)
+    }
+
     /// Adds the rates and ratios between the oldest reading and `now`.
     pub(super) fn render(&mut self, page: &mut Page, now: &Reading) {
         // A thread publishes its busy time only now and then, so the difference can fall. A counter must not.
         let idle = (now.at - self.start.0).saturating_sub(now.busy.saturating_sub(self.start.1));
         self.idle = self.idle.max(idle);
-        let name = "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count_total";
-        page.add(name, &[], self.idle.as_nanos());
+        self.render_handlers(page, now, "");
+        page.add("kafka_network_socketserver_networkprocessoravgidle_percent", &[], self.idle_fraction(now));
 
         let then = self.oldest();
         let seconds = (now.at - then.at).as_secs_f64().max(1e-3);
-        let idle = (1.0 - now.busy.saturating_sub(then.busy).as_secs_f64() / seconds).max(0.0);
-        page.add("kafka_network_socketserver_networkprocessoravgidle_percent", &[], idle);
-        page.add("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", &[], idle);
         let growth = |count: fn(&LogCounts) -> u64| count(&now.log).saturating_sub(count(&then.log)) as f64;
         page.add("kafka_server_raftmetrics_append_records_rate", &[], growth(|log| log.appended_records) / seconds);
         page.add("kafka_server_raftmetrics_fetch_records_rate", &[], growth(|log| log.fetched_records) / seconds);
@@ -103,7 +112,7 @@ mod tests {
             let log =
                 LogCounts { appended_records: 5 * active, fetched_records: active, commits: 2 * active, commit_time };
             let busy = Duration::from_millis(250 * active);
-            Reading { at: start + Duration::from_secs(second), busy, log, requests: Buckets::default() }
+            Reading { at: start + Duration::from_secs(second), busy, log, requests: Arc::default() }
         };
         let (mut history, mut page) = (History::new(reading(0)), Page::new(Process::Node, Spelling::Default));
         history.render(&mut page, &reading(5));

@@ -1,172 +1,173 @@
-//! Counts and times requests by API, in atomic counters that a connection updates without a lock or an allocation.
+//! Counts and times requests, by API and by Kafka's phases.
+//!
+//! A request updates nine histograms. One lock for all responses that are sent together costs less than that many atomic
+//! counters, and threads rarely share a lock.
 
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+mod histogram;
+mod totals;
+
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use ottla_wire::ApiKey;
+use ottla_api::{ErrorCounts, RequestClass};
+use parking_lot::Mutex;
 
-use super::Page;
+pub(super) use self::totals::Totals;
 
-/// The upper bounds of the buckets within one power of ten. The histogram has every second one; quantiles use all.
-const STEPS: [u64; 6] = [100, 150, 250, 350, 500, 700];
-/// From 100 µs to 70 s.
-const BOUNDS: usize = 6 * STEPS.len();
-const BOUNDS_MICROS: [u64; BOUNDS] = {
-    let (mut bounds, mut place) = ([0; BOUNDS], 0);
-    while place < BOUNDS {
-        bounds[place] = STEPS[place % STEPS.len()] * 10_u64.pow((place / STEPS.len()) as u32);
-        place += 1;
-    }
-    bounds
-};
-/// More than any API has. Clients choose the version, so larger ones are not counted separately.
-const VERSIONS: usize = 32;
-/// Kafka's quantiles, as Strimzi's rules write them.
-const QUANTILES: [(&str, f64); 6] =
-    [("0.50", 0.5), ("0.75", 0.75), ("0.95", 0.95), ("0.98", 0.98), ("0.99", 0.99), ("0.999", 0.999)];
+/// Each shard takes about 3.5 KiB for each API in use.
+const SHARDS: usize = 8;
 
-/// A request whose response is not ready yet.
+/// The times of a request until its handler returns.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Started {
-    key: u16,
-    version: u16,
-    /// Metrics, the request log and traces all measure from this time.
-    pub(crate) at: Instant,
+pub(crate) struct Timing {
+    /// `None` for a malformed request, which is not counted.
+    class: Option<RequestClass>,
+    /// The request log and traces measure from this time too.
+    pub(crate) read_at: Instant,
+    /// How long the connection waited for a processor before it could read the request.
+    queued_micros: u32,
+    /// When the handler was called, counted from `read_at`.
+    begun_micros: u32,
+    /// When the handler returned, likewise.
+    handled_micros: u32,
+    /// True if the handler returned before it had the answer.
+    pub(crate) is_deferred: bool,
 }
 
-/// The counters of each API, by its key. They are created by its first request.
+/// A request whose answer is being sent.
 #[derive(Debug)]
-pub(crate) struct RequestTimes(Box<[OnceLock<Box<Counters>>]>);
-
-#[derive(Debug)]
-struct Counters {
-    /// The last bucket has no upper bound.
-    buckets: [AtomicU64; BOUNDS + 1],
-    micros: AtomicU64,
-    versions: [AtomicU64; VERSIONS],
+pub(crate) struct Answered {
+    pub(crate) timing: Timing,
+    pub(crate) throttle_ms: u32,
+    pub(crate) errors: ErrorCounts,
 }
 
-/// The buckets of each API that has had requests, at one time.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Buckets(Vec<(ApiKey, [u64; BOUNDS + 1])>);
+/// The times of the answers that are sent together.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sending {
+    /// When the connection took the answers from its queue.
+    pub(crate) taken_at: Instant,
+    /// How long it waited for a processor before that.
+    pub(crate) queued: Duration,
+    /// How long it waited for memory after that.
+    pub(crate) held: Duration,
+    /// The time from `taken_at` until the last byte was written.
+    pub(crate) elapsed: Duration,
+}
 
-impl Started {
-    /// Starts timing the request in a frame.
-    pub(crate) fn now(frame: &[u8]) -> Started {
-        let [a, b, c, d] = frame.first_chunk().copied().unwrap_or([u8::MAX; 4]);
-        Started { key: u16::from_be_bytes([a, b]), version: u16::from_be_bytes([c, d]), at: Instant::now() }
+/// The metrics of all requests.
+#[derive(Debug, Default)]
+pub(crate) struct RequestTimes {
+    shards: [Shard; SHARDS],
+    /// Requests that wait for a turn, or for the memory of their responses.
+    pub(crate) waiting_requests: QueueSize,
+    /// Responses that wait for memory.
+    pub(crate) waiting_responses: QueueSize,
+}
+
+/// Aligned, so that no two locks share a cache line.
+#[derive(Debug, Default)]
+#[repr(align(64))]
+struct Shard(Mutex<Totals>);
+
+/// The number of tasks that wait for something.
+#[derive(Debug, Default)]
+pub(crate) struct QueueSize(AtomicUsize);
+
+/// Counts in a [`QueueSize`] until it is dropped.
+pub(crate) struct Waiting<'a>(&'a QueueSize);
+
+impl Timing {
+    /// Starts timing the request in a frame, whose connection was `queued` for a processor.
+    pub(crate) fn start(frame: &[u8], queued: Duration) -> Timing {
+        Timing {
+            read_at: Instant::now(),
+            class: RequestClass::of(frame),
+            queued_micros: micros(queued),
+            begun_micros: 0,
+            handled_micros: 0,
+            is_deferred: false,
+        }
+    }
+
+    /// Ends the wait for admission, and returns the current time.
+    pub(crate) fn on_admitted(&mut self) -> Instant {
+        let now = Instant::now();
+        self.begun_micros = micros(now - self.read_at);
+        now
+    }
+
+    pub(crate) fn on_handled(&mut self) {
+        self.handled_micros = micros(self.read_at.elapsed());
+    }
+
+    /// Returns the microseconds of each phase, and those from reading the request until its answer was taken.
+    fn phases(&self, sending: &Sending) -> ([u64; totals::PHASES.len()], u64) {
+        let taken = micros(sending.taken_at - self.read_at);
+        let waited = taken.saturating_sub(self.handled_micros);
+        // A wait for a processor that is longer than the request's own wait came before the request was read.
+        let remote = if self.is_deferred { waited.checked_sub(micros(sending.queued)).unwrap_or(waited) } else { 0 };
+        let phases = [
+            self.queued_micros.saturating_add(self.begun_micros),
+            self.handled_micros.saturating_sub(self.begun_micros),
+            remote,
+            (waited - remote).saturating_add(micros(sending.held)),
+            micros(sending.elapsed.saturating_sub(sending.held)),
+        ];
+        (phases.map(u64::from), taken.into())
     }
 }
 
-impl Default for RequestTimes {
-    fn default() -> RequestTimes {
-        let key_max = ApiKey::ALL.iter().map(|api| api.key()).max().unwrap_or(0);
-        RequestTimes((0..=key_max).map(|_| OnceLock::new()).collect())
+impl Sending {
+    /// Starts timing the answers of a connection that was `queued` for a processor.
+    pub(crate) fn start(queued: Duration) -> Sending {
+        Sending { taken_at: Instant::now(), queued, held: Duration::ZERO, elapsed: Duration::ZERO }
     }
 }
 
 impl RequestTimes {
-    /// Counts a request whose response is ready.
-    pub(crate) fn on_answered(&self, request: Started) {
-        self.record(request, request.at.elapsed());
-    }
-
-    fn record(&self, Started { key, version, .. }: Started, took: Duration) {
-        let Some(counters) = self.0.get(usize::from(key)) else { return };
-        let counters = counters.get_or_init(|| {
-            let (buckets, versions) = ([const { AtomicU64::new(0) }; _], [const { AtomicU64::new(0) }; _]);
-            Box::new(Counters { buckets, micros: AtomicU64::new(0), versions })
-        });
-        let micros = took.as_micros() as u64;
-        counters.buckets[BOUNDS_MICROS.partition_point(|bound| *bound < micros)].fetch_add(1, Ordering::Relaxed);
-        counters.micros.fetch_add(micros, Ordering::Relaxed);
-        if let Some(count) = counters.versions.get(usize::from(version)) {
-            count.fetch_add(1, Ordering::Relaxed);
+    /// Counts the requests whose answers were sent together.
+    pub(crate) fn record(&self, requests: &[Answered], sending: &Sending) {
+        static THREADS: AtomicUsize = AtomicUsize::new(0);
+        thread_local! {
+            static SHARD: usize = THREADS.fetch_add(1, Ordering::Relaxed) % SHARDS;
+        }
+        let mut totals = self.shards[SHARD.with(|shard| *shard)].0.lock();
+        for request in requests {
+            totals.record(request, sending);
         }
     }
 
-    pub(super) fn buckets(&self) -> Buckets {
-        Buckets(self.used().map(|(api, counters)| (api, counters.read())).collect())
-    }
-
-    /// Adds the metrics. Quantiles are those of the requests since `earlier`.
-    pub(super) fn render(&self, page: &mut Page, earlier: &Buckets) {
-        for (api, counters) in self.used() {
-            let (request, buckets) = (api.name(), counters.read());
-            let (count, micros) = (buckets.iter().sum::<u64>(), counters.micros.load(Ordering::Relaxed) as f64);
-            let up_to = |place: usize| (BOUNDS_MICROS[place] as f64 / 1e6, buckets[..=place].iter().sum());
-            let bounded = (0..BOUNDS).step_by(2).map(up_to);
-            page.add_histogram("ottla_request_duration_seconds", &[request], bounded, (count, micros / 1e6));
-            page.add("kafka_network_requestmetrics_totaltimems_count_total", &[request], count);
-            page.add("kafka_network_requestmetrics_totaltimems_sum", &[request], micros / 1e3);
-            let before = earlier.0.iter().find(|(known, _)| *known == api).map_or([0; _], |(_, buckets)| *buckets);
-            let recent = std::array::from_fn(|place| buckets[place].saturating_sub(before[place]));
-            for (label, share) in QUANTILES {
-                page.add("kafka_network_requestmetrics_totaltimems", &[request, label], quantile_ms(&recent, share));
-            }
-            let versions = counters.versions.iter().map(|count| count.load(Ordering::Relaxed)).enumerate();
-            for (version, count) in versions.filter(|(_, count)| 0 < *count) {
-                page.add("kafka_network_requestmetrics_requests_total", &[request, &version.to_string()], count);
-            }
+    pub(super) fn totals(&self) -> Totals {
+        let mut totals = Totals::default();
+        for shard in &self.shards {
+            totals.merge(&shard.0.lock());
         }
-    }
-
-    fn used(&self) -> impl Iterator<Item = (ApiKey, &Counters)> {
-        ApiKey::ALL.into_iter().filter_map(|api| Some((api, &**self.0.get(usize::try_from(api.key()).ok()?)?.get()?)))
+        totals
     }
 }
 
-impl Counters {
-    fn read(&self) -> [u64; BOUNDS + 1] {
-        self.buckets.each_ref().map(|count| count.load(Ordering::Relaxed))
+impl QueueSize {
+    pub(crate) fn enter(&self) -> Waiting<'_> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Waiting(self)
+    }
+
+    pub(super) fn get(&self) -> usize {
+        self.0.load(Ordering::Relaxed)
     }
 }
 
-/// Estimates a quantile by interpolating within its bucket. Returns NaN if all buckets are empty.
-fn quantile_ms(buckets: &[u64; BOUNDS + 1], share: f64) -> f64 {
-    let (mut rank, mut lower) = (share * buckets.iter().sum::<u64>() as f64, 0.0);
-    for (place, count) in buckets.iter().map(|count| *count as f64).enumerate() {
-        let upper = BOUNDS_MICROS.get(place).map_or(lower, |bound| *bound as f64);
-        if 0.0 < count && rank <= count {
-            return (lower + (upper - lower) * rank / count).round() / 1e3;
-        }
-        (rank, lower) = (rank - count, upper);
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.0.0.fetch_sub(1, Ordering::Relaxed);
     }
-    f64::NAN
+}
+
+/// Saturates at 71 minutes.
+fn micros(time: Duration) -> u32 {
+    u32::try_from(time.as_micros()).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
-mod tests {
-    use ottla_metrics::Spelling;
-    use ottla_metrics::table::Process;
-
-    use super::*;
-
-    #[test]
-    fn quantiles_cover_recent_requests_and_counters_cover_all() {
-        let (times, produce) = (RequestTimes::default(), Started::now(&[0, 0, 0, 9]));
-        times.record(produce, Duration::from_secs(100));
-        times.record(Started::now(&[0, 3, 0x7f, 0]), Duration::ZERO);
-        times.record(Started::now(&[0x7f, 0, 0, 0]), Duration::ZERO);
-        let earlier = times.buckets();
-        (0..96).for_each(|_| times.record(produce, Duration::from_micros(1000)));
-        (0..4).for_each(|_| times.record(produce, Duration::from_millis(300)));
-        let mut page = Page::new(Process::Node, Spelling::Default);
-        times.render(&mut page, &earlier);
-        let text = page.finish();
-        for sample in [
-            r#"_totaltimems{request="Produce",quantile="0.50"} 0.856"#,
-            r#"_totaltimems{request="Produce",quantile="0.99"} 325"#,
-            r#"_totaltimems{request="Metadata",quantile="0.99"} NaN"#,
-            r#"_requests_total{request="Produce",version="9"} 101"#,
-            r#"_seconds_bucket{request="Produce",le="0.0005"} 0"#,
-            r#"_seconds_bucket{request="Produce",le="0.001"} 96"#,
-            r#"_seconds_bucket{request="Produce",le="50"} 100"#,
-            r#"_seconds_bucket{request="Produce",le="+Inf"} 101"#,
-            r#"_seconds_sum{request="Produce"} 101.296"#,
-        ] {
-            assert!(text.lines().any(|line| line.ends_with(sample)), "{sample} is missing in {text}");
-        }
-    }
-}
+mod tests;

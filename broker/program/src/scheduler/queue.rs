@@ -39,6 +39,10 @@ impl Queue {
         self.order.is_empty()
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.lines.values().map(|line| line.waiting.len()).sum()
+    }
+
     pub(super) fn contains(&self, Ticket(flow, number): Ticket) -> bool {
         self.lines.get(&flow).and_then(|line| line.waiting.front()).is_some_and(|(first, _)| *first <= number)
     }

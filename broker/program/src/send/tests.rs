@@ -48,7 +48,7 @@ async fn bytes_and_spans_arrive_in_order_copied_encrypted_or_sent_from_the_file(
             let reply = Reply {
                 bytes: b"headmiddletail".to_vec(),
                 splices: vec![splice(4, 5), splice(10, 50_000)],
-                mute_ms: 0,
+                ..Reply::default()
             };
             let span = |from: usize| &content[from..from + length as usize];
             let expected = [b"head", span(5), b"middle", span(50_000), b"tail"].concat();
@@ -104,7 +104,7 @@ async fn spans_that_are_not_cached_are_read_before_they_are_sent() {
             let descriptor =
                 Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes), has_fd });
             let splice = Splice { at: 0, descriptor, position: 0, length, disk: Disk(1), work: Work::Read };
-            let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
+            let reply = Reply { bytes: Vec::new(), splices: vec![splice], ..Reply::default() };
             let sending = async move {
                 send(&mut near, &disks(), reply).await.unwrap();
                 near.close().await;
@@ -134,7 +134,7 @@ async fn a_file_that_ends_early_ends_the_connection() {
                 disk: Disk(1),
                 work: Work::Read,
             };
-            let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
+            let reply = Reply { bytes: Vec::new(), splices: vec![splice], ..Reply::default() };
             assert_eq!(send(&mut near, &disks(), reply).await.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
         }
     }
@@ -145,7 +145,7 @@ async fn a_peer_that_never_reads_is_given_up() {
     let pairs = both_pairs().await;
     tokio::time::pause();
     for (mut near, _far) in pairs {
-        let reply = Reply { bytes: vec![0; 128 << 20], splices: Vec::new(), mute_ms: 0 };
+        let reply = Reply { bytes: vec![0; 128 << 20], splices: Vec::new(), ..Reply::default() };
         assert_eq!(send(&mut near, &disks(), reply).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
     }
 }
@@ -163,7 +163,7 @@ async fn a_response_that_waits_for_a_hanging_disk_is_given_up_and_releases_its_f
         let descriptor =
             Arc::new(Uncached { file: file.descriptor().unwrap(), read_bytes: Arc::clone(&read_bytes), has_fd: true });
         let splice = Splice { at: 0, descriptor, position: 0, length: 100_000, disk: Disk(1), work: Work::Read };
-        let reply = Reply { bytes: Vec::new(), splices: vec![splice], mute_ms: 0 };
+        let reply = Reply { bytes: Vec::new(), splices: vec![splice], ..Reply::default() };
         let sent = tokio::time::timeout(2 * STALL_MAX, send(&mut near, &hanging, reply)).await;
         assert_eq!(sent.expect("it gives up").unwrap_err().kind(), io::ErrorKind::TimedOut);
         assert_eq!(Arc::strong_count(&read_bytes), 1, "no copy of the descriptor is left");
@@ -196,7 +196,7 @@ async fn sending_from_memory_and_from_the_file_compared() {
                     disk: Disk(1),
                     work: Work::Read,
                 };
-                let reply = Reply { bytes: vec![1; 80], splices: vec![splice], mute_ms: 0 };
+                let reply = Reply { bytes: vec![1; 80], splices: vec![splice], ..Reply::default() };
                 send_copying(&near, &disks(), &reply, copied_max).await.unwrap();
             }
             let micros = start.elapsed().as_secs_f64() * 1e6 / f64::from(rounds);

@@ -8,6 +8,7 @@ mod metrics;
 mod pages;
 mod policy;
 mod quotas;
+mod request_metrics;
 mod telemetry;
 mod traces;
 mod variables;

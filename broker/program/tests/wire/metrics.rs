@@ -9,7 +9,7 @@ use super::*;
 /// The metrics that need a feature that this test does not use.
 const ELSEWHERE: [&str; 3] = ["strimzi_oauth_", "ottla_service_", "ottla_compaction_backlog"];
 
-fn value(page: &str, series: &str) -> Option<f64> {
+pub(super) fn value(page: &str, series: &str) -> Option<f64> {
     page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
 }
 

@@ -45,6 +45,7 @@ async fn a_throttled_connection_is_muted_and_an_address_over_its_quota_is_closed
     for sample in [
         "ottla_quota_throttles_total{quota=\"producer_byte_rate\"} 1\n",
         "ottla_quota_throttles_total{quota=\"connection_creation_rate\"} 1\n",
+        &format!("throttletimems_sum{{request=\"Produce\"}} {throttle_ms}\n"),
         "connection_accept_rate{ip=\"127.0.0.1\"} ",
     ] {
         assert!(page.contains(sample), "{sample} is missing in {page}");

@@ -67,6 +67,14 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         Ok(elements)
     }
 
+    /// Calls `act` for each element, without cloning elements that are in memory.
+    pub fn for_each(&self, mut act: impl FnMut(&T)) {
+        match &self.place {
+            Place::Frame { .. } => self.iter().for_each(|element| act(&element)),
+            Place::Memory(elements) => elements.iter().for_each(act),
+        }
+    }
+
     /// Calls `act` for each element until it fails, without cloning elements that are in memory.
     pub(crate) fn try_for_each(&self, mut act: impl FnMut(&T) -> Result<(), WireError>) -> Result<(), WireError> {
         match &self.place {

@@ -10,13 +10,14 @@ use ottla_commit_log::{Descriptor, Span};
 use ottla_waiting::{Disk, MaybeReady, Work};
 use ottla_wire::ErrorCode;
 
+use super::error_counts::ErrorCounts;
 use super::response::{Encoded, Failure, Head};
 
 /// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
 pub(crate) const CLIENT_BYTES_MAX: usize = 16 << 20;
 
 /// A complete response, including its four-byte length prefix.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Reply {
     /// All bytes except the spliced spans.
     pub bytes: Vec<u8>,
@@ -24,6 +25,8 @@ pub struct Reply {
     pub splices: Vec<Splice>,
     /// How long the shell must stop reading from the connection after sending the reply, to enforce a quota (KIP-219).
     pub mute_ms: u32,
+    /// The error codes in the response, for the metrics.
+    pub errors: ErrorCounts,
 }
 
 /// A file span that is part of a reply.
@@ -58,7 +61,7 @@ impl Reply {
 impl From<Encoded> for Reply {
     fn from(encoded: Encoded) -> Reply {
         debug_assert!(encoded.splices.is_empty(), "records in files need their spans");
-        Reply { bytes: encoded.bytes, splices: Vec::new(), mute_ms: encoded.mute_ms }
+        Reply { bytes: encoded.bytes, splices: Vec::new(), mute_ms: encoded.mute_ms, errors: encoded.errors }
     }
 }
 
@@ -72,7 +75,7 @@ impl Encoded {
             Splice { at: splice.at, descriptor: span.file, position: span.position, length: span.length, disk, work }
         });
         let splices = splices.collect();
-        Reply { bytes: self.bytes, splices, mute_ms: self.mute_ms }
+        Reply { bytes: self.bytes, splices, mute_ms: self.mute_ms, errors: self.errors }
     }
 }
 
@@ -191,5 +194,5 @@ pub enum Close {
     Unwritable(String),
     /// A produce with acks=0 failed. Closing the connection is the only way to report that.
     #[error("a produce with acks=0 failed")]
-    UnacknowledgedProduce,
+    UnacknowledgedProduce(ErrorCounts),
 }

@@ -6,6 +6,8 @@ use ottla_metadata::decide::Refusal;
 use ottla_wire::frame::response_frame;
 use ottla_wire::{ApiKey, ErrorCode, Message, Splice, WireError};
 
+use super::error_counts::{CountErrors, ErrorCounts};
+
 /// The fields of a request header that the response needs. It does not borrow the frame, so the response can be built
 /// later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +31,8 @@ pub(crate) struct Encoded {
     pub(crate) splices: Vec<Splice>,
     /// How long the connection is muted afterwards.
     pub(crate) mute_ms: u32,
+    /// The error codes in the response.
+    pub(crate) errors: ErrorCounts,
 }
 
 /// Why a request cannot be answered.
@@ -65,15 +69,19 @@ impl Head {
     ///
     /// # Errors
     /// Fails if the response contains a value that this version cannot represent, which is a bug in the handler.
-    pub(crate) fn encode<'m, M: Message<'m>>(&self, answer: &M) -> Result<Encoded, Failure> {
+    pub(crate) fn encode<'m, M: Message<'m> + CountErrors>(&self, answer: &M) -> Result<Encoded, Failure> {
         self.encode_in(answer, self.version)
     }
 
     /// Encodes the response in a version other than the request's. ApiVersions answers unknown versions in version 0.
-    pub(crate) fn encode_in<'m, M: Message<'m>>(&self, answer: &M, version: i16) -> Result<Encoded, Failure> {
+    pub(crate) fn encode_in<'m, M: Message<'m> + CountErrors>(
+        &self,
+        answer: &M,
+        version: i16,
+    ) -> Result<Encoded, Failure> {
         let frame = response_frame(answer, version, self.correlation_id).map_err(Failure::Unwritable)?;
         let (bytes, splices) = frame.into_parts();
-        Ok(Encoded { bytes, splices, mute_ms: self.throttle_ms })
+        Ok(Encoded { bytes, splices, mute_ms: self.throttle_ms, errors: answer.error_counts() })
     }
 }
 

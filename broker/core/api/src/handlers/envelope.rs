@@ -15,7 +15,8 @@ use ottla_wire::{
 };
 
 use crate::call::{
-    Answer, Answered, Apis, Close, Context, Failure, Head, Operation, Peer, Proof, Reply, Resource, Submit, now,
+    Answer, Answered, Apis, Close, Context, ErrorCounts, Failure, Head, Operation, Peer, Proof, Reply, Resource,
+    Submit, now,
 };
 
 /// The version of `DefaultPrincipalData`.
@@ -81,7 +82,8 @@ pub(crate) fn unwrap_response(response: &EnvelopeResponse<'_>, head: Head) -> Op
             let mut bytes = (data.len() as u32).to_be_bytes().to_vec();
             bytes.extend_from_slice(data);
             let mute_ms = merge_throttle(head, &mut bytes[4..]);
-            Some(Answer::Reply(Reply { bytes, splices: Vec::new(), mute_ms }))
+            let errors = ErrorCounts::of_forwarded(head.api, head.version, data).unwrap_or_default();
+            Some(Answer::Reply(Reply { bytes, splices: Vec::new(), mute_ms, errors }))
         }
         (code, _) => {
             tracing::warn!(target: "ottla_api::envelope", "the controller rejected a forwarded request: {}", code.name());
@@ -187,7 +189,7 @@ mod tests {
     use crate::call::served::SERVED;
 
     #[test]
-    fn every_forwarded_response_gets_the_larger_throttle_time() {
+    fn every_forwarded_response_is_counted_and_gets_the_larger_throttle_time() {
         let mut checked = vec![ApiKey::DescribeQuorum];
         macro_rules! check {
             ($($response:ident)*) => {$({
@@ -200,6 +202,7 @@ mod tests {
                         response.throttle_time_ms = throttle_time_ms;
                         response_frame(&response, version, 5).unwrap().into_bytes()
                     };
+                    assert!(ErrorCounts::of_forwarded(api, version, &with(0)[4..]).is_some(), "{api:?}");
                     for (controller, broker) in [(900, 30), (30, 900)] {
                         let (mut bytes, head) = (with(controller), Head { api, version, correlation_id: 5, throttle_ms: broker });
                         assert_eq!((merge_throttle(head, &mut bytes[4..]), bytes), (900, with(900)), "{head:?}");

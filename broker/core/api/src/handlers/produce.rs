@@ -25,8 +25,8 @@ use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResp
 use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
-    Answer, Apis, Close, Context, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource, TopicWork,
-    WEIGHT_USUAL, all_results, millis, now, topics,
+    Answer, Apis, Close, Context, Encoded, ErrorCounts, Failure, Handled, Job, Operation, PartitionWork, Resource,
+    TopicWork, WEIGHT_USUAL, all_results, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -280,7 +280,14 @@ impl AnyBatch {
 /// Returns the outcome of a produce with acks=0: no response, or a closed connection if any partition failed.
 fn unanswered(written: &[TopicWork<'_, Outcome>], throttle_ms: u32) -> Answer {
     let has_failed = written.iter().any(|topic| topic.partitions.iter().any(|partition| partition.work.is_err()));
-    if has_failed { Answer::Close(Close::UnacknowledgedProduce) } else { Answer::Silent { mute_ms: throttle_ms } }
+    if !has_failed {
+        return Answer::Silent { mute_ms: throttle_ms };
+    }
+    let mut errors = ErrorCounts::default();
+    for partition in written.iter().flat_map(|topic| &topic.partitions) {
+        errors.add(partition.work.as_ref().err().map_or(ErrorCode::None, |refused| refused.code), 1);
+    }
+    Answer::Close(Close::UnacknowledgedProduce(errors))
 }
 
 /// Truncates the per-record errors to [`RECORD_ERRORS_MAX`] in total.

@@ -14,7 +14,7 @@ use ottla_wire::{
     ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, Message,
 };
 
-use crate::call::{Context, Decided, Failure, error_fields};
+use crate::call::{Context, CountErrors, Decided, Failure, error_fields};
 
 pub(crate) fn register(
     controller: &mut Controller,
@@ -81,7 +81,7 @@ pub(crate) fn allocate(
 }
 
 /// Authorizes the sending node and lets the controller decide. `response` builds the response from the result.
-fn reply<T: 'static, M: Message<'static> + 'static>(
+fn reply<T: 'static, M: Message<'static> + CountErrors + 'static>(
     controller: &mut Controller,
     context: &Context<'_>,
     sender: NodeId,

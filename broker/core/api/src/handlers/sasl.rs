@@ -161,13 +161,13 @@ impl Attempt<'_> {
         let answer = |message: Vec<u8>| {
             let mut bytes = (message.len() as u32).to_be_bytes().to_vec();
             bytes.extend(message);
-            Reply { bytes, splices: Vec::new(), mute_ms: 0 }
+            Reply { bytes, ..Reply::default() }
         };
         match self.advance(login, exchange, frame) {
             Ok((message, None)) => Step::Next(answer(message)),
             // GSSAPI ends with the client's message; the server sends nothing after it, not even an empty message.
             Ok((_, Some(session))) if exchange.mechanism == SaslMechanism::Gssapi => {
-                Step::Done(Reply { bytes: Vec::new(), splices: Vec::new(), mute_ms: 0 }, session)
+                Step::Done(Reply::default(), session)
             }
             Ok((message, Some(session))) => Step::Done(answer(message), session),
             Err(Refusal { why, .. }) => Step::Refused(None, why),

@@ -303,7 +303,7 @@ fn a_produce_without_acknowledgement_is_silent_or_ends_the_connection() {
     let topic =
         TopicProduceData { name: "flights".into(), partition_data: vec![partition].into(), ..Default::default() };
     let request = ProduceRequest { acks: 0, timeout_ms: 1, topic_data: vec![topic].into(), ..Default::default() };
-    assert!(matches!(world.send(&request, 9), Came::Close(Close::UnacknowledgedProduce)));
+    assert!(matches!(world.send(&request, 9), Came::Close(Close::UnacknowledgedProduce(_))));
     let bytes = reply(world.send(&ProduceRequest { acks: 5, ..request }, 9));
     let response = read::<ProduceResponse<'_>>(&bytes, 9);
     let code = response.responses.iter().next().unwrap().partition_responses.iter().next().unwrap().error_code;

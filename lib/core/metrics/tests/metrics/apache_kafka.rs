@@ -28,6 +28,7 @@ fn example(metric: &str, label: &str) -> &'static str {
         "topic" => "t",
         "partition" | "networkProcessor" => "0",
         "request" | "delayedOperation" => "Produce",
+        "error" => "NONE",
         "version" => "13",
         "quantile" => "0.50",
         "listener" => "PLAINTEXT",
