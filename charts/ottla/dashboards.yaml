@@ -13,6 +13,8 @@ selectors:
 
 reporterNames:
   kafka_controller_controllerstats_uncleanleaderelections_total: kafka_controller_controllerstats_uncleanleaderelectionspersec_total
+  kafka_network_requestmetrics_errors_total: kafka_network_requestmetrics_errorspersec_total
+  kafka_network_socketserver_networkprocessoravgidle_percent: kafka_network_socketserver_networkprocessoravgidlepercent
   kafka_server_brokertopicmetrics_bytesin_total: kafka_server_brokertopicmetrics_bytesinpersec_total
   kafka_server_brokertopicmetrics_bytesout_total: kafka_server_brokertopicmetrics_bytesoutpersec_total
   kafka_server_brokertopicmetrics_messagesin_total: kafka_server_brokertopicmetrics_messagesinpersec_total
@@ -130,6 +132,47 @@ dashboards:
             unit: reqps
             queries:
               "{{quota}}": sum by (quota) (rate(ottla_quota_throttles_total{@nodes}[$__rate_interval]))
+      - title: Where requests wait
+        panels:
+          - title: Produce by phase
+            help: The highest 99th percentile among the selected nodes. Remote time is the wait for followers and for syncs.
+            unit: ms
+            queries:
+              request queue: max(kafka_network_requestmetrics_requestqueuetimems{@nodes,request="Produce",quantile="0.99"})
+              local: max(kafka_network_requestmetrics_localtimems{@nodes,request="Produce",quantile="0.99"})
+              remote: max(kafka_network_requestmetrics_remotetimems{@nodes,request="Produce",quantile="0.99"})
+              response queue: max(kafka_network_requestmetrics_responsequeuetimems{@nodes,request="Produce",quantile="0.99"})
+              response send: max(kafka_network_requestmetrics_responsesendtimems{@nodes,request="Produce",quantile="0.99"})
+              throttle: max(kafka_network_requestmetrics_throttletimems{@nodes,request="Produce",quantile="0.99"})
+          - title: Consumers' fetches by phase
+            help: The highest 99th percentile among the selected nodes. Remote time is the wait for new records, which is normal up to fetch.max.wait.ms.
+            unit: ms
+            queries:
+              request queue: max(kafka_network_requestmetrics_requestqueuetimems{@nodes,request="FetchConsumer",quantile="0.99"})
+              local: max(kafka_network_requestmetrics_localtimems{@nodes,request="FetchConsumer",quantile="0.99"})
+              remote: max(kafka_network_requestmetrics_remotetimems{@nodes,request="FetchConsumer",quantile="0.99"})
+              response queue: max(kafka_network_requestmetrics_responsequeuetimems{@nodes,request="FetchConsumer",quantile="0.99"})
+              response send: max(kafka_network_requestmetrics_responsesendtimems{@nodes,request="FetchConsumer",quantile="0.99"})
+              throttle: max(kafka_network_requestmetrics_throttletimems{@nodes,request="FetchConsumer",quantile="0.99"})
+          - title: Followers' fetches by phase
+            help: The highest 99th percentile among the selected nodes. Remote time is the wait for new records, which is normal up to replica.fetch.wait.max.ms.
+            unit: ms
+            queries:
+              request queue: max(kafka_network_requestmetrics_requestqueuetimems{@nodes,request="FetchFollower",quantile="0.99"})
+              local: max(kafka_network_requestmetrics_localtimems{@nodes,request="FetchFollower",quantile="0.99"})
+              remote: max(kafka_network_requestmetrics_remotetimems{@nodes,request="FetchFollower",quantile="0.99"})
+              response queue: max(kafka_network_requestmetrics_responsequeuetimems{@nodes,request="FetchFollower",quantile="0.99"})
+              response send: max(kafka_network_requestmetrics_responsesendtimems{@nodes,request="FetchFollower",quantile="0.99"})
+      - panels:
+          - title: Errors in responses
+            help: A response can have one for each partition. Some are routine, such as MEMBER_ID_REQUIRED.
+            unit: cps
+            queries:
+              "{{request}} {{error}}": sum by (request, error) (rate(kafka_network_requestmetrics_errors_total{@nodes,error!="NONE"}[$__rate_interval]))
+          - title: Idle time of request handlers
+            help: Below 30%, requests begin to wait for a processor.
+            unit: percentunit
+            queries: {"{{pod}}": "max by (pod) (kafka_network_socketserver_networkprocessoravgidle_percent{@nodes})"}
       - title: Replication
         panels:
           - title: Partitions at risk

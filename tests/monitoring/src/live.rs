@@ -129,8 +129,8 @@ fn check_queries(testbed: &mut Testbed, spelling: &str) {
         testbed.spawn("ottla perf produce orders --throughput 20"),
         testbed.spawn("ottla consume orders --group billing > /dev/null"),
         testbed.spawn(USE_BRIDGE),
-        // The quorum has a commit latency only while the metadata changes.
-        testbed.spawn("sh -c 'while ottla topics create t$$ && ottla topics delete t$$; sleep 5; do :; done'"),
+        // The quorum has a commit latency only while the metadata changes. The second creation is an error to show.
+        testbed.spawn("sh -c 'while ottla topics create t$$; ottla topics create t$$; ottla topics delete t$$; sleep 5; do :; done'"),
     ];
     await_panels(testbed, |place| !EVENT_PANELS.iter().any(|title| place.contains(title)));
 

@@ -71,10 +71,15 @@ impl Prometheus {
 
     /// Returns the labels of the series that an expression has now. A value that is not a number does not count.
     pub(crate) fn query(&self, expression: &str) -> Result<Vec<Value>> {
+        Ok(self.samples(expression)?.into_iter().map(|(labels, _)| labels).collect())
+    }
+
+    /// Like [`Prometheus::query`], with the value of each series.
+    pub(crate) fn samples(&self, expression: &str) -> Result<Vec<(Value, f64)>> {
         let encoded: String = expression.bytes().map(|byte| format!("%{byte:02X}")).collect();
         let data = self.get(&format!("query?query={encoded}"))?;
         let numbers = items(&data["result"]).iter().filter(|series| series["value"][1] != "NaN");
-        Ok(numbers.map(|series| series["metric"].clone()).collect())
+        numbers.map(|series| Ok((series["metric"].clone(), text(&series["value"][1]).parse()?))).collect()
     }
 
     /// Returns the alerts that fire, each with its `labels` and `annotations`. Fails if a rule cannot be evaluated.
