@@ -10,7 +10,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ottla_client::{ClientError, GroupConsumer, GroupSettings, NewRecord, Producer};
 use ottla_harness::certificates::Certificates;
 use ottla_harness::process::Process;
-use ottla_test_cluster::{Cluster, Shape, until};
+use ottla_test_cluster::questions::{self, Acks};
+use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape, leader, until, writers};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -236,6 +237,31 @@ fn status_follows_a_cluster_from_health_to_the_loss_of_its_quorum() {
     .unwrap();
     cluster.kill_node(1).unwrap();
     shell.fails("ottla status", "hint: check the address");
+}
+
+#[test]
+fn status_says_that_slow_produces_wait_for_a_follower() {
+    let shape = Shape::Separate { controllers: 1, brokers: 2 };
+    let mut cluster = Cluster::start_with(shape, |_| vec![LONG_SESSIONS.to_owned()]).unwrap();
+    cluster.create("orders", 1, 2, 2).unwrap();
+    cluster.wait_until_in_sync("orders").unwrap();
+    let partition = cluster.partitions("orders").unwrap().remove(0);
+    let follower = *partition.replicas.iter().find(|id| **id != partition.leader).unwrap();
+    let address = &cluster.brokers()[&partition.leader];
+    let batch = writers::stray().unwrap();
+    let produce =
+        || questions::produce(&mut leader::connect(address).unwrap(), "orders", 0, Acks::All, &batch).unwrap().0;
+    until("both replicas are open", || Ok(produce().is_none().then_some(()))).unwrap();
+    cluster.pause_node(follower).unwrap();
+    std::thread::scope(|scope| {
+        for _ in 0..10 {
+            scope.spawn(|| assert_eq!(produce().name(), "REQUEST_TIMED_OUT"));
+        }
+    });
+    cluster.resume_node(follower).unwrap();
+    let finding = Shell::new(address).await_finding("ottla status", "slow-requests");
+    assert!(finding.contains("longest phase is remote time"), "{finding}");
+    assert!(finding.contains(&format!("broker {}, Produce: ", partition.leader)), "{finding}");
 }
 
 #[test]

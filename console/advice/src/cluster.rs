@@ -2,6 +2,7 @@
 
 mod availability;
 mod capacity;
+mod latency;
 mod settings;
 
 use std::collections::BTreeMap;
@@ -14,6 +15,7 @@ use crate::words;
 
 pub use availability::VOTER_BEHIND_MAX;
 pub use capacity::seconds_until_full;
+pub use latency::SlowRequests;
 
 /// What is known about a cluster. A part that could not be read is empty, and has a gap.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -32,6 +34,8 @@ pub struct ClusterFacts {
     pub certificates: Vec<Seen<Certificate>>,
     /// What the operator has not finished, if one runs the cluster.
     pub operator: Vec<Seen<Condition>>,
+    /// The slow requests that the brokers report.
+    pub slow_requests: Vec<Seen<SlowRequests>>,
     /// The planner's assessment.
     pub skew: Option<Seen<Skew>>,
     /// What could not be read.
@@ -185,6 +189,7 @@ pub fn inspect_cluster(facts: &ClusterFacts, now: Timestamp) -> Report {
     let mut findings = availability::inspect(facts);
     findings.extend(capacity::inspect(facts, now));
     findings.extend(facts.operator.iter().map(operator_waits));
+    findings.extend(latency::inspect(facts));
     findings.extend(settings::inspect(facts));
     findings.extend(Finding::of_gaps(&facts.gaps));
     findings.sort_by_key(|finding| (finding.severity, finding.kind));

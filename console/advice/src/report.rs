@@ -104,6 +104,8 @@ pub enum Kind {
     NodeAway,
     /// The operator waits or has refused something.
     OperatorWaits,
+    /// Requests take long.
+    SlowRequests,
     /// The load is uneven.
     Skew,
     /// Settings promise less than they seem to.

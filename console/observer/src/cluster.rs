@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_administration::balancing;
-use ottla_advice::cluster::{Broker, Certificate, Directory, Growth, Partition, Quorum, Share, Skew, Topic};
+use ottla_advice::cluster::{
+    Broker, Certificate, Directory, Growth, Partition, Quorum, Share, Skew, SlowRequests, Topic,
+};
 use ottla_advice::zones::{BrokerSettings, Traffic, has_zones};
 use ottla_advice::{ClusterFacts, Gap, Seen};
 use ottla_balance::{Goals, Limits, assess};
@@ -53,6 +55,7 @@ impl Observer {
         };
         facts.directories = self.growth(directories).await;
         facts.certificates = self.certificates(&answering, &mut facts.gaps).await;
+        facts.slow_requests = Box::pin(self.slow_requests(&answering)).await;
         if is_balance_meaningful(&facts, &answering) {
             facts.skew = self.skew(&mut facts.gaps).await;
         }
@@ -157,6 +160,19 @@ impl Observer {
             Seen { as_of: first.as_of, value }
         });
         directories.collect()
+    }
+
+    /// Returns the slow requests that brokers report. Apache's brokers report none. A failure is not a gap, because
+    /// slow requests do not change the verdict on health.
+    async fn slow_requests(&mut self, brokers: &BTreeSet<NodeId>) -> Vec<Seen<SlowRequests>> {
+        let mut found = Vec::new();
+        for &broker in brokers {
+            let Ok(mut admin) = self.admin.at_broker(broker).await else { continue };
+            let Ok(entries) = admin.broker_config(broker, [SlowRequests::KEY]).await else { continue };
+            let report = entries.get(SlowRequests::KEY).and_then(|entry| entry.value.as_deref()).unwrap_or_default();
+            found.extend(report.lines().filter_map(|line| SlowRequests::parse(broker, line)).map(seen));
+        }
+        found
     }
 
     /// Returns the certificates that brokers present on the listener that we use.

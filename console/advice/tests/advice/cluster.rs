@@ -1,7 +1,7 @@
 //! A healthy cluster of three nodes, and one problem after another.
 
 use ottla_advice::Kind::*;
-use ottla_advice::cluster::*;
+use ottla_advice::cluster::{SlowRequests, *};
 use ottla_advice::{Kind, Seen};
 use ottla_vocabulary::{Duration, NodeId};
 use std::sync::Arc;
@@ -150,6 +150,25 @@ fn what_runs_out() {
     cases.cluster("skew", &[Skew], |facts| {
         let share = |id, percent| Share { dimension: "disk usage".to_owned(), broker: NodeId(id), percent };
         facts.skew = Some(seen(vec![share(3, 0), share(1, 150)]));
+    });
+    insta::assert_snapshot!(cases.0);
+}
+
+#[test]
+fn slow_requests() {
+    let report = |facts: &mut ClusterFacts, id, fields: &str| {
+        let line = format!("{fields} requestqueue=0 local=2 responsequeue=0");
+        facts.slow_requests.push(seen(SlowRequests::parse(NodeId(id), &line).unwrap()));
+    };
+    let mut cases = Cases::default();
+    cases.cluster("few are slow", &[], |facts| {
+        report(facts, 1, "Produce all=9 slow=9 remote=698 responsesend=0");
+        report(facts, 2, "Produce all=5000 slow=49 remote=698 responsesend=0");
+    });
+    cases.cluster("a follower and a consumer are slow", &[SlowRequests; 2], |facts| {
+        report(facts, 1, "Produce all=5000 slow=50 remote=698 responsesend=0");
+        report(facts, 2, "OffsetCommit all=10 slow=10 remote=710 responsesend=1");
+        report(facts, 2, "FetchConsumer all=40 slow=12 remote=0 responsesend=3000");
     });
     insta::assert_snapshot!(cases.0);
 }
