@@ -24,6 +24,8 @@ const LOGGERS: &[&str] = &["ottla_server", "ottla_api", NODE, "ottla_disk", "ott
 const NODE: &str = "ottla_node";
 /// The targets of those components. Each has the level of [`NODE`], unless it is given its own.
 const COMPONENTS: &[&str] = &["ottla_controller", "ottla_coordinators", "ottla_peers", "ottla_replicas"];
+/// The state machines of the coordinators. Each has the level of `ottla_coordinators`, unless it is given its own.
+const COORDINATED: &[&str] = &["ottla_groups", "ottla_transactions"];
 
 /// The current log levels, with a handle to change them.
 #[derive(Clone, Debug)]
@@ -92,7 +94,11 @@ impl Loggers for Levels {
     fn check(&self, logger: &str, level: Option<&str>) -> Result<(), String> {
         let known = logger == ROOT
             || self.state.lock().current.get(logger).is_some()
-            || LOGGERS.iter().chain(COMPONENTS).any(|own| logger == *own || logger.starts_with(&format!("{own}::")));
+            || LOGGERS
+                .iter()
+                .chain(COMPONENTS)
+                .chain(COORDINATED)
+                .any(|own| logger == *own || logger.starts_with(&format!("{own}::")));
         if !known {
             return Err(format!("Logger {logger} does not exist!"));
         }
@@ -116,7 +122,9 @@ impl Loggers for Levels {
 /// Adds the levels that are implied: that of [`NODE`] for its components, and a silent request log.
 fn completed(levels: &LogLevels) -> LogLevels {
     let components = COMPONENTS.iter().filter_map(|name| Some(((*name).to_owned(), levels.get(NODE)?)));
-    LogLevels(components.chain([(REQUESTS.to_owned(), Level::Warn)]).collect()).with(levels)
+    let of_coordinators = levels.get("ottla_coordinators").or(levels.get(NODE));
+    let coordinated = COORDINATED.iter().filter_map(|name| Some(((*name).to_owned(), of_coordinators?)));
+    LogLevels(components.chain(coordinated).chain([(REQUESTS.to_owned(), Level::Warn)]).collect()).with(levels)
 }
 
 /// Parses a level of a request. Kafka accepts neither OFF nor ALL there.
@@ -136,6 +144,13 @@ mod tests {
         let levels = completed(&"info,ottla_node=debug,ottla_controller=warn".parse().unwrap());
         let found = ["ottla_replicas", "ottla_controller", "ottla_api"].map(|logger| levels.get(logger));
         assert_eq!(found, [Some(Level::Debug), Some(Level::Warn), None]);
+    }
+
+    #[test]
+    fn the_level_of_the_coordinators_applies_to_groups_and_transactions() {
+        let levels = completed(&"ottla_node=debug,ottla_coordinators=warn,ottla_transactions=info".parse().unwrap());
+        let found = ["ottla_groups", "ottla_transactions"].map(|logger| levels.get(logger));
+        assert_eq!(found, [Some(Level::Warn), Some(Level::Info)]);
     }
 
     #[test]

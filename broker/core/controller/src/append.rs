@@ -99,6 +99,7 @@ impl Controller {
         }
         let Some(leading) = &mut self.leading else { return };
         let image = leading.state.image();
+        self.change_log.on_batch(records, image, now.instant);
         for record in records.iter().filter(|record| is_unclean_election(record, image)) {
             self.unclean_elections += 1;
             report_unclean_election(record, image);

@@ -17,6 +17,7 @@
 
 mod append;
 mod brokers;
+mod changes;
 mod client;
 mod create_topics;
 mod evidence;
@@ -133,6 +134,7 @@ pub struct Controller {
     pub(crate) timed_out_heartbeats: u64,
     /// The number of unclean leader elections, for metrics.
     unclean_elections: u64,
+    change_log: changes::ChangeLog,
     counts: LogCounts,
 }
 
@@ -219,6 +221,7 @@ impl Controller {
             failure: None,
             timed_out_heartbeats: 0,
             unclean_elections: 0,
+            change_log: changes::ChangeLog::default(),
             counts: LogCounts::default(),
         };
         controller.perform(config, actions, now)?;

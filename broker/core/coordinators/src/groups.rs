@@ -12,6 +12,7 @@ use std::sync::{Arc, Weak};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_controller::METADATA_DISK;
+use ottla_groups::events::GroupLogLimit;
 use ottla_groups::meters::Meters;
 use ottla_groups::progress::GroupProgress;
 use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
@@ -60,6 +61,7 @@ pub(crate) struct Shared {
     pub(crate) meters: Arc<Meters>,
     pub(crate) wall_clock: Arc<WallClock>,
     pool: Arc<Pool>,
+    log_limit: Arc<GroupLogLimit>,
     /// Has a weak reference while lag is measured.
     lag_trackers: Arc<()>,
 }
@@ -67,7 +69,15 @@ pub(crate) struct Shared {
 impl Shared {
     pub(crate) fn new(settings: Settings, view: Arc<ClusterView>, wall_clock: Arc<WallClock>) -> Shared {
         let pool = Arc::new(Pool::new(&view, Part::Groups, 100));
-        Shared { settings, view, meters: Arc::default(), wall_clock, pool, lag_trackers: Arc::new(()) }
+        Shared {
+            settings,
+            view,
+            meters: Arc::default(),
+            wall_clock,
+            pool,
+            log_limit: Arc::default(),
+            lag_trackers: Arc::new(()),
+        }
     }
 }
 
@@ -231,6 +241,7 @@ impl Hosted for HostedShard {
     fn empty(shared: &Shared) -> HostedShard {
         let mut shard = Shard::new(shared.settings.clone());
         shard.report_to(Arc::clone(&shared.meters));
+        shard.share_log_limit(Arc::clone(&shared.log_limit));
         HostedShard { shard, ledger: Ledger::new(&shared.pool) }
     }
 

@@ -46,6 +46,7 @@ impl<S: Hosted> Host<S> {
     pub(crate) fn resign(&self, index: PartitionIndex) {
         let removed = self.table.with(|table| table.remove(&index));
         if let Some(coordinator) = removed {
+            tracing::info!(partition = %coordinator.partition.name, "unloading the coordinator");
             coordinator.resign();
         }
     }

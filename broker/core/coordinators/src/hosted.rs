@@ -198,7 +198,7 @@ impl<S: Hosted> Coordinator<S> {
         let load_state = match loaded {
             Err(_) if bytes_max < bytes => return false,
             Ok(loaded) => {
-                tracing::debug!(partition = %name, records = loaded.records, "loaded the coordinator");
+                tracing::info!(partition = %name, records = loaded.records, "loaded the coordinator");
                 if 0 < loaded.unknown {
                     tracing::warn!(partition = %name, records = loaded.unknown, "skipped records of unknown kinds");
                 }

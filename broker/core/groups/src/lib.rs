@@ -17,12 +17,13 @@
 //!
 //! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), [`consumer`],
 //! [`assignor`], [`pattern`], `offsets` (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`],
-//! [`memory`], [`meters`], [`progress`].
+//! [`events`], [`memory`], [`meters`], [`progress`].
 
 pub mod assignor;
 mod classic;
 pub mod consumer;
 pub mod describe;
+pub mod events;
 pub mod group;
 mod heap;
 mod member;

@@ -3,6 +3,7 @@
 use ottla_vocabulary::{Duration, Instant, MemberId};
 use ottla_wire::ErrorCode;
 
+use crate::events::{Cause, Event};
 use crate::record::GenerationMember;
 use crate::request::{Join, Joined, JoinedMember, Protocol, Reply, Synced};
 use crate::shard::Out;
@@ -111,6 +112,11 @@ impl<To> Member<To> {
     /// Returns its metadata for a protocol, which is empty if it does not offer that protocol.
     pub(crate) fn metadata(&self, protocol: &str) -> &[u8] {
         self.protocols.iter().find(|offered| offered.name == protocol).map_or(&[], |offered| &offered.metadata)
+    }
+
+    /// Returns an event about this member.
+    pub(crate) fn event(&self, cause: Cause) -> Event {
+        Event::of_member(cause, &self.id, &self.client_id, &self.client_host)
     }
 
     /// Returns whether it is exempt from its deadline, because it cannot send heartbeats while its request waits.

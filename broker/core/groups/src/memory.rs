@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicName};
 
 use crate::consumer::request::JOIN;
+use crate::events::LAST_REBALANCE_BYTES;
 use crate::group::Group;
 use crate::heap::{Heap, sum};
 use crate::record::{Generation, GenerationMember, Record};
@@ -15,7 +16,7 @@ use crate::share::request::Request as ShareRequest;
 /// Any group: its entries in the shard, in the budget and in a listing, and the first node of its offsets.
 const GROUP_BYTES: usize = 1000;
 /// A group that has had members.
-const TYPED_BYTES: usize = 1600;
+const TYPED_BYTES: usize = 1600 + LAST_REBALANCE_BYTES;
 /// The first nodes of the maps of a group that has members.
 const ACTIVE_BYTES: usize = 3000;
 /// A classic member with its timer, or a pending member id.

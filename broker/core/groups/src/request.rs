@@ -1,12 +1,15 @@
 //! The requests and replies of a shard, independent of the wire format. Requests own their data, because they may wait
 //! for minutes.
 
+use std::collections::BTreeSet;
+
 use ottla_vocabulary::{
     Duration, GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName,
 };
 use ottla_wire::ErrorCode;
 
 use crate::describe::{Description, Listed};
+use crate::events::LastRebalance;
 use crate::{consumer, share, streams};
 
 /// A request to a group's coordinator. The group id has been authorized, but may still be empty.
@@ -78,6 +81,11 @@ pub enum Request {
         /// The group.
         group: GroupId,
     },
+    /// Asks why a group of any type last rebalanced.
+    LastRebalance {
+        /// The group.
+        group: GroupId,
+    },
     /// ListGroups.
     List,
 }
@@ -133,6 +141,8 @@ pub struct Join {
     pub can_skip_assignment: bool,
     /// A unique random string from which a new member's id is built.
     pub unique: String,
+    /// Why the client joins, in its own words (KIP-800).
+    pub reason: Option<String>,
 }
 
 impl Join {
@@ -173,6 +183,8 @@ pub struct Leaving {
     pub member: MemberId,
     /// The instance id of a static member.
     pub instance: Option<String>,
+    /// Why it leaves, in the client's own words (KIP-800).
+    pub reason: Option<String>,
 }
 
 /// An OffsetCommit request.
@@ -250,6 +262,8 @@ pub enum Reply {
     Delete(ErrorCode),
     /// The reply to DescribeGroups.
     Describe(Description),
+    /// The last rebalance, and the topics that a client must be allowed to describe to see it.
+    LastRebalance(Option<(LastRebalance, BTreeSet<String>)>),
     /// The reply to ListGroups.
     List(Vec<Listed>),
     /// The reply of a share group.

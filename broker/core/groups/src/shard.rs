@@ -16,6 +16,7 @@ use ottla_wire::ErrorCode;
 
 use crate::classic::StaticRejoin;
 use crate::consumer::{Cluster, ConsumerGroup, Finish};
+use crate::events::EventLog;
 use crate::group::Group;
 use crate::meters::{Event, Reporter};
 use crate::offsets::{Deletion, PendingOffsets};
@@ -82,6 +83,7 @@ pub(crate) struct Out<'s, To> {
     pub(crate) now: Now,
     pub(crate) settings: &'s Settings,
     pub(crate) timers: &'s mut Timers,
+    pub(crate) events: &'s mut EventLog,
     pub(crate) actions: &'s mut Vec<Action<To>>,
 }
 
@@ -108,6 +110,7 @@ pub struct Shard<To> {
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
     pub(crate) pending: PendingOffsets,
     pub(crate) timers: Timers,
+    pub(crate) events: EventLog,
     pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
     pub(crate) is_lag_measured: bool,
@@ -129,6 +132,7 @@ impl<To> Shard<To> {
             offsets: BTreeMap::new(),
             pending: PendingOffsets::default(),
             timers: Timers::default(),
+            events: EventLog::default(),
             reporter: Reporter::default(),
             actions: Vec::new(),
             is_lag_measured: false,
@@ -227,6 +231,10 @@ impl<To> Shard<To> {
                 let reply = Reply::Describe(self.describe(&group));
                 self.actions.push(Action::Reply { to, reply });
             }
+            Request::LastRebalance { group } => {
+                let reply = Reply::LastRebalance(self.last_rebalance(&group));
+                self.actions.push(Action::Reply { to, reply });
+            }
             Request::List => {
                 let reply = Reply::List(self.list());
                 self.actions.push(Action::Reply { to, reply });
@@ -264,6 +272,7 @@ impl<To> Shard<To> {
             let replayed = self.replay(Offset(offset.0 + place as i64), record);
             debug_assert_eq!(replayed, Ok(()));
         }
+        self.forget_rebalances(records);
         if let Some(finish) = finish {
             self.finish(now, finish, records);
         }
@@ -439,14 +448,16 @@ impl<To> Shard<To> {
     /// Runs a protocol step on a classic group, if it exists.
     pub(crate) fn with_group(&mut self, now: Now, id: &GroupId, step: impl FnOnce(&mut Group<To>, &mut Out<'_, To>)) {
         if let Some(group) = self.groups.get_mut(id) {
-            let mut out = Out { now, settings: &self.settings, timers: &mut self.timers, actions: &mut self.actions };
+            let Shard { settings, timers, events, actions, .. } = self;
+            let mut out = Out { now, settings, timers, events, actions };
             step(group, &mut out);
         }
     }
 
     /// Returns the context for a step outside of a group.
     pub(crate) fn out(&mut self, now: Now) -> Out<'_, To> {
-        Out { now, settings: &self.settings, timers: &mut self.timers, actions: &mut self.actions }
+        let Shard { settings, timers, events, actions, .. } = self;
+        Out { now, settings, timers, events, actions }
     }
 
     /// Cancels the timers of a removed group.
@@ -457,7 +468,8 @@ impl<To> Shard<To> {
     }
 
     fn each_group(&mut self, now: Now, mut step: impl FnMut(&mut Group<To>, &mut Out<'_, To>)) {
-        let mut out = Out { now, settings: &self.settings, timers: &mut self.timers, actions: &mut self.actions };
+        let Shard { settings, timers, events, actions, .. } = self;
+        let mut out = Out { now, settings, timers, events, actions };
         for group in self.groups.values_mut() {
             step(group, &mut out);
         }

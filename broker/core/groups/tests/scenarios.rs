@@ -311,6 +311,8 @@ fn show(reply: &Reply) -> String {
         Reply::StreamsHeartbeat(answer) => answer.as_ref().map_or_else(consumer::show_refusal, streams::show_answer),
         Reply::StreamsDescribe(group) => group.as_ref().map_or_else(consumer::show_refusal, streams::show_description),
         Reply::Share(answer) => share::show_answer(answer),
+        Reply::LastRebalance(None) => "unknown".to_owned(),
+        Reply::LastRebalance(Some((last, topics))) => format!("at={} topics={topics:?} {}", last.at.0, last.reason),
         Reply::IsShareGroup => "a share group".to_owned(),
         Reply::Describe(group) => {
             let members = list(&group.members, |one| format!("{}:{}", one.member, text(&one.assignment)));

@@ -27,5 +27,5 @@ pub mod table;
 pub use record::Record;
 pub use request::{Reply, Request};
 pub use settings::Settings;
-pub use shard::{Ending, Host, Shard};
+pub use shard::{Ending, Host, ProducerEvent, Shard};
 pub use transaction::{Outcome, Producer, State, Transaction, TransactionVersion, TransactionalId};

@@ -53,6 +53,22 @@ pub trait Host<To> {
 
     /// Reports that there was no memory for a client's new id.
     fn on_refused(&mut self, _client: Option<&Principal>) {}
+
+    /// Reports an event about a producer, for the log.
+    fn on_event(&mut self, _id: &TransactionalId, _producer: Producer, _event: ProducerEvent) {}
+}
+
+/// An event that fences a producer, or shows that it is fenced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProducerEvent {
+    /// It has taken over a transactional id.
+    Initialized,
+    /// Its open transaction is aborted by an InitProducerId.
+    Interrupted,
+    /// Its open transaction is aborted after its timeout.
+    TimedOut,
+    /// Its request had an outdated epoch.
+    Fenced,
 }
 
 /// A transaction whose markers must be written.
@@ -211,6 +227,13 @@ impl<To> Shard<To> {
         {
             self.begun.insert(id.clone());
         }
+        if let Err(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch) = reply
+            && let Request::Add { producer, .. }
+            | Request::End { producer, .. }
+            | Request::Init { resumes: Some(producer), .. } = asked.request
+        {
+            host.on_event(id, producer, ProducerEvent::Fenced);
+        }
         let may_wait = host.now().instant < asked.until && self.waiting.get(id).map_or(0, Vec::len) < WAITING_MAX;
         if reply == Err(ErrorCode::ConcurrentTransactions) && may_wait {
             self.waiting_due = Some(self.waiting_due.map_or(asked.until, |due| due.min(asked.until)));
@@ -228,9 +251,15 @@ impl<To> Shard<To> {
         client: Option<&Principal>,
     ) -> Reply {
         let Decision { records, reply } = with_inputs(host, |known| self.decide(id, request, known))?;
+        let previous = self.table.get(id).map(|current| current.producer);
         for next in records {
             self.make_room(host, id, &next, client)?;
             self.write(host, id, next, client)?;
+        }
+        match (request, reply, previous) {
+            (Request::Init { .. }, Ok(producer), _) => host.on_event(id, producer, ProducerEvent::Initialized),
+            (Request::Init { .. }, Err(_), Some(previous)) => host.on_event(id, previous, ProducerEvent::Interrupted),
+            _ => {}
         }
         reply
     }
@@ -309,9 +338,10 @@ impl<To> Shard<To> {
         let timed_out: Vec<TransactionalId> = self.table.timed_out(host.now().wall).cloned().collect();
         for id in timed_out {
             let Some(current) = self.table.get(&id) else { continue };
+            let producer = current.producer;
             let fenced = with_inputs(host, |known| decide_fence(current, known));
             match fenced.and_then(|fenced| self.write(host, &id, fenced, None)) {
-                Ok(()) => tracing::info!(transactional_id = ?id.as_str(), "aborting a transaction that timed out"),
+                Ok(()) => host.on_event(&id, producer, ProducerEvent::TimedOut),
                 Err(code) => tracing::debug!(transactional_id = ?id.as_str(), "cannot abort yet: {}", code.name()),
             }
         }

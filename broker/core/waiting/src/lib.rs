@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`LogLimit`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -30,6 +30,7 @@ mod due;
 mod entropy;
 pub mod join;
 pub mod lock;
+mod log_limit;
 pub mod ranks;
 pub mod runtime;
 mod shelves;
@@ -46,6 +47,7 @@ pub use due::Due;
 pub use entropy::Entropy;
 pub use join::all;
 pub use lock::{Lock, Rank};
+pub use log_limit::{LogLimit, clipped};
 pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
 pub use shelves::Shelves;
 pub use team::Team;

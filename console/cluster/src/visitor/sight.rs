@@ -135,7 +135,11 @@ pub(super) async fn group_operations(connection: &Connection, id: &str) -> Resul
         let mut any = AnyBroker::new(&connection.bootstrap, settings.clone());
         let mut coordinator =
             AnyBroker::new(&[any.call(FIND_ONE_VERSION, &request, read_coordinator).await?], settings);
-        let request = DescribeGroupsRequest { groups: vec![id.into()].into(), include_authorized_operations: true };
+        let request = DescribeGroupsRequest {
+            groups: vec![id.into()].into(),
+            include_authorized_operations: true,
+            ..Default::default()
+        };
         coordinator.call(DESCRIBE_ANY_VERSION, &request, read_operations).await
     };
     match asking.await {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, Timestamp};
 use ottla_wire::offset_delete_request::{OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DeleteGroupsRequest, DeleteGroupsResponse,
-    DescribeGroupsRequest, DescribeGroupsResponse, ListGroupsRequest, ListGroupsResponse, Message,
+    DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode, ListGroupsRequest, ListGroupsResponse, Message,
     OffsetDeleteResponse,
 };
 
@@ -60,6 +60,16 @@ pub struct GroupMember {
     pub partitions: BTreeSet<PartitionName>,
 }
 
+/// The event that began a group's latest rebalance.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LastRebalance {
+    /// Its time, by the coordinator's clock.
+    pub at: Timestamp,
+    /// The member and the cause, for people to read. It contains text that clients have chosen.
+    pub reason: String,
+}
+
 impl Admin {
     /// Returns the groups of all brokers by id.
     ///
@@ -93,6 +103,17 @@ impl Admin {
             Some(group) => Ok(Some(group)),
             None => Box::pin(self.share_or_streams_group(id)).await,
         }
+    }
+
+    /// Returns why a group of any type last rebalanced. Returns `None` if it has not rebalanced under its current
+    /// coordinator, if that is Apache Kafka, or if this client may not describe all of the group's topics.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn last_rebalance(&mut self, id: &str) -> Result<Option<LastRebalance>, ClientError> {
+        let groups = vec![id.into()].into();
+        let request = DescribeGroupsRequest { groups, only_last_rebalance: true, ..Default::default() };
+        self.call_group(id, i16::MAX, &request, read_last_rebalance).await
     }
 
     /// Returns all committed offsets of a group.
@@ -225,6 +246,17 @@ fn read_consumer_group(answer: &Answer<'_>) -> Result<Group, ClientError> {
     });
     let members = members.collect();
     Ok(Group { kind: "consumer", state: group.group_state.into(), assignor: group.assignor_name.into(), members })
+}
+
+fn read_last_rebalance(answer: &Answer<'_>) -> Result<Option<LastRebalance>, ClientError> {
+    let response: DescribeGroupsResponse<'_> = answer.read()?;
+    let group = response.groups.iter().next().ok_or_else(|| unanswered("DescribeGroups"))?;
+    // Apache Kafka answers an ordinary DescribeGroups, which finds only classic groups.
+    if group.error_code != ErrorCode::GroupIdNotFound.code() {
+        check("DescribeGroups", group.error_code, group.error_message.as_deref())?;
+    }
+    let last = LastRebalance { at: Timestamp(group.rebalance_time_ms), reason: group.rebalance_reason.into() };
+    Ok(Some(last).filter(|last| !last.reason.is_empty()))
 }
 
 fn read_classic_group(answer: &Answer<'_>) -> Result<Group, ClientError> {

@@ -154,12 +154,16 @@ pub enum Close {
     #[error("malformed request header: {0}")]
     Header(String),
     /// This listener does not serve the API key or version. Only ApiVersions replies to an unknown version.
-    #[error("API key {key} version {version} is not served on this listener")]
+    #[error("{api} (API key {key}) version {version} is not served on this listener; the client id is {client_id:?}")]
     Unserved {
+        /// The API.
+        api: &'static str,
         /// The key.
         key: i16,
         /// The version.
         version: i16,
+        /// The beginning of the client id.
+        client_id: String,
     },
     /// The body is malformed.
     #[error("cannot decode {api} request version {version}: {reason}")]

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use ottla_vocabulary::Now;
+use ottla_waiting::clipped;
 use ottla_wire::{ApiKey, Budget, Message, Reader, RequestHeader, WireError};
 
 use super::answer::Close;
@@ -57,7 +58,8 @@ pub(crate) fn receive<'a>(
     };
     let answers_any_version = api == ApiKey::ApiVersions;
     if !is_served(api, peer.listener.role) || !(answers_any_version || is_version_served(api, version)) {
-        return Err(Close::Unserved { key: api.key(), version });
+        let client_id = clipped(client_id.unwrap_or_default()).to_owned();
+        return Err(Close::Unserved { api: api.name(), key: api.key(), version, client_id });
     }
     let principal_bytes = peer.principal.kind().len() + peer.principal.name().len();
     if PRINCIPAL_BYTES_MAX < principal_bytes {

@@ -24,7 +24,7 @@ use ottla_replicas::partition::Partition;
 use ottla_transactions::table::Table;
 use ottla_transactions::{Reply, Request, Transaction, TransactionalId};
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex, Principal};
-use ottla_waiting::{BoxFuture, Disks, all};
+use ottla_waiting::{BoxFuture, Disks, LogLimit, all};
 use ottla_wire::ErrorCode;
 
 use self::batching::Batcher;
@@ -51,6 +51,8 @@ struct Shared {
     producer_ids: Arc<ProducerIds>,
     disks: Disks,
     coordinators: Host<HostedShard>,
+    /// The limit for lines about producers. Some applications initialize one for each transaction.
+    log_limit: LogLimit<200>,
     enlistments: Arc<Batcher<Enlistment>>,
     markers: Arc<Batcher<MarkerRequest>>,
     gauges: Arc<Gauges>,
@@ -107,6 +109,7 @@ impl Transactions {
                 limits,
                 disks.clone(),
             ),
+            log_limit: LogLimit::default(),
             enlistments: Batcher::new(peers.another(), disks.clone()),
             markers: Batcher::new(peers.another(), disks.clone()),
             gauges,

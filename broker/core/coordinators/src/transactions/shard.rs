@@ -8,9 +8,11 @@ use ottla_config::BrokerConfig;
 use ottla_groups::memory::Need;
 use ottla_metadata::image::features::TRANSACTION_VERSION;
 use ottla_transactions::table::{Counts, Table, bytes_of_partitions};
-use ottla_transactions::{Ending, Host, Record, Reply, Settings, Shard, State, TransactionVersion, TransactionalId};
+use ottla_transactions::{
+    Ending, Host, Producer, ProducerEvent, Record, Reply, Settings, Shard, State, TransactionVersion, TransactionalId,
+};
 use ottla_vocabulary::{Instant, Now, Offset, Principal, ProducerId};
-use ottla_waiting::Charge;
+use ottla_waiting::{Charge, clipped};
 use ottla_wire::ErrorCode;
 
 use super::{Gauges, Shared, Transactions};
@@ -220,6 +222,25 @@ impl Host<To<Reply>> for Step<'_, '_> {
 
     fn on_refused(&mut self, client: Option<&Principal>) {
         self.shared.pool.on_refused(client, self.journal.now.instant);
+    }
+
+    fn on_event(&mut self, id: &TransactionalId, producer: Producer, event: ProducerEvent) {
+        let message = match event {
+            ProducerEvent::Initialized => "initialized a producer, which fences any earlier one with its id",
+            ProducerEvent::Interrupted => "aborting a transaction, because its id is initialized again",
+            ProducerEvent::TimedOut => "aborting a transaction that timed out",
+            ProducerEvent::Fenced => "refused a fenced producer",
+        };
+        self.shared.log_limit.write(self.journal.now.instant, |omitted_before| {
+            tracing::info!(
+                target: "ottla_transactions::shard",
+                transactional_id = clipped(id.as_str()),
+                producer_id = producer.id.0,
+                epoch = producer.epoch.0,
+                omitted_before,
+                "{message}"
+            );
+        });
     }
 
     fn write_markers(&mut self, ending: Ending) {

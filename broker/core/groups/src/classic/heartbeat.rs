@@ -3,6 +3,7 @@
 use ottla_vocabulary::{MemberId, Now};
 use ottla_wire::ErrorCode;
 
+use crate::events::Cause;
 use crate::group::{Group, State};
 use crate::request::{Identity, Reply};
 use crate::shard::{Out, Shard};
@@ -47,7 +48,7 @@ impl<To> Group<To> {
         }
         // A member cannot send heartbeats while its request waits. The response restarts its session.
         if !member.is_waiting() {
-            self.evict(id, out);
+            self.evict(id, Cause::SessionTimeout, None, out);
         }
     }
 
@@ -59,14 +60,12 @@ impl<To> Group<To> {
     }
 
     /// Removes a member and rebalances the group.
-    pub(crate) fn evict(&mut self, id: &MemberId, out: &mut Out<'_, To>) {
+    pub(crate) fn evict(&mut self, id: &MemberId, cause: Cause, reason: Option<&str>, out: &mut Out<'_, To>) {
         let Some(mut member) = self.remove(id, out.timers) else { return };
         // Its join may still be waiting. A client that is alive after all retries on this error.
         member.refuse(ErrorCode::UnknownMemberId, out);
-        match self.state {
-            State::Empty => {}
-            State::Stable | State::CompletingRebalance => self.prepare_rebalance(out),
-            State::PreparingRebalance => self.maybe_complete(out),
+        if self.state != State::Empty {
+            self.rebalance_or_complete(&member.event(cause).with_reason(reason), out);
         }
     }
 }

@@ -1,8 +1,10 @@
 //! JoinGroup: a member joins, rejoins, or changes its protocols.
 
 use ottla_vocabulary::{Duration, GroupId, MemberId, Now};
+use ottla_waiting::clipped;
 use ottla_wire::ErrorCode;
 
+use crate::events::{Cause, Event};
 use crate::group::{Group, State};
 use crate::member::Member;
 use crate::record::{GenerationMember, Record};
@@ -45,6 +47,12 @@ impl<To> StaticRejoin<To> {
     /// Rejects the join after the record with the new id could not be appended.
     pub(crate) fn refuse(self, error: ErrorCode, out: &mut Out<'_, To>) {
         out.reply(self.to, Reply::Join(Joined::refused(self.join.member, error)));
+    }
+}
+
+impl Join {
+    fn event(&self, cause: Cause, id: &MemberId) -> Event {
+        Event::of_member(cause, id, &self.client_id, &self.client_host).with_reason(self.reason.as_deref())
     }
 }
 
@@ -91,13 +99,15 @@ impl<To> Group<To> {
             return out.reply(to, Reply::Join(Joined::refused(nobody, ErrorCode::GroupMaxSizeReached)));
         }
         if let Err(bytes) = self.check_memory_for(&join, out.settings.record_bytes_max) {
-            tracing::warn!(
-                group = %self.id, client_id = join.client_id, host = join.client_host,
-                "refused a member: with it the members of the group would send {bytes} bytes of metadata, more than \
-                 {PROTOCOLS_OFFERED} times the {} bytes that max.message.bytes of __consumer_offsets allows for a generation; \
-                 subscribe to fewer topics, split the group, or raise the setting",
-                out.settings.record_bytes_max,
-            );
+            out.events.limit.write(out.now.instant, |omitted_before| {
+                tracing::warn!(
+                    group = clipped(self.id.as_str()), client_id = clipped(&join.client_id), host = join.client_host, omitted_before,
+                    "refused a member: with it the members of the group would send {bytes} bytes of metadata, more than \
+                     {PROTOCOLS_OFFERED} times the {} bytes that max.message.bytes of __consumer_offsets allows for a generation; \
+                     subscribe to fewer topics, split the group, or raise the setting",
+                    out.settings.record_bytes_max,
+                );
+            });
             return refuse(to, join, ErrorCode::GroupMaxSizeReached, out);
         }
         if !self.supports(&join.protocol_type, &join.protocols) {
@@ -178,6 +188,7 @@ impl<To> Group<To> {
 
     /// Adds a new member to the group.
     fn add_member(&mut self, id: MemberId, join: Join, to: To, out: &mut Out<'_, To>) {
+        let event = join.event(Cause::Joined, &id);
         let mut member = Member::new(id, &join);
         member.joining = Some(to);
         member.set_deadline(out.now.instant + NEW_MEMBER_JOIN_TIMEOUT, &self.id, out);
@@ -186,7 +197,7 @@ impl<To> Group<To> {
         if let Some(initial) = &mut self.initial {
             initial.member_added = true;
         }
-        self.rebalance_or_complete(out);
+        self.rebalance_or_complete(&event, out);
     }
 
     /// Handles a join from an existing member.
@@ -208,7 +219,12 @@ impl<To> Group<To> {
             State::Stable | State::CompletingRebalance | State::PreparingRebalance | State::Empty => {
                 let id = join.member.clone();
                 self.expect_again(&id, join, to, out);
-                self.rebalance_or_complete(out);
+                if self.state == State::PreparingRebalance {
+                    // Every member rejoins in a rebalance, so this is no event.
+                    return self.maybe_complete(out);
+                }
+                let cause = if is_unchanged { Cause::LeaderRejoined } else { Cause::NewMetadata };
+                self.prepare_rebalance(&join.event(cause, &id), out);
             }
         }
     }
@@ -244,12 +260,13 @@ impl<To> Group<To> {
         if let Some(member) = self.members.get_mut(&new) {
             member.keep_alive(&self.id, out);
         }
-        self.rebalance_or_complete(out);
+        self.rebalance_or_complete(&join.event(Cause::Replaced, &new), out);
     }
 
     /// Completes a static rejoin after the record with the new id was appended.
     pub(crate) fn finish_static_rejoin(&mut self, rejoin: StaticRejoin<To>, out: &mut Out<'_, To>) {
         let StaticRejoin { old, new, join, to, .. } = rejoin;
+        out.events.on_member(out.now, &self.id, &join.event(Cause::Replaced, &new));
         let led = self.is_leader(&old);
         self.rename(&old, &new, out);
         let member = self.members.get_mut(&new).expect("the member was just renamed");

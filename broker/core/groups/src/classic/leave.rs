@@ -3,6 +3,7 @@
 use ottla_vocabulary::{GroupId, MemberId, Now};
 use ottla_wire::ErrorCode;
 
+use crate::events::Cause;
 use crate::group::Group;
 use crate::request::{Leaving, Reply};
 use crate::shard::{Out, Shard};
@@ -33,14 +34,14 @@ impl<To> Group<To> {
         if self.forget_pending(&id, out.timers) {
             self.maybe_complete(out);
         } else {
-            self.evict(&id, out);
+            self.evict(&id, Cause::Left, leaving.reason.as_deref(), out);
         }
         ErrorCode::None
     }
 
     /// Resolves an entry of the request to a member id. A static member may be named by its instance id alone.
     fn find_leaving(&self, leaving: &Leaving) -> Result<MemberId, ErrorCode> {
-        let Leaving { member, instance } = leaving;
+        let Leaving { member, instance, .. } = leaving;
         if let Some(known) = instance.as_ref().and_then(|instance| self.instances.get(instance))
             && member.as_str().is_empty()
         {

@@ -4,6 +4,7 @@
 use ottla_vocabulary::{Duration, MemberId};
 use ottla_wire::ErrorCode;
 
+use crate::events::{Cause, Event};
 use crate::group::{Group, InitialDelay, State};
 use crate::record::{Generation, Record};
 use crate::shard::{Out, Purpose};
@@ -23,17 +24,24 @@ impl<To> Group<To> {
         let is_incomplete =
             !self.members.is_empty() && self.kept.as_ref().is_some_and(|stored| stored.leader.is_none());
         if is_incomplete || out.settings.size_max < self.members.len() {
-            self.prepare_rebalance(out);
+            let cause = if is_incomplete { Cause::Downgraded } else { Cause::TooLarge };
+            self.prepare_rebalance(&Event::of_group(cause), out);
         }
     }
 
     /// Begins a rebalance, or completes the running one if all members have joined.
-    pub(crate) fn rebalance_or_complete(&mut self, out: &mut Out<'_, To>) {
-        if self.state == State::PreparingRebalance { self.maybe_complete(out) } else { self.prepare_rebalance(out) }
+    pub(crate) fn rebalance_or_complete(&mut self, event: &Event, out: &mut Out<'_, To>) {
+        if self.state == State::PreparingRebalance {
+            out.events.on_member(out.now, &self.id, event);
+            self.maybe_complete(out);
+        } else {
+            self.prepare_rebalance(event, out);
+        }
     }
 
     /// Begins a rebalance.
-    pub(crate) fn prepare_rebalance(&mut self, out: &mut Out<'_, To>) {
+    pub(crate) fn prepare_rebalance(&mut self, event: &Event, out: &mut Out<'_, To>) {
+        out.events.on_rebalance(out.now, &self.id, self.generation.saturating_add(1), event);
         if self.state == State::CompletingRebalance {
             self.refuse_syncs(ErrorCode::RebalanceInProgress, out);
         }
@@ -78,7 +86,9 @@ impl<To> Group<To> {
         let missing = |member: &crate::member::Member<To>| member.joining.is_none() && member.instance.is_none();
         let gone: Vec<MemberId> = self.members.values().filter(|one| missing(one)).map(|one| one.id.clone()).collect();
         for id in &gone {
-            self.remove(id, out.timers);
+            if let Some(member) = self.remove(id, out.timers) {
+                out.events.on_member(out.now, &self.id, &member.event(Cause::JoinTimeout));
+            }
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
             // Only absent static members are left, so nobody could compute an assignment.
@@ -90,6 +100,7 @@ impl<To> Group<To> {
         if self.members.is_empty() {
             self.protocol = None;
             self.enter(State::Empty, out);
+            out.events.on_completed(out.now, self);
             let generation = Generation { leader: None, ..self.to_stored() };
             let record = Record::Group { group: self.id.clone(), generation: Some(generation) };
             out.append(vec![record], Purpose::Keep);
@@ -128,13 +139,11 @@ impl<To> Group<To> {
     pub(crate) fn sync_is_due(&mut self, out: &mut Out<'_, To>) {
         debug_assert!(matches!(self.state, State::CompletingRebalance | State::Stable), "another phase cancels it");
         self.timer = None;
-        if self.unsynced.is_empty() {
-            return;
-        }
-        for id in std::mem::take(&mut self.unsynced) {
-            self.remove(&id, out.timers);
-        }
-        self.prepare_rebalance(out);
+        let removed = std::mem::take(&mut self.unsynced).into_iter().filter_map(|id| self.remove(&id, out.timers));
+        let events: Vec<Event> = removed.map(|member| member.event(Cause::SyncTimeout)).collect();
+        let Some((last, others)) = events.split_last() else { return };
+        others.iter().for_each(|event| out.events.on_member(out.now, &self.id, event));
+        self.prepare_rebalance(last, out);
     }
 
     /// Changes the state and cancels the previous phase's timer. The sync timer keeps running in Stable.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_vocabulary::Now;
 use ottla_wire::ErrorCode;
 
+use crate::events::{Cause, Event};
 use crate::group::{Group, State};
 use crate::record::{Generation, Record};
 use crate::request::{Reply, Sync, Synced};
@@ -90,6 +91,7 @@ impl<To> Group<To> {
     /// Responds to all waiting syncs after the assignment was appended.
     pub(crate) fn hand_over(&mut self, out: &mut Out<'_, To>) {
         self.enter(State::Stable, out);
+        out.events.on_completed(out.now, self);
         let ids: Vec<_> = self.members.values().filter(|one| one.syncing.is_some()).map(|one| one.id.clone()).collect();
         for id in ids {
             let synced = self.synced(&id);
@@ -104,7 +106,7 @@ impl<To> Group<To> {
     /// Fails all waiting syncs and starts a rebalance, after the assignment could not be appended.
     pub(crate) fn take_back(&mut self, error: ErrorCode, out: &mut Out<'_, To>) {
         self.refuse_syncs(error, out);
-        self.prepare_rebalance(out);
+        self.prepare_rebalance(&Event::of_group(Cause::NotStored), out);
     }
 
     /// Clears the assignments of this generation and fails all waiting syncs.

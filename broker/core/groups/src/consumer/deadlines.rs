@@ -1,9 +1,11 @@
 //! The deadlines of a consumer group's members: the session timeout, and the rebalance timeout for a pending step.
 
 use ottla_vocabulary::{Duration, GroupId, Instant, MemberId, Now};
+use ottla_waiting::clipped;
 
 use super::change::MemberState;
 use super::group::Notes;
+use crate::events::Cause;
 use crate::shard::{Purpose, Shard};
 use crate::timers::{Timer, TimerId, Timers};
 
@@ -99,11 +101,19 @@ impl<To> Shard<To> {
             deadlines.wake_by(deadlines.first(), id, member, &mut self.timers);
             return false;
         }
-        let timeout = if deadlines.session <= now.instant { "session" } else { "rebalance" };
-        tracing::info!(group = %id, %member, "removing a member after its {timeout} timeout");
+        let (timeout, cause) = if deadlines.session <= now.instant {
+            ("session", Cause::SessionTimeout)
+        } else {
+            ("rebalance", Cause::RebalanceTimeout)
+        };
+        self.events.limit.write(now.instant, |omitted_before| {
+            let [group, member] = [id.as_str(), member.as_str()].map(clipped);
+            tracing::info!(group, member, omitted_before, "removing a member after its {timeout} timeout");
+        });
         // The replay of the removal cancels this timer.
         deadlines.wake_by(now.instant + REMOVE_AGAIN, id, member, &mut self.timers);
         let removed = self.draft(now, id, |draft| {
+            draft.add_event(cause, member, None);
             draft.remove_members(std::slice::from_ref(member));
             Ok(())
         });

@@ -4,13 +4,14 @@
 //! therefore applies each change immediately, and undoes all of them once the decision is made. The group changes
 //! permanently only when the records are replayed.
 
-use ottla_vocabulary::{GroupId, Now};
+use ottla_vocabulary::{GroupId, MemberId, Now};
 
 use super::change::Change;
 use super::finish::Finish;
 use super::group::ConsumerGroup;
 use super::request::Refusal;
 use super::topics::Cluster;
+use crate::events::{Cause, Event};
 use crate::record::Record;
 use crate::settings::{Settings, Timing};
 use crate::shard::Shard;
@@ -44,6 +45,13 @@ impl Draft<'_> {
     pub(super) fn write(&mut self, change: Change) {
         self.records.push(Record::Consumer { group: self.id.clone(), change: change.clone() });
         self.undo.push(self.group.apply(change));
+    }
+
+    /// Notes an event about a current member.
+    pub(super) fn add_event(&mut self, cause: Cause, id: &MemberId, reason: Option<&str>) {
+        if let Some(one) = self.group.member(id) {
+            self.finish.events.add(Event::of_member(cause, id, &one.client_id, &one.client_host).with_reason(reason));
+        }
     }
 
     /// Adds a record of the classic group with the same id.

@@ -3,7 +3,7 @@
 //! A join reports the member's partitions and reconciles it, a sync fetches its assignment, and a heartbeat tells it when to join again.
 //! Its generation is its member epoch. No classic member is the leader, and no request waits for other members.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use ottla_vocabulary::{Duration, GroupId, MemberId, Now};
 use ottla_wire::ErrorCode;
@@ -14,6 +14,7 @@ use super::deadlines::Step;
 use super::draft::Draft;
 use super::group::{ConsumerGroup, State};
 use super::request::Refusal;
+use crate::events::Cause;
 use crate::group::{choose_protocol, common_protocols};
 use crate::request::{Identity, Join, Joined, Leaving, Reply, Sync, Synced};
 use crate::settings::MigrationPolicy;
@@ -159,19 +160,22 @@ impl Draft<'_> {
     }
 
     fn classic_leave(&mut self, members: Vec<Leaving>) -> Vec<(Leaving, ErrorCode)> {
-        let (group, mut leavers) = (self.group(), BTreeSet::new());
+        let (group, mut leavers) = (self.group(), BTreeMap::new());
         let answers = members.into_iter().map(|leaving| {
             let instance = leaving.instance.as_deref();
             // An administrator names a static member by its instance id alone.
             let named =
                 instance.filter(|_| leaving.member.as_str().is_empty()).and_then(|one| group.static_member(one));
             let id = named.unwrap_or(&leaving.member);
-            let checked = group.check_member(self.id.as_str(), id, instance).map(|()| leavers.insert(id.clone()));
+            let checked = group
+                .check_member(self.id.as_str(), id, instance)
+                .map(|()| leavers.insert(id.clone(), leaving.reason.clone()));
             (leaving, checked.err().map_or(ErrorCode::None, |refusal| refusal.code))
         });
         let answers = answers.collect();
         if !leavers.is_empty() {
-            self.remove_members(&Vec::from_iter(leavers));
+            leavers.iter().for_each(|(id, reason)| self.add_event(Cause::Left, id, reason.as_deref()));
+            self.remove_members(&Vec::from_iter(leavers.into_keys()));
         }
         answers
     }

@@ -7,6 +7,7 @@ use ottla_wire::ErrorCode;
 use super::change::Change;
 use super::deadlines::Step;
 use super::draft::Drafted;
+use crate::events::Events;
 use crate::record::Record;
 use crate::request::Reply;
 use crate::shard::{Purpose, Shard};
@@ -22,6 +23,7 @@ pub(crate) struct Finish {
     /// The regular expression that was resolved, and the end of the metadata image that was used.
     pub(super) resolved: Option<(String, Offset)>,
     pub(super) migration: Option<Migration>,
+    pub(super) events: Events,
 }
 
 /// A change of the group's type.
@@ -33,7 +35,14 @@ pub(super) enum Migration {
 
 impl Finish {
     pub(super) fn new(group: GroupId) -> Finish {
-        Finish { group, keep_alive: None, hashed_with: None, resolved: None, migration: None }
+        Finish {
+            group,
+            keep_alive: None,
+            hashed_with: None,
+            resolved: None,
+            migration: None,
+            events: Events::default(),
+        }
     }
 }
 
@@ -67,7 +76,8 @@ impl<To> Shard<To> {
 
     /// Runs after the records were replayed.
     pub(crate) fn finish(&mut self, now: Now, finish: Finish, records: &[Record]) {
-        let Finish { group: id, keep_alive, hashed_with, resolved, migration } = finish;
+        let Finish { group: id, keep_alive, hashed_with, resolved, migration, events } = finish;
+        self.events.publish(now, &id, events);
         match migration {
             Some(Migration::Upgrade) => self.start_sessions(now, &id),
             Some(Migration::Downgrade) => self.with_group(now, &id, |group, out| group.resume(out)),

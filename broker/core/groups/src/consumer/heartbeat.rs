@@ -7,6 +7,7 @@ use super::change::{Change, Current, Matches, MemberState, Profile};
 use super::deadlines::Step;
 use super::draft::Draft;
 use super::request::{Accepted, Answer, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal, Resolved};
+use crate::events::Cause;
 use crate::request::Reply;
 use crate::shard::Shard;
 
@@ -17,6 +18,7 @@ const RESOLVE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 impl<To> Shard<To> {
     pub(crate) fn consumer_heartbeat(&mut self, now: Now, heartbeat: Heartbeat, to: To) {
         let id = heartbeat.group.clone();
+        let member = heartbeat.member.clone();
         // The log would reject the member's record too, but only after millions of names were indexed under the shard's
         // lock.
         let bytes_max = self.settings.record_bytes_max;
@@ -35,7 +37,10 @@ impl<To> Shard<To> {
             })
         });
         match drafted {
-            Err(refusal) => self.out(now).reply(to, refused(refusal)),
+            Err(refusal) => {
+                self.events.on_refused(now, &id, &member, &refusal);
+                self.out(now).reply(to, refused(refusal));
+            }
             Ok(drafted) if matches!(drafted.value, Reply::ConsumerHeartbeat(Answer::Resolve(_))) => {
                 self.out(now).reply(to, drafted.value);
             }
@@ -132,6 +137,7 @@ impl Draft<'_> {
         self.write(Change::Member(new.clone(), profile));
         self.write(Change::Target(new.clone(), Some(target)));
         self.write(Change::Current(new.clone(), Some(current)));
+        self.add_event(Cause::Replaced, new, None);
     }
 
     /// Returns the member's profile with the fields of the heartbeat, or `None` if the heartbeat certainly changes nothing.
@@ -167,6 +173,7 @@ impl Draft<'_> {
         if old == Some(&profile) {
             return Updated::default();
         }
+        let is_new = old.is_none();
         let has_moved = old.is_some_and(|old| old.rack != profile.rack);
         let old = old.unwrap_or(&nobody);
         let has_new_subscription = old.topics != profile.topics || old.pattern != profile.pattern;
@@ -174,6 +181,9 @@ impl Draft<'_> {
         self.write(Change::Member(id.clone(), Some(Box::new(profile))));
         self.delete_pattern_if_unused(old_pattern);
         let needs_target = has_new_subscription || has_moved || old_assignor != self.assignor();
+        if is_new || needs_target {
+            self.add_event(if is_new { Cause::Joined } else { Cause::Changed }, id, None);
+        }
         Updated { has_new_subscription, needs_target }
     }
 

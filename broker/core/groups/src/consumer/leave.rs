@@ -6,6 +6,7 @@ use super::change::{Change, Current, Held, TargetEpoch};
 use super::deadlines::Step;
 use super::draft::Draft;
 use super::request::{Accepted, Answer, Heartbeat, LEAVE_TEMPORARILY, Refusal};
+use crate::events::Cause;
 
 impl Draft<'_> {
     pub(super) fn leave(&mut self, heartbeat: &Heartbeat) -> Result<Answer, Refusal> {
@@ -18,8 +19,10 @@ impl Draft<'_> {
             let assigned = current.assigned.keys().map(|partition| (*partition, 0)).collect();
             let away = Current { epoch: LEAVE_TEMPORARILY, assigned, revoking: Held::new(), ..*current };
             self.write(Change::Current(id.clone(), Some(away)));
+            self.add_event(Cause::Away, id, None);
             self.finish.keep_alive = Some((id.clone(), Step::Done));
         } else {
+            self.add_event(Cause::Left, id, None);
             self.remove_members(std::slice::from_ref(id));
         }
         let (member, epoch) = (id.clone(), heartbeat.epoch);

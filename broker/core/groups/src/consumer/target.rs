@@ -8,6 +8,7 @@ use super::change::{Change, GroupEpoch, Partitions, TargetEpoch};
 use super::draft::Draft;
 use super::group::ConsumerGroup;
 use crate::assignor::{self, Assignor};
+use crate::events::Cause;
 use crate::settings::ConsumerGroupConfig;
 
 impl Draft<'_> {
@@ -26,6 +27,7 @@ impl Draft<'_> {
         let (known, topics_hash) = (self.group().epoch(), self.cluster.hash(&self.group().subscribed_topics()));
         if has_changed || topics_hash != known.topics_hash {
             self.write(Change::Epoch(Some(GroupEpoch { epoch: known.epoch.saturating_add(1), topics_hash })));
+            self.finish.events.on_epoch(known.epoch.saturating_add(1), Cause::Topics);
         }
         if self.group().legacy_topics().is_some() {
             self.write(Change::LegacyTopics(None));

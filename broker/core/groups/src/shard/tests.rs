@@ -29,6 +29,7 @@ fn join(client_id: &str, unique: usize) -> Join {
         requires_member_id: true,
         can_skip_assignment: false,
         unique: format!("u{unique}"),
+        reason: None,
     }
 }
 
@@ -75,7 +76,7 @@ fn rebalances_leave_no_timers_behind() {
         let _ = shard.on_time(at(10_000 * round as u64 + 3000));
         let _ = shard.on_time(at(10_000 * round as u64 + 6000));
         let id = MemberId::new(&format!("a-u{round}"));
-        let leaving = crate::request::Leaving { member: id, instance: None };
+        let leaving = crate::request::Leaving { member: id, instance: None, reason: None };
         let leave = Request::Leave { group: GroupId::new("g"), members: vec![leaving] };
         let _ = shard.on_request(at(10_000 * round as u64 + 6000), leave, ());
     }
@@ -219,7 +220,10 @@ fn any_request(dice: &mut Dice, id: &MemberId, generation: i32, unique: usize) -
             })
         }
         8 => Request::OffsetDelete { group, partitions: vec![partition()] },
-        _ => Request::Leave { group, members: vec![crate::request::Leaving { member: id.clone(), instance }] },
+        _ => Request::Leave {
+            group,
+            members: vec![crate::request::Leaving { member: id.clone(), instance, reason: None }],
+        },
     }
 }
 

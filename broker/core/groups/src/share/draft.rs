@@ -3,12 +3,13 @@
 
 use std::borrow::Cow;
 
-use ottla_vocabulary::{GroupId, Now};
+use ottla_vocabulary::{GroupId, MemberId, Now};
 
 use super::change::Change;
 use super::group::{Notes, Stored};
 use crate::consumer::Cluster;
 use crate::consumer::change::GroupEpoch;
+use crate::events::{Cause, Event, Events};
 use crate::record::Record;
 use crate::settings::{Settings, Timing};
 
@@ -20,6 +21,7 @@ pub(super) struct Draft<'s> {
     pub(super) group: Cow<'s, Stored>,
     pub(super) notes: Notes,
     pub(super) records: Vec<Record>,
+    pub(super) events: Events,
 }
 
 impl Draft<'_> {
@@ -35,6 +37,19 @@ impl Draft<'_> {
     pub(super) fn raise_epoch(&mut self) {
         let epoch = self.group.epoch().epoch.saturating_add(1);
         self.write(Change::Epoch(Some(GroupEpoch { epoch, topics_hash: self.topics_hash() })));
+    }
+
+    /// Raises the group epoch because the assignment is out of date.
+    pub(super) fn rebalance(&mut self, cause: Cause) {
+        self.raise_epoch();
+        self.events.on_epoch(self.group.epoch().epoch, cause);
+    }
+
+    /// Notes an event about a current member.
+    pub(super) fn add_event(&mut self, cause: Cause, id: &MemberId) {
+        if let Some(one) = self.group.members.get(id) {
+            self.events.add(Event::of_member(cause, id, &one.client_id, &one.client_host));
+        }
     }
 
     pub(super) fn topics_hash(&self) -> i64 {

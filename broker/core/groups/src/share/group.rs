@@ -114,7 +114,7 @@ impl Stored {
         self.currents.get(member).cloned().unwrap_or_default()
     }
 
-    pub(super) fn subscribed_topics(&self) -> BTreeSet<&str> {
+    pub(crate) fn subscribed_topics(&self) -> BTreeSet<&str> {
         self.members.values().flat_map(|profile| &profile.topics).map(String::as_str).collect()
     }
 

@@ -13,22 +13,25 @@ use super::request::{Answer, Heartbeat, Job};
 use crate::consumer::change::{Partitions, TargetEpoch};
 use crate::consumer::request::{Accepted, JOIN, LEAVE, Refusal};
 use crate::consumer::shortest_interval;
+use crate::events::Cause;
 
 impl Draft<'_> {
     pub(super) fn heartbeat(&mut self, heartbeat: Heartbeat) -> Result<Answer, Refusal> {
         self.admit(&heartbeat)?;
         let member = heartbeat.member.clone();
         if heartbeat.epoch == LEAVE {
-            self.remove_member(&member);
+            self.remove_member(&member, Cause::Left);
             let left = Accepted { member, epoch: LEAVE, interval: Duration::ZERO, assignment: None };
             return Ok(Answer::Heartbeat(left, None));
         }
         // Clients send their subscription after an error, when they may have missed an assignment.
         let is_full = heartbeat.topics.is_some();
         let (sent_epoch, before) = (heartbeat.epoch, self.group.current(&member));
+        let cause = if self.group.members.contains_key(&member) { Cause::Changed } else { Cause::Joined };
         let has_new_subscription = self.update_member(heartbeat);
         if has_new_subscription {
-            self.raise_epoch();
+            self.add_event(cause, &member);
+            self.rebalance(cause);
         }
         let is_settled = self.notes.settled_with.is_some_and(|end| !self.cluster.partitions_changed_since(end));
         let job = if is_settled { None } else { self.settle() };
@@ -43,11 +46,12 @@ impl Draft<'_> {
     }
 
     /// Removes a member. Kafka's replay requires this order of the tombstones.
-    pub(super) fn remove_member(&mut self, member: &MemberId) {
+    pub(super) fn remove_member(&mut self, member: &MemberId, cause: Cause) {
+        self.add_event(cause, member);
         self.write(Change::Current(member.clone(), None));
         self.write(Change::Target(member.clone(), None));
         self.write(Change::Member(member.clone(), None));
-        self.raise_epoch();
+        self.rebalance(cause);
         if self.group.is_empty() {
             self.write(Change::TargetEpoch(Some(TargetEpoch { epoch: self.group.epoch().epoch, at: Timestamp(0) })));
         }
@@ -105,8 +109,10 @@ impl Draft<'_> {
         let (ready, missing): (Partitions, Partitions) =
             subscribed.partition(|one| inventory.initialized.contains(one));
         let assigned = || self.group.targets.values().flat_map(|target| target.iter().copied()).collect::<Partitions>();
-        if self.topics_hash() != self.group.epoch().topics_hash || (!self.group.needs_target() && assigned() != ready) {
-            self.raise_epoch();
+        if self.topics_hash() != self.group.epoch().topics_hash {
+            self.rebalance(Cause::Topics);
+        } else if !self.group.needs_target() && assigned() != ready {
+            self.rebalance(Cause::Initialized);
         }
         if self.group.needs_target() && self.wait_for_next_target().is_zero() {
             self.update_target(&ready);

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use ottla_vocabulary::{Duration, GroupId, MemberId, Now, TopicName};
+use ottla_waiting::clipped;
 use ottla_wire::ErrorCode;
 
 use super::change::Change;
@@ -10,6 +11,7 @@ use super::draft::Draft;
 use super::group::{Notes, Stored};
 use super::request::{Answer, Heartbeat, Request};
 use crate::consumer::request::{JOIN, Refusal};
+use crate::events::{Cause, Events};
 use crate::request::Reply;
 use crate::shard::{Action, Continuation, Purpose, Shard};
 use crate::timers::Timer;
@@ -22,6 +24,7 @@ const REMOVE_AGAIN: Duration = Duration::from_secs(1);
 pub(crate) struct Pending<To> {
     group: GroupId,
     notes: Notes,
+    events: Events,
     reply: Option<(To, Result<Answer, Refusal>)>,
 }
 
@@ -46,7 +49,10 @@ impl<To> Shard<To> {
 
     /// Completes a step, after its records were replayed or could not be appended.
     pub(crate) fn conclude_share(&mut self, now: Now, pending: Pending<To>, appended: Result<(), ErrorCode>) {
-        let Pending { group: id, notes, reply } = pending;
+        let Pending { group: id, notes, events, reply } = pending;
+        if appended.is_ok() {
+            self.events.publish(now, &id, events);
+        }
         match self.shares.get_mut(&id) {
             Some(group) if appended.is_ok() => group.notes = notes,
             // A job that has ended stays ended, and a new one does not start.
@@ -72,11 +78,14 @@ impl<To> Shard<To> {
     }
 
     pub(crate) fn expire_share_member(&mut self, now: Now, id: &GroupId, member: &MemberId) {
-        tracing::info!(group = %id, %member, "removing a member after its session timeout");
+        self.events.limit.write(now.instant, |omitted_before| {
+            let [group, member] = [id.as_str(), member.as_str()].map(clipped);
+            tracing::info!(group, member, omitted_before, "removing a member after its session timeout");
+        });
         // The replay of the removal cancels this timer.
         self.end_share_session_after(now, id, member, REMOVE_AGAIN);
         self.step_share_group(now, id, |draft| {
-            draft.remove_member(member);
+            draft.remove_member(member, Cause::SessionTimeout);
             None
         });
     }
@@ -123,8 +132,8 @@ impl<To> Shard<To> {
     ) {
         let mut draft = self.draft_share_group(now, id);
         let reply = decide(&mut draft);
-        let Draft { records, notes, .. } = draft;
-        let pending = Pending { group: id.clone(), notes, reply };
+        let Draft { records, notes, events, .. } = draft;
+        let pending = Pending { group: id.clone(), notes, events, reply };
         if records.is_empty() {
             self.conclude_share(now, pending, Ok(()));
         } else {
@@ -134,7 +143,16 @@ impl<To> Shard<To> {
 
     fn draft_share_group<'s>(&'s self, now: Now, id: &'s GroupId) -> Draft<'s> {
         let (group, notes) = self.shares.get(id).map(|one| (Cow::Borrowed(&one.stored), one.notes)).unwrap_or_default();
-        Draft { id, now, cluster: &self.cluster, settings: &self.settings, group, notes, records: Vec::new() }
+        Draft {
+            id,
+            now,
+            cluster: &self.cluster,
+            settings: &self.settings,
+            group,
+            notes,
+            records: Vec::new(),
+            events: Events::default(),
+        }
     }
 
     fn end_share_session_after(&mut self, now: Now, id: &GroupId, member: &MemberId, timeout: Duration) {

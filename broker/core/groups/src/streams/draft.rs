@@ -14,6 +14,7 @@ use super::group::StreamsGroup;
 use super::layout::Layout;
 use super::session::{Report, Step};
 use crate::consumer::Cluster;
+use crate::events::{Cause, Event, Events};
 use crate::record::Record;
 use crate::settings::Settings;
 use crate::shard::{Offsets, Shard};
@@ -45,6 +46,7 @@ pub(crate) struct Finish {
     pub(super) layout: Option<(Arc<Layout>, Offset)>,
     pub(super) shutdown_by: Option<MemberId>,
     pub(super) changed_at: Option<Instant>,
+    pub(super) events: Events,
 }
 
 impl Draft<'_> {
@@ -56,6 +58,13 @@ impl Draft<'_> {
         self.records.push(Record::Streams { group: self.id.clone(), change: change.clone() });
         self.undo.push(self.group.apply(change));
         self.finish.changed_at = Some(self.now.instant);
+    }
+
+    /// Notes an event about the member, while it is in the group.
+    pub(super) fn add_event(&mut self, cause: Cause) {
+        if let Some(one) = self.group.member(self.member) {
+            self.finish.events.add(Event::of_member(cause, self.member, &one.client_id, &one.client_host));
+        }
     }
 
     /// Returns a member's latest report, including that of this request.
@@ -92,6 +101,7 @@ impl<To> Shard<To> {
             layout: group.notes.layout.clone(),
             shutdown_by: group.notes.shutdown_by.clone(),
             changed_at: group.notes.changed_at,
+            events: Events::default(),
         };
         let (cluster, broker, committed) = (&self.cluster, &self.settings, self.offsets.get(id));
         let (records, undo) = (Vec::new(), Vec::new());
@@ -106,6 +116,7 @@ impl<To> Shard<To> {
 
     /// Runs after the records of a draft were replayed.
     pub(crate) fn finish_streams(&mut self, now: Now, finish: Finish) {
+        self.events.publish(now, &finish.group, finish.events);
         if let Some(step) = finish.step {
             self.restart_streams_session(now, &finish.group, &finish.member, step);
         }

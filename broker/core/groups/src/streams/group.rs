@@ -215,7 +215,7 @@ impl StreamsGroup {
         self.target_epoch().epoch < self.epoch().epoch
     }
 
-    pub(super) fn topology(&self) -> Option<&Arc<Topology>> {
+    pub(crate) fn topology(&self) -> Option<&Arc<Topology>> {
         self.topology.as_ref()
     }
 

@@ -27,7 +27,8 @@ impl<To> Shard<To> {
             }
             if heartbeat.epoch < JOIN { draft.leave(&heartbeat) } else { draft.heartbeat(heartbeat) }
         });
-        if answer.is_err() {
+        if let Err(refusal) = &answer {
+            self.events.on_refused(now, &id, &member, refusal);
             return self.out(now).reply(to, Reply::StreamsHeartbeat(answer));
         }
         if self.groups.contains_key(&id) {

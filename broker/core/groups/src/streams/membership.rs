@@ -8,6 +8,7 @@ use super::draft::Draft;
 use super::reconcile::active_since;
 use super::request::{Accepted, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal};
 use super::session::Step;
+use crate::events::Cause;
 
 /// About the memory of a client tag besides its strings.
 const TAG_OVERHEAD_BYTES: usize = 64;
@@ -39,6 +40,7 @@ impl Draft<'_> {
         self.write(Change::Member(id.clone(), profile));
         self.write(Change::Target(id.clone(), Some(target)));
         self.write(Change::Current(id.clone(), Some(current)));
+        self.add_event(Cause::Replaced);
         Ok(())
     }
 
@@ -92,7 +94,11 @@ impl Draft<'_> {
             (old.topology_epoch, &old.rack, &old.tags, &old.process)
                 == (new.topology_epoch, &new.rack, &new.tags, &new.process)
         });
+        let cause = if known.is_some() { Cause::Changed } else { Cause::Joined };
         self.write(Change::Member(self.member.clone(), Some(Box::new(new))));
+        if !is_in_place {
+            self.add_event(cause);
+        }
         Ok(!is_in_place)
     }
 
@@ -104,18 +110,21 @@ impl Draft<'_> {
             let active_since = active_since(current.assigned.iter(), |_| JOIN);
             let away = Current { epoch: LEAVE_TEMPORARILY, revoking: Tasks::new(), active_since, ..current };
             self.write(Change::Current(self.member.clone(), Some(away)));
+            self.add_event(Cause::Away);
             self.finish.step = Some(Step::Done);
         } else {
-            self.remove_member();
+            self.remove_member(Cause::Left);
         }
         Ok(Accepted { epoch: heartbeat.epoch, ..Accepted::default() })
     }
 
-    pub(super) fn remove_member(&mut self) {
+    pub(super) fn remove_member(&mut self, cause: Cause) {
+        self.add_event(cause);
         self.delete_member(self.member);
         let known = self.group().epoch().clone();
         let epoch = known.epoch.saturating_add(1);
         self.write(Change::Epoch(Some(GroupEpoch { epoch, ..known })));
+        self.finish.events.on_epoch(epoch, cause);
         if self.group().is_empty() {
             let emptied = TargetEpoch::emptied(epoch, self.now.wall, self.settings.assignment_interval);
             self.write(Change::TargetEpoch(Some(emptied)));

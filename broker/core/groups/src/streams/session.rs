@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use ottla_vocabulary::{Duration, GroupId, Instant, MemberId, Now};
+use ottla_waiting::clipped;
 
 use super::change::{MemberState, TaskId, Tasks};
 use super::group::Notes;
 use super::request::TaskOffsets;
 pub(super) use crate::consumer::Step;
+use crate::events::Cause;
 use crate::shard::{Purpose, Shard};
 use crate::timers::{Timer, TimerId, Timers};
 
@@ -108,11 +110,18 @@ impl<To> Shard<To> {
             session.wake_by(session.deadline(), id, member, &mut self.timers);
             return false;
         }
-        let timeout = if session.ends <= now.instant { "session" } else { "rebalance" };
-        tracing::info!(group = %id, %member, "removing a member after its {timeout} timeout");
+        let (timeout, cause) = if session.ends <= now.instant {
+            ("session", Cause::SessionTimeout)
+        } else {
+            ("rebalance", Cause::RebalanceTimeout)
+        };
+        self.events.limit.write(now.instant, |omitted_before| {
+            let [group, member] = [id.as_str(), member.as_str()].map(clipped);
+            tracing::info!(group, member, omitted_before, "removing a member after its {timeout} timeout");
+        });
         // The replay of the removal cancels this timer.
         session.wake_by(now.instant + REMOVE_AGAIN, id, member, &mut self.timers);
-        let ((), records, finish) = self.draft_streams(now, id, member, |draft| draft.remove_member());
+        let ((), records, finish) = self.draft_streams(now, id, member, |draft| draft.remove_member(cause));
         self.out(now).append(records, Purpose::Streams { finish: Box::new(finish), then: Box::new(Purpose::Keep) });
         true
     }

@@ -10,6 +10,7 @@ use super::draft::Draft;
 use super::layout::Layout;
 use super::request::LEAVE_TEMPORARILY;
 use super::topology::Topology;
+use crate::events::Cause;
 
 /// For how many heartbeat intervals a warm-up task may have an unknown lag. Kafka Streams learns the end of a changelog
 /// only by reading a record of it, so it never reports the lag of a copy that has nothing to read.
@@ -26,6 +27,11 @@ impl Draft<'_> {
         let validated_topology = if layout.is_ready() { topology.epoch } else { -1 };
         let next = GroupEpoch { topics_hash: layout.topics_hash, validated_topology, configs, ..*known };
         if has_new_profile || next != *known || self.has_warmed_up() {
+            let cause = if next.configs == known.configs { Cause::Topics } else { Cause::Settings };
+            if !has_new_profile && next == *known {
+                self.add_event(Cause::WarmedUp);
+            }
+            self.finish.events.on_epoch(next.epoch.saturating_add(1), cause);
             self.write(Change::Epoch(Some(GroupEpoch { epoch: next.epoch.saturating_add(1), ..next })));
         }
     }

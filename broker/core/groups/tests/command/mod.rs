@@ -29,7 +29,8 @@ pub(crate) fn request(words: &Words<'_>, unique: usize) -> Request {
         }),
         "beat" => Request::Heartbeat(who),
         "leave" => {
-            Request::Leave { group: who.group, members: vec![Leaving { member: who.member, instance: who.instance }] }
+            let leaving = Leaving { member: who.member, instance: who.instance, reason: words.get("reason") };
+            Request::Leave { group: who.group, members: vec![leaving] }
         }
         "commit" => Request::OffsetCommit(commit(words, who)),
         "fetch" => Request::OffsetFetch {
@@ -44,6 +45,7 @@ pub(crate) fn request(words: &Words<'_>, unique: usize) -> Request {
         "describe" => Request::Describe { group: who.group },
         "streams" => crate::streams::request(words),
         "describe-streams" => Request::StreamsDescribe { group: who.group },
+        "why" => Request::LastRebalance { group: who.group },
         "list" => Request::List,
         other => panic!("no command {other}"),
     }
@@ -69,6 +71,7 @@ fn join(words: &Words<'_>, who: Identity, unique: usize) -> Join {
         requires_member_id: words.number("version") != Some(3),
         can_skip_assignment: words.number("version") == Some(9),
         unique: format!("u{unique}"),
+        reason: words.get("reason"),
     }
 }
 

@@ -17,7 +17,7 @@ use ottla_wire::ErrorCode;
 use super::{Admission, Partition, PartitionStatus, Phase, Role, import};
 use crate::openings::RefusedOpenings;
 use crate::produce::{ProduceOptions, Relayed};
-use crate::refusal_log::RefusalLog;
+use crate::refusal_log::{RefusalLog, log_refusal};
 use crate::replicas::Replicas;
 
 /// When a batch is acknowledged.
@@ -80,6 +80,13 @@ impl From<ErrorCode> for NotWritten {
 }
 
 impl NotWritten {
+    /// Logs a refusal that has an explanation. The others, such as a change of the leader, are routine.
+    fn log(&self, log: &RefusalLog, partition: &TopicPartition, now: Instant) {
+        if let Some(message) = &self.message {
+            log_refusal(log, partition, message, now);
+        }
+    }
+
     /// Returns the error of a batch that may have overtaken another one of its producer.
     pub(super) fn too_early(header: &BatchHeader) -> NotWritten {
         let message = format!(
@@ -178,13 +185,14 @@ impl Partition {
                 };
                 let appender = Appender { origin, acks, led_since: None, admission, client: Some(client) };
                 let appended = self.append(&replicas.disks, batch, appender, now);
+                let appended = appended.inspect_err(|refused| refused.log(&replicas.refusals, &self.name, now.instant));
                 appended.map_err(|refused| self.doubt_gap(refused, &batch.header, client, now))
             }
             (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
             (Ok(_), Some(rejected)) if rejected.may_be_stale && !has_read_schemas => return Ok(None),
             (Ok(_), Some(rejected)) => {
                 let message = rejected.message(self.name.topic.as_str());
-                replicas.refusals.on_refused(&self.name, &message, now.instant);
+                log_refusal(&replicas.refusals, &self.name, &message, now.instant);
                 let (message, log_start) = (Some(message), Some(self.status().log_start));
                 Err(NotWritten { message, records: rejected.records, log_start, ..ErrorCode::InvalidRecord.into() })
             }
@@ -439,7 +447,7 @@ fn refused(refusal: &Refusal, name: &TopicPartition, log: &RefusalLog, now: Now)
     let records = refusal.records.iter().map(|record| (record.index, record.message(name))).collect();
     let message = refusal.message(name);
     // Logged here because the administrator who must find the faulty client reads the broker's log, not the client's.
-    log.on_refused(name, &message, now.instant);
+    log_refusal(log, name, &message, now.instant);
     NotWritten {
         code: ErrorCode::from_code(refusal.rejection().code()),
         message: Some(message),

@@ -1,8 +1,12 @@
 //! DescribeGroups: describes classic groups and their members. Needs Describe on each group.
+//!
+//! With a tagged field of ours, it returns only why groups of any type last rebalanced.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_groups::describe::Description;
+use ottla_groups::events::LastRebalance;
 use ottla_groups::{Reply, Request};
 use ottla_wire::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use ottla_wire::{Budget, DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode};
@@ -24,7 +28,10 @@ pub(crate) fn handle(
     if asked.is_empty() {
         return answer(context, groups, operations, Vec::new()).map(now);
     }
-    let questions = asked.into_iter().map(|group| (group.clone(), Request::Describe { group }));
+    let only_last_rebalance = request.only_last_rebalance;
+    let question =
+        move |group| if only_last_rebalance { Request::LastRebalance { group } } else { Request::Describe { group } };
+    let questions = asked.into_iter().map(move |group| (group.clone(), question(group)));
     apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
 }
 
@@ -41,6 +48,10 @@ fn answer(
             Some(code) => Err(code),
             None => match replies.next() {
                 Some(Ok(Reply::Describe(description))) => Ok(description),
+                Some(Ok(Reply::LastRebalance(last))) => {
+                    described.push(last_rebalance(context, id, last));
+                    continue;
+                }
                 Some(Err(code)) => Err(code),
                 _ => Err(ErrorCode::UnknownServerError),
             },
@@ -49,6 +60,22 @@ fn answer(
     }
     let groups = described.into();
     context.head.encode(&DescribeGroupsResponse { throttle_time_ms: context.head.throttle(), groups })
+}
+
+/// A reason names a member and may quote topics, so it needs Describe on the group's topics, as ConsumerGroupDescribe does.
+fn last_rebalance<'a>(
+    context: &Context<'_>,
+    id: String,
+    last: Option<(LastRebalance, BTreeSet<String>)>,
+) -> DescribedGroup<'a> {
+    let mut group = DescribedGroup { group_id: id.into(), ..Default::default() };
+    let is_hidden = |name: &&String| !context.allows(Operation::Describe, Resource::Topic(name));
+    // Every topic is checked, so that an external policy is asked about all of them at once.
+    if let Some((last, _)) = last.filter(|(_, topics)| topics.iter().filter(is_hidden).count() == 0) {
+        group.rebalance_time_ms = last.at.0;
+        group.rebalance_reason = last.reason.into_string().into();
+    }
+    group
 }
 
 fn describe<'a>(
@@ -87,5 +114,6 @@ fn describe<'a>(
         members: members.collect(),
         authorized_operations,
         group_id: id.into(),
+        ..Default::default()
     }
 }

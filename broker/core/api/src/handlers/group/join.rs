@@ -5,6 +5,7 @@ use std::sync::Arc;
 use ottla_groups::request::{Join, Joined, Protocol};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
+use ottla_waiting::clipped;
 use ottla_wire::join_group_response::JoinGroupResponseMember;
 use ottla_wire::{Budget, ErrorCode, JoinGroupRequest, JoinGroupResponse};
 
@@ -42,6 +43,7 @@ pub(crate) fn handle(
         session_timeout: millis(request.session_timeout_ms),
         rebalance_timeout: millis(rebalance_timeout),
         can_skip_assignment: 9 <= context.version(),
+        reason: request.reason.as_deref().map(|reason| clipped(reason).to_owned()),
         unique: String::new(), // the coordinator fills in a random value
     };
     apis.call_group(context, &group, Request::Join(join), |context, reply| answer(context, member, reply))

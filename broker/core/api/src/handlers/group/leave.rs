@@ -5,6 +5,7 @@ use std::sync::Arc;
 use ottla_groups::request::Leaving;
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
+use ottla_waiting::clipped;
 use ottla_wire::leave_group_response::MemberResponse;
 use ottla_wire::{Budget, ErrorCode, LeaveGroupRequest, LeaveGroupResponse};
 
@@ -24,12 +25,13 @@ pub(crate) fn handle(
         return answer(context, Err(code)).map(now);
     }
     let members = if context.version() < MANY_MEMBERS {
-        vec![Leaving { member: MemberId::new(&request.member_id), instance: None }]
+        vec![Leaving { member: MemberId::new(&request.member_id), instance: None, reason: None }]
     } else {
         budget.charge::<Leaving>(request.members.len())?;
         let members = request.members.iter().map(|one| Leaving {
             member: MemberId::new(&one.member_id),
             instance: one.group_instance_id.map(|instance| instance.into_owned()),
+            reason: one.reason.as_deref().map(|reason| clipped(reason).to_owned()),
         });
         members.collect()
     };

@@ -41,6 +41,7 @@ pub(super) const ROWS: &[Row] = &[
         &["Delete Group", "Read Topic"], CHANGED, &[GROUP, UNCHANGED]),
     row("ShareGroupHeartbeat", join, &["Read Group", "Describe Topic"], "NONE", &[GROUP, TOPIC]),
     row("ShareGroupDescribe", |world| codes_of!(world, describe("sharing"), ShareGroupDescribeResponse, 1), DESCRIBE, "NONE", &[GROUP, TOPIC]),
+    row("DescribeGroups for the last rebalance", last_rebalance, DESCRIBE, "NONE reason", &[GROUP, "NONE"]),
     row("FindCoordinator of a share partition", |world| codes_of!(world, find_state(Default::default()), FindCoordinatorResponse, 6),
         &["ClusterAction Cluster"], "NONE NONE", &["NONE CLUSTER_AUTHORIZATION_FAILED"]),
     between_brokers!(initialize_state, InitializeShareGroupStateResponse, 0),
@@ -54,4 +55,12 @@ pub(super) const ROWS: &[Row] = &[
 fn join(world: &mut crate::world::World) -> String {
     answer(world, &heartbeat("sharing", 0), 1);
     codes_of!(world, heartbeat("sharing", 0), ShareGroupHeartbeatResponse, 1)
+}
+
+fn last_rebalance(world: &mut crate::world::World) -> String {
+    let groups = vec!["sharing".into()].into();
+    let bytes = answer(world, &DescribeGroupsRequest { groups, only_last_rebalance: true, ..Default::default() }, 6);
+    let response: DescribeGroupsResponse<'_> = read(&bytes, 6);
+    let has_reason = response.groups.iter().any(|group| !group.rebalance_reason.is_empty());
+    codes(&response) + if has_reason { " reason" } else { "" }
 }

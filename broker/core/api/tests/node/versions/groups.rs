@@ -148,7 +148,11 @@ fn streams(law: &mut Law) {
 fn administration(law: &mut Law) {
     law.holds(is!(DescribeGroupsResponse), |_, version| {
         let groups = ["readers", "joined-3", "none", ""].map(Into::into).to_vec();
-        vec![DescribeGroupsRequest { groups: groups.into(), include_authorized_operations: 3 <= version }]
+        vec![DescribeGroupsRequest {
+            groups: groups.into(),
+            include_authorized_operations: 3 <= version,
+            ..Default::default()
+        }]
     });
     law.holds(is!(ConsumerGroupHeartbeatResponse), |_, version| {
         let ask = |group: &'static str, member_epoch| ConsumerGroupHeartbeatRequest {

@@ -47,7 +47,7 @@ impl World {
         let sync = Sync { who: who.clone(), protocol_type: None, protocol_name: None, assignments };
         assert!(matches!(self.send(user, Request::Sync(sync)), Ok(Reply::Sync(one)) if one.error == ErrorCode::None));
         assert_eq!(self.commit_as(user, who, 0), ErrorCode::None);
-        let members = vec![Leaving { member: joined.member, instance: None }];
+        let members = vec![Leaving { member: joined.member, instance: None, reason: None }];
         self.send(user, Request::Leave { group: GroupId::new(group), members }).unwrap();
     }
 
@@ -82,6 +82,7 @@ fn join(group: &str) -> Join {
         requires_member_id: false,
         can_skip_assignment: false,
         unique: String::new(),
+        reason: None,
     }
 }
 

@@ -11,16 +11,25 @@ pub struct DescribeGroupsRequest<'a> {
     pub groups: Array<'a, Cow<'a, str>>,
     /// Versions 3+.
     pub include_authorized_operations: bool,
+    /// Versions 5+, tag 10000 in 5+, ignorable.
+    pub only_last_rebalance: bool,
 }
 
 impl<'a> Element<'a> for DescribeGroupsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             groups: reader.array(form)?,
             include_authorized_operations: if form.version >= 3 { reader.bool()? } else { false },
+            only_last_rebalance: false,
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.only_last_rebalance = reader.bool()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -33,7 +42,13 @@ impl<'a> Element<'a> for DescribeGroupsRequest<'a> {
             return Err(form.lacks("DescribeGroupsRequest", "IncludeAuthorizedOperations"));
         }
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.only_last_rebalance {
+                tags.field(10000, |writer| {
+                    writer.bool(self.only_last_rebalance);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

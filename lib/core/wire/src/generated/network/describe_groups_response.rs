@@ -62,6 +62,10 @@ pub struct DescribedGroup<'a> {
     pub members: Array<'a, DescribedGroupMember<'a>>,
     /// Versions 3+, default -2147483648.
     pub authorized_operations: i32,
+    /// Versions 5+, tag 10000 in 5+, ignorable.
+    pub rebalance_time_ms: i64,
+    /// Versions 5+, tag 10001 in 5+, ignorable.
+    pub rebalance_reason: Cow<'a, str>,
 }
 
 impl Default for DescribedGroup<'_> {
@@ -75,13 +79,15 @@ impl Default for DescribedGroup<'_> {
             protocol_data: Cow::Borrowed(""),
             members: Array::default(),
             authorized_operations: -2147483648,
+            rebalance_time_ms: 0,
+            rebalance_reason: Cow::Borrowed(""),
         }
     }
 }
 
 impl<'a> Element<'a> for DescribedGroup<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             error_code: reader.int16()?,
             error_message: if form.version >= 6 { reader.nullable_string(form)? } else { None },
             group_id: reader.string(form)?,
@@ -90,9 +96,18 @@ impl<'a> Element<'a> for DescribedGroup<'a> {
             protocol_data: reader.string(form)?,
             members: reader.array(form)?,
             authorized_operations: if form.version >= 3 { reader.int32()? } else { -2147483648 },
+            rebalance_time_ms: 0,
+            rebalance_reason: Cow::Borrowed(""),
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.rebalance_time_ms = reader.int64()?,
+                    10001 => value.rebalance_reason = reader.string(form)?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -115,7 +130,16 @@ impl<'a> Element<'a> for DescribedGroup<'a> {
             return Err(form.lacks("DescribeGroupsResponse", "DescribedGroup.AuthorizedOperations"));
         }
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.rebalance_time_ms != 0 {
+                tags.field(10000, |writer| {
+                    writer.int64(self.rebalance_time_ms);
+                    Ok(())
+                })?;
+            }
+            if !self.rebalance_reason.is_empty() {
+                tags.field(10001, |writer| writer.string(&self.rebalance_reason, form))?;
+            }
         }
         Ok(())
     }
