@@ -1,4 +1,4 @@
-//! `ottla why`: says why a consumer group is behind.
+//! `ottla why`: says why a consumer group is behind, and why it last rebalanced.
 
 use std::path::Path;
 use std::time::Duration;
@@ -7,10 +7,12 @@ use anyhow::{Context, Result};
 use clap::Args;
 use ottla_advice::inspect_group;
 use ottla_observer::{Observer, now};
+use serde_json::json;
 
 use crate::clusters::{self, Target};
 use crate::help::Examples;
 use crate::output::Output;
+use crate::print::print_line;
 use crate::values;
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -47,7 +49,16 @@ pub(crate) fn run(state: &Path, Arguments { group, watch, target, output }: &Arg
             output.remark(&format!("watching the group for {watch:?}"));
             facts = observer.watch_group(facts, *watch).await?;
         }
-        output.report(&inspect_group(&facts, now()));
+        let report = inspect_group(&facts, now());
+        match &facts.last_rebalance {
+            None => output.report(&report),
+            Some(last) if output.is_json() => {
+                let mut report = json!(report);
+                report["lastRebalance"] = json!(last);
+                print_line(&format!("{report:#}"));
+            }
+            Some(last) => print_line(&format!("{report}\n\n{last}")),
+        }
         Ok(())
     }))
 }

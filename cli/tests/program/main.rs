@@ -12,6 +12,7 @@ mod check;
 mod compare_replicas;
 mod directories;
 mod dump_log;
+mod events;
 mod examples;
 mod groups;
 mod habits;

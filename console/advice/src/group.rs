@@ -8,14 +8,16 @@ mod pace;
 mod retention;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use ottla_vocabulary::{NodeId, Offset, ProducerId, Timestamp};
+use serde::Serialize;
 
 use self::measure::Group;
 use crate::PartitionName;
 use crate::cluster::TopicSettings;
-use crate::report::{Finding, Gap, Kind, Report, Seen};
-use crate::words::{count, duration};
+use crate::report::{Escaped, Finding, Gap, Kind, Report, Seen, as_text};
+use crate::words::{count, date_and_time, duration};
 
 /// A partition is behind once a record has waited this many seconds. Consumers commit every 5 seconds by default.
 pub const BEHIND: f64 = 15.0;
@@ -37,8 +39,26 @@ pub struct GroupFacts {
     pub transactions: BTreeMap<PartitionName, Seen<OpenTransaction>>,
     /// The cluster's quotas on consuming.
     pub quotas: Option<Seen<Vec<Quota>>>,
+    /// Why it last rebalanced, if its coordinator tells. Apache Kafka does not.
+    pub last_rebalance: Option<LastRebalance>,
     /// What could not be read.
     pub gaps: Vec<Gap>,
+}
+
+/// The event that began a group's latest rebalance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct LastRebalance {
+    /// Its time.
+    #[serde(serialize_with = "as_text")]
+    pub at: Timestamp,
+    /// The member and the cause, as a clause.
+    pub reason: String,
+}
+
+impl fmt::Display for LastRebalance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "The group last rebalanced at {}, because {}.", date_and_time(self.at), Escaped(&self.reason))
+    }
 }
 
 /// A group at one moment.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ottla_advice::group::{Member, OpenTransaction, Position, Quota, Sample, Unread};
+use ottla_advice::group::{LastRebalance, Member, OpenTransaction, Position, Quota, Sample, Unread};
 use ottla_advice::{Gap, GroupFacts, PartitionName, Seen};
 use ottla_client::admin::quotas::{CLIENT_ID, USER};
 use ottla_client::admin::transactions::TransactionFilter;
@@ -129,7 +129,9 @@ impl Observer {
         let held = held.into_iter().take(TRANSACTIONS_MAX).map(|(name, _)| name.clone()).collect();
         let transactions = Box::pin(self.open_transactions(&held)).await;
         let transactions = or_gap("the open transactions", transactions, &mut gaps).unwrap_or_default();
-        GroupFacts { id: id.to_owned(), earlier, latest, unread, topics, transactions, quotas, gaps }
+        let last = or_gap("the last rebalance", Box::pin(self.admin.last_rebalance(id)).await, &mut gaps).flatten();
+        let last_rebalance = last.map(|last| LastRebalance { at: last.at, reason: last.reason });
+        GroupFacts { id: id.to_owned(), earlier, latest, unread, topics, transactions, quotas, last_rebalance, gaps }
     }
 
     async fn quotas(&mut self) -> Result<Vec<Quota>, ClientError> {

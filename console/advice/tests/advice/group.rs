@@ -56,6 +56,7 @@ fn watched(members: usize, flows: &[Flow]) -> GroupFacts {
         topics: Some(seen([("orders".to_owned(), settings)].into())),
         transactions: BTreeMap::new(),
         quotas: Some(seen(Vec::new())),
+        last_rebalance: None,
         gaps: Vec::new(),
     }
 }

@@ -36,6 +36,8 @@ pub(super) struct GroupPage {
     history: Option<Series>,
     /// The last time at which the console saw it with members, if it has none now.
     had_members_at: Option<Time>,
+    /// `null` if the coordinator does not tell this visitor.
+    last_rebalance: Option<LastRebalance>,
     member_count: usize,
     members: Vec<MemberRow>,
     /// The members that have left in the last half minute.
@@ -43,6 +45,14 @@ pub(super) struct GroupPage {
     topics: Vec<String>,
     /// The longest wait first.
     partitions: Page<PartitionRow>,
+}
+
+/// The event that began a group's latest rebalance.
+#[derive(Debug, Serialize, TS)]
+struct LastRebalance {
+    at: Time,
+    /// The member and the cause, as a clause.
+    reason: String,
 }
 
 /// A remedy that the page offers as a button, by the kind of its finding.
@@ -128,6 +138,10 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
             .and_then(|one| one.group.had_members_at)
             .filter(|_| latest.members.is_empty())
             .map(Time::from),
+        last_rebalance: facts
+            .last_rebalance
+            .clone()
+            .map(|last| LastRebalance { at: last.at.into(), reason: last.reason }),
         member_count: latest.members.len(),
         members: locate(call, members).await,
         former_members: locate(call, former_members).await,

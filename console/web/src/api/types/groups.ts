@@ -51,7 +51,11 @@ history: Series | null,
 /**
  * The last time at which the console saw it with members, if it has none now.
  */
-hadMembersAt: Time | null, memberCount: number, members: Array<MemberRow>,
+hadMembersAt: Time | null,
+/**
+ * `null` if the coordinator does not tell this visitor.
+ */
+lastRebalance: LastRebalance | null, memberCount: number, members: Array<MemberRow>,
 /**
  * The members that have left in the last half minute.
  */
@@ -79,6 +83,15 @@ direction: Direction | null, lag: Exact | null, secondsBehind: number | null,
  * The seconds behind in the last hour.
  */
 history: Series | null, topics: Array<string>, moreTopics: number, };
+
+/**
+ * The event that began a group's latest rebalance.
+ */
+export type LastRebalance = { at: Time,
+/**
+ * The member and the cause, as a clause.
+ */
+reason: string, };
 
 /**
  * The pod that has a member's address now.

@@ -20,6 +20,7 @@ import {
   Page,
   Section,
   Sentence,
+  Text,
   Time,
   to,
   useApi,
@@ -165,7 +166,7 @@ function Waiting({ id, place, isStuck, rights, open }: WaitingProps) {
 }
 
 function Standing({ group }: { group: GroupPage }) {
-  const { history, secondsBehind, lag, readPerSecond, writtenPerSecond, hadMembersAt } = group;
+  const { history, secondsBehind, lag, readPerSecond, writtenPerSecond, hadMembersAt, lastRebalance } = group;
   const left = hadMembersAt && (
     <>
       since <Time at={hadMembersAt} precision="minute" />
@@ -185,6 +186,13 @@ function Standing({ group }: { group: GroupPage }) {
           ["State", group.state, left || (group.kind && `${group.kind} group`)],
         ]}
       />
+      {lastRebalance && (
+        <Section title="Last rebalance" note={<Time at={lastRebalance.at} />}>
+          <Text>
+            It began because <bdi>{lastRebalance.reason}</bdi>.
+          </Text>
+        </Section>
+      )}
       {history?.values.some((seconds) => seconds) && (
         <Section title="Time behind" note="pick a moment to see what changed">
           <Chart
