@@ -165,8 +165,10 @@ rbac:
   schemaRegistry: true
   # Lets the operator adopt the clusters of Strimzi that are annotated for it.
   adoption: true
-  # Lets the operator create pods and claims. Only an adopted pool with gaps in its node ids needs that.
+  # Lets the operator create pods and claims. Only a pool with gaps in its node ids, or with templatedVolumes, needs that.
   createPods: false
+  # Lets the operator change the CPU and memory of running nodes, for the annotation strimzi.io/in-place-resizing.
+  resizePods: false
   # A ClusterRole to read nodes and volumes: for racks and the zones of clients, for listeners of type nodeport, and to recognize lost local volumes.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.

@@ -75,7 +75,7 @@ spec:
         deleteClaim: true
         overrides:
         - broker: 0
-          class: zone-a
+          class: standard
       - id: 3
         type: persistent-claim
         size: 2Gi

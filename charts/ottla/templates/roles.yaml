@@ -147,10 +147,16 @@ rules:
     resources: [pods]
     verbs: [get, list, watch, patch, delete]
   {{- if dig "createPods" false .Values.rbac }}
-  # A StatefulSet cannot run the nodes after a gap in the ids of an adopted pool.
+  # A StatefulSet cannot run the nodes after a gap in the ids of a pool, or nodes with templated volumes.
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims]
     verbs: [create]
+  {{- end }}
+  {{- if dig "resizePods" false .Values.rbac }}
+  # The annotation strimzi.io/in-place-resizing changes the CPU and memory of running nodes.
+  - apiGroups: [""]
+    resources: [pods/resize]
+    verbs: [patch]
   {{- end }}
   # The certificate authorities of clusters, the certificates of their nodes, and the certificates and passwords of users. They are
   # read by name: none is listed or watched. Those of a pool are deleted with the pool, and that of a user who needs none any more;

@@ -27,7 +27,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
         }
         Action::Relocate { access, partitions, .. } => relocate(access, partitions).await,
         Action::RemoveVoter { access, node, directory, .. } => remove_voter(access, *node, *directory).await,
-        Action::Unregister { access, node, .. } => unregister(access, *node).await,
+        Action::Unregister { access, node, stays_controller, .. } => unregister(access, *node, *stays_controller).await,
         Action::Apply(_)
         | Action::Create(_)
         | Action::Delete { .. }
@@ -36,6 +36,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
         | Action::Patch { .. }
         | Action::Annotate { .. }
         | Action::Relabel { .. }
+        | Action::Resize { .. }
         | Action::RestartPod { .. } => return None,
     })
 }
@@ -97,10 +98,13 @@ async fn remove_voter(access: &Access, node: NodeId, directory: Uuid) -> Result<
     connect_for_plan(access).await?.remove_voter(node, directory).await
 }
 
-/// Unregisters a node, both as a broker and as a controller.
-async fn unregister(access: &Access, node: NodeId) -> Result<(), ClientError> {
+/// Unregisters a node as a broker, and as a controller unless it stays one.
+async fn unregister(access: &Access, node: NodeId, stays_controller: bool) -> Result<(), ClientError> {
     let mut admin = connect_for_plan(access).await?;
     admin.unregister_broker(node).await?;
+    if stays_controller {
+        return Ok(());
+    }
     match admin.unregister_controller(node).await {
         // Older clusters cannot unregister controllers. The leftover registration is harmless.
         Err(error) if is_refused_as(&error, ErrorCode::UnsupportedVersion) => Ok(()),

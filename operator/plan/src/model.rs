@@ -171,9 +171,11 @@ pub struct Pool {
     pub inherited_labels: Keys,
     /// Whether its nodes are brokers.
     pub is_broker: bool,
+    /// Whether its nodes are giving up the broker role, and may still be registered as brokers.
+    pub drops_broker_role: bool,
     /// Whether its nodes are controllers.
     pub is_controller: bool,
-    /// Its nodes in the order of their ordinals. Only an adopted pool can have gaps between them.
+    /// Its nodes: the wanted ones by ordinal, then the leaving ones, of which the last stops first.
     pub nodes: Vec<Node>,
     /// The number of nodes that the resource asks for. Any further nodes are leaving the cluster.
     pub wanted: usize,
@@ -288,6 +290,8 @@ pub struct PoolTemplates {
     pub pod: Metadata,
     /// For the pods' spec. Fields set here override the defaults.
     pub pod_spec: PodTemplate,
+    /// The volumes with placeholders for each pod's name and node id.
+    pub templated_volumes: Vec<core::Volume>,
     /// For the broker's container.
     pub container: ContainerTemplate,
     /// For the init container, which formats the log directories.
@@ -403,6 +407,13 @@ pub struct UserController {
     pub has_external_ca: bool,
     /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
+}
+
+impl Pool {
+    /// Returns whether clients may reach its pods, which then need their addresses and certificates.
+    pub(crate) fn may_serve_clients(&self) -> bool {
+        self.is_broker || self.drops_broker_role
+    }
 }
 
 impl Storage {

@@ -128,6 +128,13 @@ pub enum Action {
         /// Annotations.
         annotations: BTreeMap<String, Option<String>>,
     },
+    /// Change the CPU and memory of a running node.
+    Resize {
+        /// Its pod.
+        pod: String,
+        /// The resources of its container.
+        resources: Value,
+    },
     /// Change settings of a running broker.
     Configure {
         /// Its pod.
@@ -203,7 +210,7 @@ pub enum Action {
         /// The directory id with which it votes.
         directory: Uuid,
     },
-    /// Unregister a node whose pod is gone.
+    /// Unregister a node whose pod is gone, or runs no broker any more.
     Unregister {
         /// The node's pod.
         pod: String,
@@ -213,6 +220,8 @@ pub enum Action {
         node: NodeId,
         /// The ConfigMap that lists the node. It keeps doing so until this action has succeeded.
         config: ObjectKey,
+        /// Whether it stays registered as a controller.
+        stays_controller: bool,
     },
     /// Delete one pod, so that its StatefulSet recreates it from the current template.
     RestartPod {
@@ -253,6 +262,8 @@ pub enum Wait {
     PodReady(String, String),
     /// The pod is leaving the cluster once the given condition holds.
     Removal(String, String),
+    /// The pod stops being a broker once the given condition holds.
+    BrokerRole(String, String),
     /// The pod loses a volume once the given condition holds.
     Volume(String, String),
     /// The pod needs a restart, but the partition would have too few in-sync replicas without it.
@@ -283,6 +294,7 @@ impl Wait {
         match self {
             Wait::PodCreated(pod) | Wait::PodGone(pod) | Wait::PodReady(pod, _) | Wait::Address(pod, _) => Some(pod),
             Wait::Removal(pod, _)
+            | Wait::BrokerRole(pod, _)
             | Wait::Volume(pod, _)
             | Wait::InSync(pod, _)
             | Wait::Quorum(pod, _)
@@ -310,6 +322,7 @@ impl Wait {
             Wait::Gone(key) => !key.kind.is_optional(),
             Wait::StatefulSetObserved(_)
             | Wait::Removal(..)
+            | Wait::BrokerRole(..)
             | Wait::Volume(..)
             | Wait::InSync(..)
             | Wait::Quorum(..)
@@ -362,6 +375,7 @@ impl Action {
             | Action::SetDefaultQuotas { pod, .. }
             | Action::ChangeUser { pod, .. }
             | Action::Relabel { pod, .. }
+            | Action::Resize { pod, .. }
             | Action::CreateTopic { pod, .. }
             | Action::Replicate { pod, .. }
             | Action::Relocate { pod, .. }

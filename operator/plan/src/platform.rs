@@ -143,7 +143,7 @@ pub(crate) fn missing_ports(spec: &Spec) -> BTreeSet<Socket> {
         if pool.is_controller {
             ports.push(names::CONTROL_PLANE_PORT);
         }
-        if pool.is_broker {
+        if pool.may_serve_clients() {
             ports.push(names::REPLICATION_PORT);
             ports.extend(spec.draft.listeners.iter().map(|listener| listener.port));
         }

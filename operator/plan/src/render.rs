@@ -30,6 +30,7 @@ pub(crate) use disruption_budget::render as disruption_budget;
 pub(crate) use host::awaited as awaited_hosts;
 pub(crate) use node::nodes;
 pub use node::{Liveness, NodeState, WantedNode, WantedVolume};
+pub(crate) use pod::fingerprint as template_fingerprint;
 pub(crate) use pod::{configuration_hash, container_of, has_certificates, lacks_account, volumes_of};
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;

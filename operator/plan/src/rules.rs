@@ -17,7 +17,7 @@
 //! | volumes | `add_volume`, `remove_volume`, `resizing`, `new_disks` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
-//! | changes without a restart | `pods`, `reconfigure`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
+//! | changes without a restart | `pods`, `reconfigure`, `resources`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
 //! | restarts and drains | [`roll`], `evictions`, [`settling`], [`upgrade`] |
 //! | other objects | [`backup`], `controllers`, `pruning` |
 //! | refusals and warnings | `checks`, `ownership`, `pool_size`, `tiered`, `failure_domains`, `services`, `metadata_version` |
@@ -56,6 +56,7 @@ pub mod relabel;
 pub(crate) mod removal;
 pub(crate) mod remove_volume;
 pub(crate) mod resizing;
+pub(crate) mod resources;
 pub mod roll;
 pub(crate) mod services;
 pub mod settling;

@@ -194,7 +194,7 @@ fn is_of_joining(report: &Report<'_>, wait: &Wait) -> bool {
 
 /// Returns the `Scaling` condition while nodes or volumes are joining or leaving.
 fn scaling(report: &Report<'_>) -> Option<Condition> {
-    let leaving = report.waits.iter().filter(|wait| matches!(wait, Wait::Removal(..)));
+    let leaving = report.waits.iter().filter(|wait| matches!(wait, Wait::Removal(..) | Wait::BrokerRole(..)));
     let joining = report.waits.iter().filter(|wait| wait.is_outage() && is_of_joining(report, wait));
     let messages = |waits: Vec<&Wait>| waits.into_iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
     let volumes = report.waits.iter().filter(|wait| matches!(wait, Wait::Volume(..)));

@@ -21,6 +21,7 @@ mod memory;
 mod nodes;
 mod providers;
 pub mod rack;
+pub(crate) mod scale_down;
 mod services;
 mod storage;
 pub mod template;
@@ -89,7 +90,7 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
         providers::declare(&mut spec.draft, &mut findings);
         spec.console = crate::rules::console::read(kafka, spec, settings, &mut findings);
         tenancy::inspect(kafka, &document.place(), settings, &mut findings);
-        annotations::warn(kafka, pools, world, &mut findings);
+        annotations::warn(kafka, world, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {
             listeners::warn_of_ignored_peers(&spec.draft.listeners, &mut findings);
@@ -173,11 +174,12 @@ fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Sp
     nodes::check(kafka, pools, &part, findings).then_some(())?;
     let broker_count = nodes::broker_count(&part, pools);
     let (asked_for, record) = (fingerprint_of_specs(kafka, pools), accepted::record(kafka, pools));
-    let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
+    let mut pools = nodes::read(pass, &part, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
     founding::await_withdrawal(kafka, &mut pools, world);
     let maintenance = authority::maintenance(&spec.field("maintenanceTimeWindows"), findings);
     let release = release::read(pass, &pools, &maintenance, findings);
+    nodes::hold_roles(&mut pools, &release.wanted, findings);
     let mut listeners = listeners::read(&part, &release.wanted, &mut pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let config = shared_config(&name, spec, &release.wanted, broker_count, &mut listeners, world, findings);

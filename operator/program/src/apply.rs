@@ -114,6 +114,7 @@ async fn execute(
             let metadata = json!({"labels": labels, "annotations": annotations});
             patch(context, namespace, &ObjectKind::Pod.named(pod), json!({"metadata": metadata}), world).await?;
         }
+        Action::Resize { pod, resources } => resize(context, namespace, pod, resources).await?,
         Action::Configure { .. }
         | Action::SetDefaultQuotas { .. }
         | Action::ChangeUser { .. }
@@ -172,9 +173,10 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
             done.attempt(|| format!("remove controller {pod} from the quorum"))?;
             ("VoterRemoved", "ScaleDown", format!("{pod} is leaving: it was removed from the metadata quorum"))
         }
-        Action::Unregister { pod, .. } => {
+        Action::Unregister { pod, stays_controller, .. } => {
             done.attempt(|| format!("unregister {pod}"))?;
-            ("NodeRemoved", "ScaleDown", format!("{pod} has left the cluster"))
+            let what = if *stays_controller { "is no longer a broker" } else { "has left the cluster" };
+            ("NodeRemoved", "ScaleDown", format!("{pod} {what}"))
         }
         other => unreachable!("this action does not go to the brokers: {other}"),
     };
@@ -257,6 +259,14 @@ async fn create(context: &Context, namespace: &str, object: &Object) -> Result<(
     let body = serde_json::from_value(object.body.clone()).map_err(kube::Error::SerdeError).attempt(attempt)?;
     let params = PostParams { dry_run: false, field_manager: Some(FIELD_MANAGER.to_owned()) };
     api(context, namespace, object.key.kind).create(&params, &body).await.map(drop).attempt(attempt)
+}
+
+/// Changes the resources of a node's container. A strategic patch leaves the pod's other containers alone.
+async fn resize(context: &Context, namespace: &str, pod: &str, resources: &Value) -> Result<(), Error> {
+    let patch = json!({"spec": {"containers": [{"name": names::CONTAINER, "resources": resources}]}});
+    let api = api(context, namespace, ObjectKind::Pod);
+    let done = api.patch_subresource("resize", pod, &kubernetes::patch_params(), &Patch::Strategic(&patch)).await;
+    done.map(drop).attempt(|| format!("resize pod {pod}"))
 }
 
 fn document(object: &DynamicObject) -> Value {

@@ -3,13 +3,14 @@
 //!
 //! This is a separate test binary, because the controllers act on every namespace.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKind};
 use ottla_pki::PrivateKey;
-use ottla_plan::question::{Answer, Members, ObservedVoter};
+use ottla_plan::question::{Answer, Assignments, Members, ObservedVoter};
 use ottla_plan::{Action, Plan, Question, Settings, World, plan_kafka};
 use ottla_test_kubernetes::controllers::Controllers;
 use ottla_test_kubernetes::operator::eventually;
@@ -27,6 +28,8 @@ const NOW: Timestamp = Timestamp(1_800_000_000_000);
 struct Cluster<'a> {
     server: &'a Kubectl,
     namespace: String,
+    /// The node that has left the quorum.
+    retired: Cell<Option<NodeId>>,
 }
 
 impl Cluster<'_> {
@@ -75,7 +78,9 @@ impl Cluster<'_> {
                 let answer = match question {
                     Question::PrivateKey { .. } => Answer::PrivateKey(PrivateKey::sample().expect("random numbers")),
                     Question::Partitions(_) => Answer::Partitions(Ok(Vec::new())),
-                    Question::Members(_) => Answer::Members(Ok(members())),
+                    Question::Members(_) => Answer::Members(Ok(members(self.retired.get()))),
+                    Question::Assignments(_) => Answer::Assignments(Ok(Assignments::default())),
+                    Question::MayCreate(_) => Answer::MayCreate(true),
                     other => panic!("nobody can answer this: {other}"),
                 };
                 world.learn(question, answer);
@@ -93,6 +98,25 @@ impl Cluster<'_> {
                     ["apply", "--server-side", "--force-conflicts", "--field-manager=ottla-operator", "-f", "-"];
                 self.kubectl(&apply, &object.body.to_string());
             }
+            Action::Create(object) => drop(self.kubectl(&["create", "-f", "-"], &object.body.to_string())),
+            Action::Patch { key, patch, .. } => {
+                self.kubectl(
+                    &["patch", key.kind.plural(), &key.name, "--type=merge", "--patch", &patch.to_string()],
+                    "",
+                );
+            }
+            Action::Annotate { key, annotation, value: Some(value) } => {
+                self.kubectl(
+                    &["annotate", "--overwrite", key.kind.plural(), &key.name, &format!("{annotation}={value}")],
+                    "",
+                );
+            }
+            Action::Resize { pod, resources } => {
+                let patch = json!({"spec": {"containers": [{"name": "kafka", "resources": resources}]}}).to_string();
+                self.kubectl(&["patch", "pod", pod, "--subresource=resize", "--patch", &patch], "");
+            }
+            Action::RemoveVoter { node, .. } => self.retired.set(Some(*node)),
+            Action::Unregister { .. } => {}
             Action::Replace { key, .. } => {
                 self.kubectl(&["delete", key.kind.plural(), &key.name, "--cascade=orphan", "--timeout=60s"], "");
             }
@@ -117,10 +141,11 @@ impl Cluster<'_> {
     }
 }
 
-/// Returns a quorum of four caught-up voters.
-fn members() -> Members {
+/// Returns a quorum of four caught-up voters, without the retired one.
+fn members(retired: Option<NodeId>) -> Members {
     let voter = ObservedVoter { directory: Uuid::ONE, is_caught_up: true };
-    Members { voters: (0..4).map(|id| (NodeId(id), voter)).collect(), ..Members::default() }
+    let ids = (0..4).map(NodeId).filter(|id| Some(*id) != retired);
+    Members { voters: ids.map(|id| (id, voter)).collect(), ..Members::default() }
 }
 
 fn pool(namespace: &str, volumes: &[i64]) -> Value {
@@ -132,6 +157,7 @@ fn pool(namespace: &str, volumes: &[i64]) -> Value {
         "metadata": {"name": "a", "namespace": namespace, "labels": {"strimzi.io/cluster": "my-cluster"}},
         "spec": {
             "replicas": 4,
+            "resources": {"requests": {"cpu": "1"}},
             "roles": ["controller", "broker"],
             "storage": {"type": "jbod", "volumes": volumes},
         },
@@ -139,9 +165,9 @@ fn pool(namespace: &str, volumes: &[i64]) -> Value {
 }
 
 #[test]
-fn a_pod_that_is_evicted_while_a_volume_is_added_comes_back() {
+fn pods_survive_an_added_volume_an_eviction_and_changes_of_their_owner() {
     let server = api_server();
-    let cluster = Cluster { server, namespace: server.namespace("widened") };
+    let cluster = Cluster { server, namespace: server.namespace("widened"), retired: Cell::default() };
     let listener = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
     server.apply(&json!({
         "apiVersion": "kafka.strimzi.io/v1",
@@ -177,4 +203,41 @@ fn a_pod_that_is_evicted_while_a_volume_is_added_comes_back() {
         reconcile_until(&format!("{pod} has its second volume"), &|| has_two(&pod));
     }
     eventually("nothing is left to do", || cluster.reconcile().is_settled());
+    change_owners(&cluster);
+}
+
+/// Moves pods between the StatefulSet and the operator, and resizes them. The controller must delete only the pod of
+/// the named node.
+fn change_owners(cluster: &Cluster<'_>) {
+    let change = |pool: &Value, expected: &[&str]| {
+        cluster.server.apply(pool);
+        eventually("the pods have their new owners", || {
+            let is_settled = cluster.reconcile().is_settled();
+            let world = cluster.observe();
+            let owners =
+                world.pods().filter_map(|(_, pod)| pod.body()["metadata"]["ownerReferences"][0]["kind"].as_str());
+            is_settled && owners.eq(expected.iter().copied())
+        });
+    };
+    let mut staying = cluster.pods();
+    staying.remove("my-cluster-a-1");
+    let mut smaller = pool(&cluster.namespace, &[0, 1]);
+    smaller["metadata"]["annotations"] =
+        json!({"strimzi.io/remove-node-ids": "[1]", "strimzi.io/in-place-resizing": "true"});
+    smaller["spec"]["replicas"] = json!(3);
+    change(&smaller, &["StatefulSet", "Kafka", "Kafka"]);
+    smaller["spec"]["resources"]["requests"]["cpu"] = json!("2");
+    change(&smaller, &["StatefulSet", "Kafka", "Kafka"]);
+    let resized = cluster.server.get(&cluster.namespace, "pod", "my-cluster-a-0");
+    assert_eq!(resized["spec"]["containers"][0]["resources"], smaller["spec"]["resources"]);
+    assert_eq!(cluster.pods(), staying);
+
+    let mut templated = smaller.clone();
+    templated["spec"]["template"] = json!({
+        "pod": {"templatedVolumes": [{"name": "own", "secret": {"secretName": "own-{nodeId}"}}]},
+        "kafkaContainer": {"volumeMounts": [{"name": "own", "mountPath": "/mnt/own"}]},
+    });
+    change(&templated, &["Kafka"; 3]);
+    assert!(cluster.server.get(&cluster.namespace, "pod", "my-cluster-a-2").to_string().contains("own-2"));
+    change(&smaller, &["StatefulSet", "Kafka", "Kafka"]);
 }

@@ -33,6 +33,8 @@ pub(crate) struct Nodes {
     pub(crate) draining: BTreeSet<NodeId>,
     /// The brokers that take no new replicas.
     pub(crate) cordoned: BTreeSet<NodeId>,
+    /// The pods that a restart would leave without the broker role, and that are not known to be empty.
+    pub(crate) possibly_occupied: BTreeSet<String>,
 }
 
 /// The ways by which clients get into a cluster now.
@@ -117,7 +119,8 @@ impl Nodes {
 
     /// Iterates over the brokers that are not leaving.
     pub(crate) fn staying_brokers(&self) -> impl Iterator<Item = &Node> {
-        self.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes[..pool.wanted])
+        let pools = self.pools.iter().filter(|pool| pool.is_broker && !pool.drops_broker_role);
+        pools.flat_map(|pool| &pool.nodes[..pool.wanted])
     }
 
     /// Returns the number of brokers, including those of deleted pools.

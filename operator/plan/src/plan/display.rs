@@ -25,6 +25,7 @@ impl fmt::Display for Wait {
             Wait::PodReady(pod, why) if why.is_empty() => write!(f, "waiting for pod {pod} to become ready"),
             Wait::PodReady(pod, why) => write!(f, "waiting for pod {pod} to become ready: {why}"),
             Wait::Removal(pod, what) => write!(f, "pod {pod} is removed once {what}"),
+            Wait::BrokerRole(pod, what) => write!(f, "pod {pod} stops being a broker once {what}"),
             Wait::Volume(pod, what) => write!(f, "a volume of pod {pod} is removed once {what}"),
             Wait::InSync(pod, partition) => {
                 write!(f, "pod {pod} is restarted once partition {partition} has enough other replicas in sync")
@@ -75,6 +76,7 @@ impl fmt::Display for Action {
                 let keys = labels.iter().chain(annotations).filter(|(key, _)| *key != own);
                 write!(f, "label    Pod {pod}: {}", listed(keys))
             }
+            Action::Resize { pod, resources } => write!(f, "resize   Pod {pod}: {resources}"),
             Action::Configure { scope: Scope::Topic(name), settings, .. } => {
                 write!(f, "set      topic {name}: {}", listed(settings.iter()))
             }
@@ -95,6 +97,9 @@ impl fmt::Display for Action {
             }
             Action::RemoveVoter { pod, node, .. } => {
                 write!(f, "retire   Pod {pod}: controller {node} leaves the quorum")
+            }
+            Action::Unregister { pod, node, stays_controller: true, .. } => {
+                write!(f, "forget   Pod {pod}: node {node} is no longer a broker")
             }
             Action::Unregister { pod, node, .. } => write!(f, "forget   Pod {pod}: node {node} has left the cluster"),
             Action::RestartPod { pod, reasons, .. } => {

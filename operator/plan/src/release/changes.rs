@@ -50,6 +50,8 @@ pub(crate) enum Change {
     ConvertedSettings,
     /// Brokers start with unsigned tokens, and with a Kerberos service name that is not their principal's.
     LenientLogins,
+    /// Nodes stop being brokers if their pool no longer has that role.
+    DroppedBrokerRole,
     /// Quotas of the type `strimzi` take effect.
     SharedQuotas,
     /// Pods mount the `secrets` of custom listeners, which stay closed otherwise.
@@ -68,6 +70,7 @@ impl Change {
             | Change::Surroundings
             | Change::ConvertedSettings
             | Change::LenientLogins
+            | Change::DroppedBrokerRole
             | Change::SharedQuotas
             | Change::ListenerSecrets
             | Change::OwnStartupKeys => (1, 0),

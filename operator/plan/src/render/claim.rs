@@ -66,9 +66,11 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, restore: Restore, world: 
             if present.annotation(names::EMPTIED).is_some() {
                 annotations.insert(names::EMPTIED.to_owned(), "false".to_owned());
             }
-            if present.annotation(detached::POOL_ORDINALS).is_some() {
-                // The gap may have closed, and apply cannot remove what a recovery has written.
-                annotations.insert(detached::POOL_ORDINALS.to_owned(), detached::text(&pool.nodes));
+            // The gap may have closed, and apply cannot remove what a recovery has written.
+            if detached::has_gap(&pool.nodes) || present.annotation(detached::POOL_ORDINALS).is_some() {
+                // A node that stops for good is left out, which marks its own claims as unused.
+                let members = pool.nodes.iter().take(pool.started.max(pool.wanted));
+                annotations.insert(detached::POOL_ORDINALS.to_owned(), detached::text(members));
             }
             if present.label(names::INSTANCE).is_some() {
                 // Strimzi and earlier releases set this label. Apply cannot remove another manager's label, but it can

@@ -11,20 +11,21 @@ use serde_json::{Value, json};
 
 use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
+use crate::rules::removal::broker_role;
 use crate::rules::upgrade::origin::Origin;
 use crate::rules::{add_volume, client_zones, reconfigure};
-use crate::validate::METADATA_VERSION;
+use crate::validate::{METADATA_VERSION, scale_down};
 use crate::world::World;
 
 /// Renders the ConfigMap of a pool.
 pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &Records, world: &World) -> Object {
-    let ids: serde_json::Map<String, Value> =
-        pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0.into())).collect();
-    let bound = Value::Object(ids).to_string();
+    let bound = node_ids(pool);
     let storage = pool.storage.to_value().to_string();
     let origin = json!(origin).to_string();
     let annotations = [(names::NODE_IDS, bound.as_str()), (names::STORAGE, &storage), (names::ORIGIN, &origin)];
     let mut annotations = names::keys(annotations);
+    annotations.extend(scale_down::record(pool).map(|ids| (scale_down::LEAVING.to_owned(), ids)));
+    annotations.extend(pool.drops_broker_role.then(|| (broker_role::DROPPING.to_owned(), "true".to_owned())));
     let is_of_founder = pool.nodes.iter().any(|node| node.pod == cluster.founding.founder);
     if let Some(claim) = cluster.founding.founded_on.as_ref().filter(|_| is_of_founder) {
         annotations.insert(names::FOUNDED_ON.to_owned(), claim.clone());
@@ -76,6 +77,11 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &
         ..ConfigMap::default()
     };
     Object::new(ObjectKind::ConfigMap, &map)
+}
+
+/// Returns the value of [`names::NODE_IDS`].
+pub(super) fn node_ids(pool: &Pool) -> String {
+    Value::Object(pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0.into())).collect()).to_string()
 }
 
 /// Returns the `observed` ConfigMap of a deleted pool without the permission to found the cluster. It records

@@ -46,7 +46,7 @@ struct Way<'a> {
 pub(super) fn objects(cluster: &Cluster) -> Vec<Object> {
     let listeners = cluster.listeners.open.iter().chain(&cluster.listeners.awaited);
     let ways = listeners.filter(|listener| listener.kind != ListenerType::Internal).flat_map(|listener| {
-        let brokers = cluster.nodes.pools.iter().filter(|pool| pool.is_broker);
+        let brokers = cluster.nodes.pools.iter().filter(|pool| pool.may_serve_clients());
         let brokers =
             brokers.flat_map(|pool| pool.nodes.iter().map(move |node| to_broker(cluster, listener, pool, node)));
         let bootstrap = listener.exposure.has_bootstrap.then(|| to_any(cluster, listener));

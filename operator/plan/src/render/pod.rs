@@ -70,7 +70,7 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
 }
 
 /// Returns the fingerprint of the parts of a rendered template that take effect only in a new pod.
-pub(super) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value) -> String {
+pub(crate) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value) -> String {
     let parts = [&template["spec"], &template["metadata"]["annotations"][names::CONFIGURATION_HASH]];
     match cluster.release.wanted.has(Change::Surroundings) {
         true => surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account),
@@ -95,7 +95,7 @@ pub(crate) fn volumes_of(pod: Pod<'_>) -> Vec<Option<i64>> {
 fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
     let (laid, release) = (&pool.templates.pod_spec.spec, &cluster.release.wanted);
     let mut volumes = own_volumes(cluster, pool);
-    volumes.extend(laid.volumes.iter().flatten().cloned());
+    volumes.extend(laid.volumes.iter().flatten().chain(&pool.templates.templated_volumes).cloned());
     let mut spec = PodSpec {
         init_containers: Some(vec![init_container(cluster, pool, settings)]),
         containers: vec![container(cluster, pool, settings)],

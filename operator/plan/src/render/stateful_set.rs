@@ -10,7 +10,7 @@ use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use super::{claim, metadata, pod};
+use super::{claim, config_map, metadata, pod};
 use crate::model::{Cluster, Pool};
 use crate::parts;
 use crate::rules::upgrade::origin::{self, Origin};
@@ -32,8 +32,12 @@ pub(super) fn render(
     template.labels = pool.inherited_labels.clone();
     template.labels.extend(pool.templates.stateful_set.labels.clone());
     template.annotations.insert(names::STORAGE.to_owned(), pool.storage.to_value().to_string());
-    let (attached, others) = detached::split(&pool.nodes[..pool.started.min(pool.nodes.len())]);
+    let (attached, others) = detached::split(pool, pool.started);
     template.annotations.extend((!others.is_empty()).then(|| (detached::ORDINALS.to_owned(), detached::text(others))));
+    if !pool.templates.templated_volumes.is_empty() {
+        template.annotations.insert(names::NODE_IDS.to_owned(), config_map::node_ids(pool));
+    }
+    let first = attached.first().copied().or(pool.nodes.first());
     let made = Pool { storage: pool.storage_now.clone(), ..pool.clone() };
     let claims = claim::templates(cluster, &made);
     // Claims with `deleteClaim` are deleted through their own owner reference.
@@ -41,7 +45,7 @@ pub(super) fn render(
     let spec = StatefulSetSpec {
         service_name: Some(names::brokers_service(&cluster.name)),
         replicas: Some(i32::try_from(attached.len()).unwrap_or(i32::MAX)),
-        ordinals: Some(StatefulSetOrdinals { start: Some(pool.nodes.first().map_or(0, |node| node.ordinal)) }),
+        ordinals: Some(StatefulSetOrdinals { start: Some(first.map_or(0, |node| node.ordinal)) }),
         // Nodes need each other to become ready, so none may wait for another.
         pod_management_policy: Some("Parallel".to_owned()),
         // Only the plan restarts a node.
@@ -79,8 +83,9 @@ pub(super) fn render(
 fn selector(cluster: &Cluster, pool: &Pool) -> LabelSelector {
     let (key, operator) = (detached::LABEL.to_owned(), "DoesNotExist".to_owned());
     let is_attached = LabelSelectorRequirement { key, operator, values: None };
+    let has_detached = [pool.started, pool.nodes.len()].iter().any(|count| !detached::split(pool, *count).1.is_empty());
     LabelSelector {
         match_labels: Some(names::pool_selector(&cluster.name, &pool.name)),
-        match_expressions: detached::has_gap(&pool.nodes).then(|| vec![is_attached]),
+        match_expressions: has_detached.then(|| vec![is_attached]),
     }
 }

@@ -64,9 +64,10 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes, findings: &mut
 
 /// Lists the brokers of a cluster, and repeats the warnings of healing.
 fn list_brokers(spec: &Spec, nodes: &Nodes, world: &World, findings: &mut Findings) -> Upkeep {
-    let pools = nodes.pools.iter().filter(|pool| pool.is_broker);
+    let pools = nodes.pools.iter().filter(|pool| pool.may_serve_clients());
     let of_pools = pools.flat_map(|pool| {
-        pool.nodes.iter().enumerate().map(move |(place, node)| (node.id, &node.pod, pool.wanted <= place))
+        let staying = if pool.drops_broker_role { 0 } else { pool.wanted };
+        pool.nodes.iter().enumerate().map(move |(place, node)| (node.id, &node.pod, staying <= place))
     });
     let departing = nodes.departing.iter().filter(|node| node.is_broker).map(|node| (node.id, &node.pod, true));
     let broker = |(id, pod, is_leaving): (NodeId, &String, bool)| {

@@ -10,11 +10,12 @@ use ottla_model::names;
 use ottla_model::view::Pod;
 
 use crate::model::{Pool, Storage, VolumeSource};
+use crate::rules::detached;
 use crate::world::World;
 
 /// Returns the storage for pods that are created now.
 pub(crate) fn storage_of_new_pods(pool: &Pool, world: &World) -> Storage {
-    let mut pods = pool.nodes.iter().map(|node| world.pod(&node.pod));
+    let mut pods = detached::by_ordinal(&pool.nodes).into_iter().map(|node| world.pod(&node.pod));
     let lacking = pods.by_ref().flatten().find(|pod| !is_gone(*pod) && lacks_volume(pool, *pod));
     match lacking {
         Some(pod) if pods.any(|pod| pod.is_none_or(is_gone)) => storage_of_pod(pool, pod),

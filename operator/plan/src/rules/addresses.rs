@@ -181,7 +181,7 @@ fn find_brokers(spec: &Spec, nodes: &Nodes, listener: &mut Listener, world: &Wor
 }
 
 fn brokers(nodes: &Nodes) -> impl Iterator<Item = (&Pool, &Node)> {
-    nodes.with_pools().filter(|(pool, _)| pool.is_broker)
+    nodes.with_pools().filter(|(pool, _)| pool.may_serve_clients())
 }
 
 /// Returns the host of a broker's Service or route, and the address that it advertises or the key of the object that has

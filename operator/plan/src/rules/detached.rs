@@ -1,8 +1,11 @@
-//! Runs the pods that a StatefulSet cannot: those after the first gap in the ordinals of an adopted pool.
+//! Runs the pods that a StatefulSet cannot: those after the first gap in the ordinals of a pool, and all pods of a
+//! pool with templated volumes.
 //!
 //! The StatefulSet lists these *detached* pods in an annotation, and excludes them from its selector. This rule does for
 //! them what the StatefulSet controller does for the others. It reads only the observed StatefulSet, so it works in every
 //! state of the cluster, and the other rules treat all pods alike. See docs/internals/design/lifecycle.md#gaps.
+
+use std::collections::BTreeMap;
 
 use ottla_crds::Kind;
 use ottla_model::finding::{Findings, Reason, Subject};
@@ -10,11 +13,11 @@ use ottla_model::view::{Pod, StatefulSet};
 use ottla_model::{Object, ObjectKind, names};
 use serde_json::{Value, json};
 
-use crate::model::{Node, Nodes};
+use crate::model::{Node, Nodes, Pool};
 use crate::plan::{Action, Plan};
 use crate::question::{Answer, Question};
 use crate::rules::Pass;
-use crate::validate;
+use crate::{hibernation, validate};
 
 /// Label of a detached pod.
 pub(crate) const LABEL: &str = "ottla.io/detached";
@@ -22,26 +25,44 @@ pub(crate) const LABEL: &str = "ottla.io/detached";
 pub(crate) const ORDINALS: &str = "ottla.io/detached-ordinals";
 /// Annotation of the claims of a pool with a gap: the ordinals of all its pods. It outlives the other objects.
 pub(crate) const POOL_ORDINALS: &str = "ottla.io/pool-ordinals";
+/// The placeholder for a node's id in a templated volume.
+pub(crate) const NODE_ID: &str = "{nodeId}";
+/// The placeholder for the name of its pod.
+pub(crate) const NODE_POD: &str = "{nodePodName}";
 
-/// Splits the first nodes of a pool into those that its StatefulSet runs, and the detached ones.
-pub(crate) fn split(nodes: &[Node]) -> (&[Node], &[Node]) {
-    let gap = nodes.windows(2).position(|pair| pair[1].ordinal - pair[0].ordinal != 1);
-    nodes.split_at(gap.map_or(nodes.len(), |last| last + 1))
+/// Sorts nodes as their StatefulSet does.
+pub(crate) fn by_ordinal<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Vec<&'a Node> {
+    let mut nodes = Vec::from_iter(nodes);
+    nodes.sort_by_key(|node| node.ordinal);
+    nodes
 }
 
-/// Returns whether any of a pool's nodes is detached.
+/// Splits the first `count` nodes of a pool into those that its StatefulSet runs, and the detached ones.
+pub(crate) fn split(pool: &Pool, count: usize) -> (Vec<&Node>, Vec<&Node>) {
+    split_nodes(&pool.nodes[..count.min(pool.nodes.len())], !pool.templates.templated_volumes.is_empty())
+}
+
+fn split_nodes(nodes: &[Node], is_templated: bool) -> (Vec<&Node>, Vec<&Node>) {
+    let mut attached = by_ordinal(nodes);
+    let gap = attached.windows(2).position(|pair| pair[1].ordinal - pair[0].ordinal != 1);
+    let count = if is_templated { 0 } else { gap.map_or(nodes.len(), |last| last + 1) };
+    let detached = attached.split_off(count);
+    (attached, detached)
+}
+
+/// Returns whether the ordinals of nodes are not consecutive in the given order.
 pub(crate) fn has_gap(nodes: &[Node]) -> bool {
-    !split(nodes).1.is_empty()
+    nodes.windows(2).any(|pair| pair[1].ordinal - pair[0].ordinal != 1)
 }
 
 /// Iterates over the detached nodes of all pools.
 pub(crate) fn nodes(all: &Nodes) -> impl Iterator<Item = &Node> {
-    all.pools.iter().flat_map(|pool| split(&pool.nodes).1)
+    all.pools.iter().flat_map(|pool| split(pool, pool.nodes.len()).1)
 }
 
 /// Formats the ordinals of nodes for an annotation.
-pub(crate) fn text(nodes: &[Node]) -> String {
-    Value::from_iter(nodes.iter().map(|node| node.ordinal)).to_string()
+pub(crate) fn text<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> String {
+    Value::from_iter(by_ordinal(nodes).iter().map(|node| node.ordinal)).to_string()
 }
 
 /// Parses the result of [`text`].
@@ -49,37 +70,106 @@ pub(crate) fn parse(text: Option<&str>) -> Vec<i32> {
     text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 
-/// Returns the ordinals of the detached pods that should run. A StatefulSet without replicas stops them too.
+/// Returns the ordinals of the detached pods that should run. A StatefulSet that is scaled to zero stops them too.
 pub(crate) fn ordinals(set: StatefulSet<'_>) -> Vec<i32> {
-    parse(set.annotation(ORDINALS).filter(|_| set.replicas() != Some(0)))
+    let is_stopped = if is_templated(set) { hibernation::is_asleep(set.body()) } else { set.replicas() == Some(0) };
+    parse(set.annotation(ORDINALS).filter(|_| !is_stopped))
+}
+
+/// Returns whether the volumes of a StatefulSet have placeholders. It then lists the node ids, and never has replicas.
+fn is_templated(set: StatefulSet<'_>) -> bool {
+    set.annotation(names::NODE_IDS).is_some()
+}
+
+/// Returns the merge patch with which a StatefulSet runs exactly these nodes.
+pub(crate) fn patch_to_run(set: StatefulSet<'_>, nodes: &[Node]) -> Value {
+    let (attached, detached) = split_nodes(nodes, is_templated(set));
+    let mut patch =
+        json!({"metadata": {"annotations": {ORDINALS: text(detached)}}, "spec": {"replicas": attached.len()}});
+    if let Some(first) = attached.first() {
+        patch["spec"]["ordinals"]["start"] = first.ordinal.into();
+    }
+    patch
 }
 
 /// Says what the operator needs for the first detached node, if there is one.
 pub(crate) fn describe_need(all: &Nodes) -> Option<String> {
+    let (pool, node) = all.pools.iter().find_map(|pool| Some((pool, *split(pool, pool.nodes.len()).1.first()?)))?;
+    let why = match pool.templates.templated_volumes.is_empty() {
+        true => "follows a gap in the node ids of its pool",
+        false => "has volumes of its own by template.pod.templatedVolumes",
+    };
+    let pod = &node.pod;
     Some(format!(
-        "pod {} follows a gap in the node ids of its pool, so the operator must be allowed to create pods and claims; \
-         set rbac.createPods in the chart",
-        nodes(all).next()?.pod
+        "pod {pod} {why}, so the operator must be allowed to create pods and claims; set rbac.createPods in the chart"
     ))
+}
+
+/// Returns whether the operator may create pods and claims.
+pub(crate) fn is_permitted(pass: &Pass<'_>) -> bool {
+    let kinds = [ObjectKind::Pod, ObjectKind::PersistentVolumeClaim];
+    let answers = || kinds.map(|kind| pass.inquiry.answer(Question::MayCreate(kind)));
+    pass.world.platform.machine().is_some() || !answers().contains(&Some(&Answer::MayCreate(false)))
 }
 
 /// Refuses a cluster with detached pods unless the operator may create them. A restart would leave them down.
 pub(crate) fn inspect(pass: &Pass<'_>, all: &Nodes, findings: &mut Findings) {
-    let Some(why) = describe_need(all) else { return };
-    let kinds = [ObjectKind::Pod, ObjectKind::PersistentVolumeClaim];
-    let answers = kinds.map(|kind| pass.inquiry.answer(Question::MayCreate(kind)));
-    if answers.contains(&Some(&Answer::MayCreate(false))) {
+    if let Some(why) = describe_need(all).filter(|_| !is_permitted(pass)) {
         findings.refuse_as(&Subject::Kafka, Reason::MissingResource, why);
     }
 }
 
 /// Adds the steps for detached pods to a plan. They come first, so that no failed step keeps a node down.
 pub(crate) fn add_to(plan: &mut Plan, pass: &Pass<'_>) {
+    // On one machine, the shell runs every node of the plan itself.
+    if pass.world.platform.machine().is_some() {
+        return;
+    }
     let sets = pass.world.stateful_sets_of(pass.kafka.name()).filter(|(_, set)| !set.is_terminating());
-    let actions: Vec<Action> = sets.flat_map(|(name, set)| decide(pass, name, set)).collect();
+    let mut actions: Vec<Action> = sets.flat_map(|(name, set)| decide(pass, name, set)).collect();
+    for set in plan.objects.iter().filter(|object| object.key.kind == ObjectKind::StatefulSet) {
+        if plan.actions.iter().all(|action| action.target() != set.key) {
+            actions.extend(attach(pass, set));
+            continue;
+        }
+        let labelling = detach(pass, set);
+        // The controller deletes a pod outside its range unless the pod has the label by then.
+        plan.actions.retain(|action| labelling.is_empty() || action.target() != set.key);
+        actions.extend(labelling);
+    }
     // The next plan sees these pods as they are then.
     plan.actions.retain(|later| actions.iter().all(|action| action.target() != later.target()));
     plan.actions.splice(..0, actions);
+}
+
+/// Labels the running pods that a rendered StatefulSet leaves to the operator.
+fn detach(pass: &Pass<'_>, set: &Object) -> Vec<Action> {
+    let pods = ordinals(StatefulSet::of(&set.body)).into_iter().map(|ordinal| format!("{}-{ordinal}", set.key.name));
+    let is_attached = |pod: Pod<'_>| pod.label(LABEL).is_none() && !pod.is_terminating();
+    let labels = BTreeMap::from([(LABEL.to_owned(), Some("true".to_owned()))]);
+    let label = |pod| Action::Relabel { pod, labels: labels.clone(), annotations: BTreeMap::new() };
+    pods.filter(|pod| pass.world.pod(pod).is_some_and(is_attached)).map(label).collect()
+}
+
+/// Hands the detached pods within the range of a StatefulSet to its controller.
+fn attach(pass: &Pass<'_>, rendered: &Object) -> Vec<Action> {
+    let name = &rendered.key.name;
+    let Some(observed) = pass.world.stateful_set(name) else { return Vec::new() };
+    let sets = [observed, StatefulSet::of(&rendered.body)];
+    let pods = pass.world.pods_of(pass.kafka.name()).filter(|(_, pod)| pod.label(LABEL).is_some() && !pod.has_ended());
+    let hand_over = |(pod, _)| Action::Patch {
+        key: ObjectKind::Pod.named(pod),
+        patch: json!({"metadata": {"labels": {LABEL: null}, "ownerReferences": []}}),
+        because: "its StatefulSet runs it again".to_owned(),
+    };
+    pods.filter(|(pod, _)| sets.iter().all(|set| is_in_range(pod, name, *set))).map(hand_over).collect()
+}
+
+/// Returns whether the controller of the StatefulSet `name` runs a pod.
+fn is_in_range(pod: &str, name: &str, set: StatefulSet<'_>) -> bool {
+    let start = set.body()["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
+    let place = || pod.strip_prefix(name)?.strip_prefix('-')?.parse::<u64>().ok()?.checked_sub(start);
+    place().is_some_and(|place| Some(place) < set.replicas())
 }
 
 /// Renders a pod of a StatefulSet as its controller would, but without an owner.
@@ -96,7 +186,20 @@ pub(crate) fn render_pod(set: StatefulSet<'_>, name: &str, is_detached: bool) ->
     let claims = claim_templates(set)
         .map(|(volume, _)| json!({"name": volume, "persistentVolumeClaim": {"claimName": names::claim(volume, name)}}));
     spec["volumes"] = set.template().volumes().cloned().chain(claims).collect();
+    if let Some(ids) = set.annotation(names::NODE_IDS).and_then(|text| serde_json::from_str::<Value>(text).ok()) {
+        fill_in(&mut spec["volumes"], name, &ids[name].to_string());
+    }
     Object::new(ObjectKind::Pod, &pod)
+}
+
+/// Replaces the placeholders of templated volumes.
+fn fill_in(value: &mut Value, pod: &str, id: &str) {
+    match value {
+        Value::String(text) => *text = text.replace(NODE_ID, id).replace(NODE_POD, pod),
+        Value::Array(elements) => elements.iter_mut().for_each(|element| fill_in(element, pod, id)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| fill_in(field, pod, id)),
+        _ => {}
+    }
 }
 
 fn decide(pass: &Pass<'_>, name: &str, set: StatefulSet<'_>) -> Vec<Action> {
@@ -105,11 +208,12 @@ fn decide(pass: &Pass<'_>, name: &str, set: StatefulSet<'_>) -> Vec<Action> {
     let is_detached =
         |pod: Pod<'_>| pod.label(LABEL).is_some() && pod.label(names::POOL_NAME) == set.label(names::POOL_NAME);
     let pods = pass.world.pods_of(pass.kafka.name());
-    for (name, pod) in pods.filter(|(_, pod)| is_detached(*pod) && !pod.is_terminating()) {
-        let key = ObjectKind::Pod.named(name);
-        if pod.has_ended() || !wanted.contains(&key.name) {
+    for (pod_name, pod) in pods.filter(|(_, pod)| is_detached(*pod) && !pod.is_terminating()) {
+        let key = ObjectKind::Pod.named(pod_name);
+        let is_wanted = wanted.contains(&key.name);
+        if pod.has_ended() || !(is_wanted || is_in_range(pod_name, name, set)) {
             actions.push(Action::Delete { key, uid: pod.uid().to_owned() });
-        } else if pass.kafka.metadata.uid.as_ref().is_some_and(|uid| !pod.is_owned_by(uid)) {
+        } else if is_wanted && pass.kafka.metadata.uid.as_ref().is_some_and(|uid| !pod.is_owned_by(uid)) {
             let patch = json!({"metadata": {"ownerReferences": owners(pass)}});
             actions.push(Action::Patch { key, patch, because: "it belongs to the Kafka resource".to_owned() });
         }

@@ -143,7 +143,8 @@ pub(crate) fn withdraw(pass: &Pass<'_>, removal: &Steps) -> Steps {
     Steps::of(configs.filter(|config| permits_founding(*config)).map(apply))
 }
 
-fn permits_founding(config: ConfigMap<'_>) -> bool {
+/// Returns whether the pods of a pool may format their disks as the only voter.
+pub(crate) fn permits_founding(config: ConfigMap<'_>) -> bool {
     config.entry(names::QUORUM_KEY) == Some(names::STANDALONE)
 }
 
@@ -359,7 +360,12 @@ pub(crate) fn hold_back(pass: &Pass<'_>, mut nodes: Nodes, steps: &Steps) -> Nod
 pub(crate) fn running(cluster: &str, pool: &Pool, world: &World) -> usize {
     let name = names::pool(cluster, &pool.name);
     match world.stateful_set(&name) {
-        Some(set) => validate::pods_made((&name, set)).len(),
+        Some(set) => {
+            let made = validate::pods_made((&name, set));
+            // A stopped node that is wanted again can precede running ones.
+            let last = pool.nodes.iter().rposition(|node| made.iter().any(|(pod, _)| *pod == node.pod));
+            made.len().max(last.map_or(0, |last| last + 1))
+        }
         // The StatefulSet is being recreated, and its pods are still running.
         None => {
             let last = pool.nodes.iter().rposition(|node| world.pod(&node.pod).is_some());

@@ -109,7 +109,7 @@ pub(crate) fn precede_restarts(nodes: &Nodes, world: &World, now: Timestamp) -> 
 
 fn decide_for(topic: &Internal, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_>, now: Timestamp) -> (usize, Steps) {
     let pools: Vec<&Pool> = nodes.pools.iter().filter(|pool| pool.is_broker).collect();
-    let brokers: usize = pools.iter().map(|pool| pool.wanted).sum();
+    let brokers = nodes.staying_brokers().count();
     let factor = spec.draft.config.get(topic.factor).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
     let wanted = brokers.min(factor);
     let count = recorded(topic, spec, &pools, wanted, inquiry.world);
@@ -119,7 +119,8 @@ fn decide_for(topic: &Internal, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_
         let takes = |pod: Pod<'_>| pod.is_ready() && !reconfigure::may_be_cordoned(spec, pool, pod, inquiry.world);
         pool.nodes.iter().all(|node| inquiry.world.pod(&node.pod).is_some_and(takes))
     };
-    let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len());
+    let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len())
+        || nodes.pools.iter().any(|pool| pool.drops_broker_role);
     if count == wanted || is_leaving || !pools.iter().all(is_open) {
         return known;
     }

@@ -11,7 +11,9 @@ use crate::plan::{Action, Wait};
 use crate::rules::certificates::{Certificates, loaded};
 use crate::rules::remove_volume::Emptying;
 use crate::rules::upgrade::Upgrading;
-use crate::rules::{Pass, Steps, failure_domains, hosts, internal_topics, racks, reconfigure, relabel, roll};
+use crate::rules::{
+    Pass, Steps, failure_domains, hosts, internal_topics, racks, reconfigure, relabel, resources, roll,
+};
 use crate::upkeep::Upkeep;
 
 /// The earlier results that the steps for pods depend on.
@@ -41,8 +43,10 @@ pub(crate) fn decide(
     let outdated = is_outdated.then(|| founding.founder.clone());
     restarts.extend(outdated.clone());
     let is_by_rack = roll::rack::is_requested(pass, cluster, findings);
-    let (occupied, deferred) = (emptying.occupied, inputs.upgrading.deferred.clone());
-    let causes = roll::Inputs { pending, restarts, occupied, new_keys, outdated, deferred, is_by_rack };
+    let occupied = &emptying.occupied | &cluster.nodes.possibly_occupied;
+    let deferred = inputs.upgrading.deferred.clone();
+    let (resizes, resizing) = resources::decide(pass, cluster, inputs.objects);
+    let causes = roll::Inputs { pending, restarts, occupied, new_keys, outdated, deferred, resizes, is_by_rack };
     let (restart_at, rolling) = roll::decide(pass, cluster, inputs.objects, inputs.upkeep, &causes);
     let mut steps = Steps::from_iter([
         relabel::decide(pass, cluster),
@@ -51,6 +55,7 @@ pub(crate) fn decide(
         hosts::decide(pass, findings),
         Steps::of(loading.actions),
         Steps::of(emptying.moves),
+        resizing,
         // Settings come last: once a broker refuses one, no further action on its pod is tried.
         configuring,
     ]);

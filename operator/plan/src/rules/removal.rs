@@ -4,15 +4,15 @@
 //! deleted, and it is unregistered. Each plan derives the next step from the brokers and Kubernetes, so any step can be
 //! interrupted, and a node that is wanted again stays. The pool's ConfigMap lists the node until the last step.
 
+pub(crate) mod broker_role;
 mod drain;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_model::finding::Findings;
-use ottla_model::view::{Meta, Pod};
+use ottla_model::view::{Meta, Pod, StatefulSet};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::json;
 
 use crate::access::{self, Access};
 use crate::model::{Departing, Node, Nodes, Pool, Spec};
@@ -33,18 +33,31 @@ struct Removal {
     steps: Steps,
 }
 
-/// Decides the next steps of the nodes that are leaving. Returns the nodes without those that have left.
+impl Removal {
+    /// Starts from the brokers that are cordoned. They stay so until the brokers say otherwise.
+    fn resume(leaving: &BTreeMap<NodeId, String>, world: &World) -> Removal {
+        let is_cordoned = |pod: &str| world.pod(pod).and_then(reconfigure::is_cordoned);
+        let cordoned = leaving.iter().filter(|(_, pod)| is_cordoned(pod) == Some(true)).map(|(id, _)| *id);
+        let cordoned: BTreeSet<NodeId> = cordoned.collect();
+        Removal { draining: cordoned.clone(), cordoned, ..Removal::default() }
+    }
+}
+
+/// Decides the next steps of the nodes that are leaving, or stop being brokers. Returns the nodes without those that
+/// have left.
 pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes, Steps) {
+    let (nodes, leaving) = remove_nodes(pass, spec, findings);
+    let (nodes, dropping) = broker_role::decide(pass, spec, nodes, findings);
+    (nodes, Steps::from_iter([leaving, dropping]))
+}
+
+fn remove_nodes(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes, Steps) {
     let Pass { inquiry, world, now, .. } = *pass;
     let (mut nodes, deleted) = (present(spec, world), deleted_pools(spec, world));
     let leaving = nodes.pools.iter().flat_map(|pool| &pool.nodes[pool.wanted..]).chain(deleted.values().flatten());
     let leaving: BTreeMap<NodeId, String> = leaving.map(|node| (node.id, node.pod.clone())).collect();
     let Some(first) = leaving.values().next() else { return (nodes, Steps::default()) };
-    // Until the brokers say otherwise, those that are cordoned stay so.
-    let is_cordoned = |pod: &str| world.pod(pod).and_then(reconfigure::is_cordoned);
-    let cordoned = leaving.iter().filter(|(_, pod)| is_cordoned(pod) == Some(true)).map(|(id, _)| *id);
-    let cordoned: BTreeSet<NodeId> = cordoned.collect();
-    let mut removal = Removal { draining: cordoned.clone(), cordoned, ..Removal::default() };
+    let mut removal = Removal::resume(&leaving, world);
     let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
     let (is_forced, unknown) = (spec.skips_scale_down_check, Assignments::default());
     let departure = |assignments, members| Departure {
@@ -55,6 +68,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (
         members,
         access: &access,
         world,
+        stay_controllers: false,
     };
     let has_votes = nodes.departing.iter().any(|node| node.is_controller)
         || nodes.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
@@ -126,6 +140,8 @@ struct Departure<'a> {
     members: &'a Members,
     access: &'a Access,
     world: &'a World,
+    /// Whether the nodes give up only the broker role.
+    stay_controllers: bool,
 }
 
 impl Departure<'_> {
@@ -151,7 +167,7 @@ impl Departure<'_> {
     /// turn, because a controller without a vote is not ready and soon asks to rejoin.
     fn next_to_retire(&self, hosting: &BTreeSet<NodeId>, voting: &BTreeSet<NodeId>) -> Option<NodeId> {
         let is_empty = |node: &&Node| !hosting.contains(&node.id);
-        // A StatefulSet removes its last pods first, and a deleted one removes all of them.
+        // A pool stops its last node first, and a deleted one stops all of them.
         let of_pools = self.nodes.pools.iter().map(|pool| &pool.nodes[pool.wanted..]);
         let last = of_pools.flat_map(|leaving| leaving.iter().rev().take_while(is_empty));
         let of_deleted = self.deleted.values().filter(|nodes| nodes.iter().all(|node| is_empty(&node)));
@@ -250,10 +266,15 @@ fn release(
     let config = ObjectKind::ConfigMap.named(names::pool_config(&spec.name, pool));
     // On one machine, only the deletion of a StatefulSet stops its nodes.
     let scalable = world.stateful_set(&set).filter(|_| spec.platform.machine().is_none());
-    let is_empty = scalable.map(|body| body.replicas() == Some(0));
+    let is_empty = |body: &StatefulSet<'_>| validate::pods_made((&set, *body)).is_empty();
+    // The StatefulSet of a deleted pool is not rendered.
+    let scale = |body, nodes, because: &str| Action::Patch {
+        key: ObjectKind::StatefulSet.named(&set),
+        patch: detached::patch_to_run(body, nodes),
+        because: because.to_owned(),
+    };
     if nodes.iter().any(|node| needed.contains(&node.id)) {
-        let replicas = detached::split(nodes).0.len();
-        steps.actions.extend((is_empty == Some(true)).then(|| scale(&set, replicas, "its nodes are needed again")));
+        steps.actions.extend(scalable.filter(is_empty).map(|body| scale(body, nodes, "its nodes are needed again")));
         steps.held.extend([config, ObjectKind::StatefulSet.named(set)]);
         return;
     }
@@ -269,7 +290,7 @@ fn release(
             };
             steps.actions.extend(running.map(delete));
         }
-        steps.actions.extend((is_empty == Some(false)).then(|| scale(&set, 0, "its nodes stop")));
+        steps.actions.extend(scalable.filter(|body| !is_empty(body)).map(|body| scale(body, &[], "its nodes stop")));
         steps.held.extend(scalable.map(|_| ObjectKind::StatefulSet.named(&set)));
         steps.held.insert(config);
         return;
@@ -294,12 +315,6 @@ fn release(
         return;
     };
     nodes.iter().for_each(|node| forget(node, &config, access, steps));
-}
-
-/// Sets the size of the StatefulSet of a deleted pool, which is not rendered.
-fn scale(set: &str, replicas: usize, because: &str) -> Action {
-    let (key, patch) = (ObjectKind::StatefulSet.named(set), json!({"spec": {"replicas": replicas}}));
-    Action::Patch { key, patch, because: because.to_owned() }
 }
 
 /// Returns whether a node's pod is gone and its StatefulSet will not create it again.
@@ -329,5 +344,5 @@ fn wait_to_unregister(node: &Node) -> Wait {
 /// Unregisters a node.
 fn forget(node: &Node, config: &ObjectKey, access: &Access, steps: &mut Steps) {
     let (pod, access, config) = (node.pod.clone(), access.clone(), config.clone());
-    steps.actions.push(Action::Unregister { pod, access, node: node.id, config });
+    steps.actions.push(Action::Unregister { pod, access, node: node.id, config, stays_controller: false });
 }

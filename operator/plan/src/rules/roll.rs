@@ -21,7 +21,7 @@ use crate::model::{Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
 use crate::question::Inquiry;
-use crate::rules::{Pass, Steps, add_volume, new_disks, resizing};
+use crate::rules::{Pass, Steps, add_volume, detached, new_disks, resizing, resources};
 use crate::upkeep::Upkeep;
 use crate::world::World;
 
@@ -46,6 +46,8 @@ pub enum RestartReason {
     VolumeEmpty,
     /// One of its volumes has grown, and the file system grows only when it is mounted.
     FileSystemResizeNeeded,
+    /// Its CPU or memory could not be changed in place.
+    PodResourcesChanged,
     /// It changes between Strimzi and Ottla.
     Adoption,
 }
@@ -63,6 +65,7 @@ impl RestartReason {
             RestartReason::VolumeLost => "VolumeLost",
             RestartReason::VolumeEmpty => "VolumeEmpty",
             RestartReason::FileSystemResizeNeeded => "FileSystemResizeNeeded",
+            RestartReason::PodResourcesChanged => "PodResourcesChanged",
             RestartReason::Adoption => "Adoption",
         }
     }
@@ -80,6 +83,7 @@ impl fmt::Display for RestartReason {
             RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
             RestartReason::VolumeEmpty => "a volume is empty, so it formats it and copies its replicas back",
             RestartReason::FileSystemResizeNeeded => "a volume's file system grows only when it is mounted again",
+            RestartReason::PodResourcesChanged => "its machine cannot resize it in place",
             RestartReason::Adoption => "an adoption, or its return, has changed its entry in the StrimziPodSet",
         })
     }
@@ -91,7 +95,7 @@ pub(crate) struct Inputs {
     pub(crate) pending: BTreeSet<ObjectKey>,
     /// Pods whose brokers cannot apply a changed setting at run time.
     pub(crate) restarts: BTreeSet<String>,
-    /// Pods whose restart would take away a volume that still has replicas.
+    /// Pods whose restart would take away a volume or a broker that may still have replicas.
     pub(crate) occupied: BTreeSet<String>,
     /// Pods for which only a restart proves that they have a CA's new key.
     pub(crate) new_keys: BTreeMap<String, RestartReason>,
@@ -99,6 +103,8 @@ pub(crate) struct Inputs {
     pub(crate) outdated: Option<String>,
     /// Pods whose [upgrade](super::upgrade) has to wait.
     pub(crate) deferred: BTreeSet<String>,
+    /// Pods whose CPU or memory changes in place.
+    pub(crate) resizes: resources::Resizes,
     /// Whether the brokers of a rack may restart together.
     pub(crate) is_by_rack: bool,
 }
@@ -227,7 +233,7 @@ fn examine_pool<'a>(
     // Pods get an added volume in ordinal order, and none gets it while the StatefulSet is back on the old volumes; see
     // `add_volume`.
     let mut is_behind = pool.storage_now != pool.storage;
-    for node in pool.nodes.iter().take(pool.started) {
+    for node in detached::by_ordinal(pool.nodes.iter().take(pool.started)) {
         roll.waits.extend(outage(&node.pod, world));
         let Some(pod) = world.pod(&node.pod).filter(|pod| !pod.is_terminating()) else { continue };
         let is_lacking = add_volume::lacks_volume(pool, pod);
@@ -238,7 +244,9 @@ fn examine_pool<'a>(
         reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
         let must_remount = resizing::needs_remount(pod, world, now);
         reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
-        if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
+        reasons.extend(inputs.resizes.failed.contains(&node.pod).then_some(RestartReason::PodResourcesChanged));
+        let is_spared = inputs.occupied.contains(&node.pod) || inputs.resizes.begun.contains(&node.pod);
+        if reasons.is_empty() || is_changing || !is_next || is_spared {
             continue;
         }
         let is_needed = pod.requests_restart() || new_disks::are_requested(pod) || crashes::needs_format(pod);
@@ -285,7 +293,8 @@ pub fn propagate_request<'a>(set: &str, pods: impl Iterator<Item = &'a str>, wor
     if asked.is_empty() { vec![Action::Annotate { key: set, annotation, value: None }] } else { asked }
 }
 
-fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Option<&'a Object> {
+/// Returns the rendered StatefulSet of a pool.
+pub(super) fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Option<&'a Object> {
     let key = ObjectKind::StatefulSet.named(names::pool(&cluster.name, &pool.name));
     objects.iter().find(|object| object.key == key)
 }

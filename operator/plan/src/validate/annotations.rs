@@ -1,16 +1,16 @@
 //! Warns about annotations that Strimzi acts on and this operator does not.
 
-use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_crds::raw::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 
 use crate::world::World;
 
-/// The annotation with which Strimzi changes the CPU and memory of running pods.
+/// The annotation that changes the CPU and memory of running pods.
 pub const IN_PLACE_RESIZING: &str = "strimzi.io/in-place-resizing";
 
-/// Warns about the annotations of a cluster, its pools and its pods.
-pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World, findings: &mut Findings) {
+/// Warns about the annotations of a cluster and its pods.
+pub(super) fn warn(kafka: &Kafka, world: &World, findings: &mut Findings) {
     for key in [names::SKIP_SCALE_DOWN_CHECK, names::FOUND_ANEW] {
         warn_of_spelling(key, kafka.annotation(key), findings);
     }
@@ -19,13 +19,9 @@ pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World, findi
             warn_of_spelling(&format!("{} of pod {name}", names::DELETE_POD_AND_CLAIMS), Some(value), findings);
         }
     }
-    warn_of_resizing(kafka.annotation(IN_PLACE_RESIZING), &Subject::Kafka, findings);
-    for pool in pools {
-        warn_of_resizing(pool.annotation(IN_PLACE_RESIZING), &Subject::Pool(pool.name().to_owned()), findings);
-    }
 }
 
-/// Warns if the value of [`IN_PLACE_RESIZING`] asks for it.
+/// Warns if the value of [`IN_PLACE_RESIZING`] asks for it, on a kind whose pods are not resized.
 pub fn warn_of_resizing(value: Option<&str>, subject: &Subject, findings: &mut Findings) {
     if names::is_true(value) {
         let message =

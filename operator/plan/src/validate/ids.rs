@@ -5,7 +5,7 @@
 //! `my-cluster-a-3` is node 3. If a pool grows and another pool has the next id, the new pod's id differs from its
 //! ordinal. The pool's ConfigMap, which is written before the pod starts, records the id.
 //!
-//! An adopted pool keeps the ordinals that Strimzi gave it, with any gaps, and grows after its last one.
+//! A pool keeps the gaps that Strimzi or the removal of a named node has left, and grows after its last ordinal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -103,14 +103,27 @@ impl Ids {
         ordinals.map(|ordinal| self.node(names::pod(cluster, pool, ordinal), ordinal, wanted)).collect()
     }
 
+    /// Returns the nodes that a pool has, or had when its cluster was deleted.
+    pub(super) fn recorded(&self, cluster: &str, pool: &str) -> Vec<Node> {
+        let node = |ordinal| {
+            let pod = names::pod(cluster, pool, ordinal);
+            Some(Node { id: NodeId(*self.known.get(&pod)?), ordinal, pod })
+        };
+        self.recorded_ordinals(&names::pool(cluster, pool)).into_iter().filter_map(node).collect()
+    }
+
     /// Returns the ordinals with which the pods of a StatefulSet begin, if it has ever had any.
     fn recorded_ordinals(&self, set: &str) -> BTreeSet<i32> {
         let ordinal = |pod: &str| pod.strip_prefix(set)?.strip_prefix('-')?.parse::<i32>().ok();
         // A claim that appears later must not shift a running pool: Kubernetes would delete its last pods undrained.
         let listed: BTreeSet<i32> = self.listed.iter().filter_map(|pod| ordinal(pod)).collect();
-        let known = self.known.keys().filter_map(|pod| Some((self.spare.contains(pod), ordinal(pod)?, pod)));
+        let known = self.known.keys().filter_map(|pod| {
+            let own = ordinal(pod)?;
+            let has_left = self.claimed_ordinals.get(pod).is_some_and(|all| !all.is_empty() && !all.contains(&own));
+            Some(((self.spare.contains(pod), has_left), own, pod))
+        });
         let Some((_, first, pod)) = known.min().filter(|_| listed.is_empty()) else { return listed };
-        // The first node is the last to leave, so its claims are up to date.
+        // The claims of the first node that has not left are up to date.
         let later = self.claimed_ordinals.get(pod).into_iter().flatten().copied().filter(|later| first < *later);
         later.chain([first]).collect()
     }
@@ -205,17 +218,11 @@ pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, listed: &[i64], world: 
 /// Returns the ids that a pool's annotation asks for, such as `[0, 1, 10-15]`.
 pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findings) -> Vec<i32> {
     let Some(text) = pool.annotation(names::NEXT_NODE_IDS) else { return Vec::new() };
-    let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     // A range of ids that starts here must end within the range of node ids.
     let last = i32::MAX.saturating_sub(i32::try_from(replicas_of(pool)).unwrap_or(i32::MAX));
-    let number = |text: &str| text.trim().parse::<i32>().ok().filter(|id| (0..=last).contains(id));
-    let range = |part: &str| match part.split_once('-') {
-        Some((first, last)) => Some(number(first)?..=number(last)?),
-        None => number(part).map(|id| id..=id),
-    };
-    let ranges: Option<Vec<_>> = inner.map(|inner| inner.split(',').map(range).collect()).unwrap_or_default();
-    match ranges {
-        Some(ranges) => ranges.into_iter().flatten().take(IDS_MAX).collect(),
+    let ids = |[from, to]: [i32; 2]| (0..=(to - from).abs()).map(move |step| from + step * (to - from).signum());
+    match ranges(text).filter(|ranges| ranges.iter().flatten().all(|id| *id <= last)) {
+        Some(ranges) => ranges.into_iter().flat_map(ids).take(IDS_MAX).collect(),
         None => {
             let message = format!(
                 "the annotation {} of KafkaNodePool {} is {text}: it must be a list of ids up to {last}, such as [0, 1, 10-15]",
@@ -228,21 +235,18 @@ pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findi
     }
 }
 
-/// Warns that `strimzi.io/remove-node-ids` has no effect, and names the nodes that leave instead.
-pub(super) fn warn_of_removal(resource: &KafkaNodePool, pool: &Pool, findings: &mut Findings) {
-    let (Some(asked), leaving) = (resource.annotation(names::REMOVE_NODE_IDS), &pool.nodes[pool.wanted..]) else {
-        return;
+/// Parses a list such as `[0, 10-15, 25-20]` into the ends of its ranges. A blank text is an empty list.
+pub(super) fn ranges(text: &str) -> Option<Vec<[i32; 2]>> {
+    let inner = match text.trim() {
+        "" => "",
+        list => list.strip_prefix('[')?.strip_suffix(']')?.trim(),
     };
-    if !leaving.is_empty() {
-        let ids: Vec<String> = leaving.iter().map(|node| node.id.to_string()).collect();
-        let message = format!(
-            "the annotation {} of KafkaNodePool {} is {asked} and has no effect: the last nodes of a pool leave first, here {}",
-            names::REMOVE_NODE_IDS,
-            resource.name(),
-            ids.join(", ")
-        );
-        findings.warn(&Subject::Pool(resource.name().to_owned()), Reason::InvalidAnnotation, message);
-    }
+    let number = |text: &str| text.trim().parse::<i32>().ok().filter(|id| 0 <= *id);
+    let range = |part: &str| {
+        let (from, to) = part.split_once('-').unwrap_or((part, part));
+        Some([number(from)?, number(to)?])
+    };
+    inner.split(',').filter(|_| !inner.is_empty()).take(IDS_MAX).map(range).collect()
 }
 
 #[cfg(test)]

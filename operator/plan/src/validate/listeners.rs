@@ -196,7 +196,8 @@ fn read_one(
         return Some(listener);
     }
     listener.peers = read_peers(&peers, findings)?;
-    let brokers: Vec<&Node> = pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes).collect();
+    let brokers: Vec<&Node> =
+        pools.iter().filter(|pool| pool.may_serve_clients()).flat_map(|pool| &pool.nodes).collect();
     listener.advertised = read_advertised(asked, &brokers, findings);
     if matches!(asked.kind, ListenerType::Internal | ListenerType::ClusterIp) {
         listener.with_service_domain = configuration.field("useServiceDnsDomain").flag().unwrap_or(false);

@@ -12,10 +12,12 @@ use ottla_model::names;
 use serde_json::Value;
 
 use super::ids::{self, Ids};
-use super::{inherited, storage, template, unread};
+use super::{inherited, scale_down, storage, template, unread};
 use crate::layout;
 use crate::model::Pool;
-use crate::rules::{add_volume, detached};
+use crate::release::{Change, Release};
+use crate::rules::removal::broker_role;
+use crate::rules::{Pass, add_volume, detached};
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -126,21 +128,15 @@ fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: &mut Findin
 }
 
 /// Reads the nodes of a cluster that has passed [`check`].
-pub(super) fn read(
-    kafka: &Kafka,
-    pools: &[&KafkaNodePool],
-    part: &Place<'_>,
-    world: &World,
-    settings: &Settings,
-    findings: &mut Findings,
-) -> Vec<Pool> {
+pub(super) fn read(pass: &Pass<'_>, part: &Place<'_>, findings: &mut Findings) -> Vec<Pool> {
+    let Pass { kafka, pools, world, settings, .. } = *pass;
     let mut ids = Ids::of_cluster(kafka, world);
     if pools.is_empty() {
         let pool = read_virtual(kafka, part, &mut ids, world, settings, findings);
         ids::check_adoption(kafka, &pool, &[], world, findings);
         return vec![pool];
     }
-    let read = pools.iter().map(|pool| read_pool(kafka, pool, part, &mut ids, world, settings, findings)).collect();
+    let read = pools.iter().map(|pool| read_pool(pass, pool, part, &mut ids, findings)).collect();
     check_roles(pools, findings);
     layout::warn(kafka, findings);
     read
@@ -173,6 +169,7 @@ fn read_virtual(
         name: names::VIRTUAL_POOL.to_owned(),
         inherited_labels: inherited(&kafka.metadata, settings),
         is_broker: true,
+        drops_broker_role: false,
         is_controller: true,
         nodes: ids.of_pool(kafka.name(), names::VIRTUAL_POOL, count, &[]),
         wanted: 0,
@@ -185,19 +182,19 @@ fn read_virtual(
         templates: template::of_pool(&template, None, part, &subject, findings),
     };
     complete(&mut pool, kafka.name(), world);
+    storage::check_overrides(kafka.name(), &pool, &storage_place, &subject, world, findings);
     storage::warn_of_others(&pool, &storage_place, &subject, world, findings);
     pool
 }
 
 fn read_pool(
-    kafka: &Kafka,
+    pass: &Pass<'_>,
     resource: &KafkaNodePool,
     part: &Place<'_>,
     ids: &mut Ids,
-    world: &World,
-    settings: &Settings,
     findings: &mut Findings,
 ) -> Pool {
+    let Pass { kafka, world, settings, .. } = *pass;
     let name = resource.name();
     let subject = Subject::Pool(name.to_owned());
     let document = Document::new("spec", resource.spec.json());
@@ -210,6 +207,7 @@ fn read_pool(
     let storage = storage::read(&spec.field("storage"), &subject, world, kafka.name(), name, findings);
     ids.recall(kafka.name(), resource);
     let wanted_ids = ids::next(resource, &subject, findings);
+    let staying = scale_down::staying(pass, resource, ids.recorded(kafka.name(), name), findings);
     let mut labels = inherited(&kafka.metadata, settings);
     labels.extend(inherited(&resource.metadata, settings));
     let (storage, leaving) = storage.unwrap_or_else(|| (storage::none(), BTreeSet::new()));
@@ -222,8 +220,9 @@ fn read_pool(
         name: name.to_owned(),
         inherited_labels: labels,
         is_broker: roles.contains(&"broker"),
+        drops_broker_role: false,
         is_controller: roles.contains(&"controller"),
-        nodes: ids.of_pool(kafka.name(), name, count, &wanted_ids),
+        nodes: staying.unwrap_or_else(|| ids.of_pool(kafka.name(), name, count, &wanted_ids)),
         wanted: 0,
         started: 0,
         storage_now: storage.clone(),
@@ -241,8 +240,8 @@ fn read_pool(
     };
     complete(&mut pool, kafka.name(), world);
     ids::check_adoption(kafka, &pool, resource.status.node_ids.as_deref().unwrap_or_default(), world, findings);
-    ids::warn_of_removal(resource, &pool, findings);
     keep_roles(&mut pool, kafka.name(), &subject, world, findings);
+    storage::check_overrides(kafka.name(), &pool, &spec.field("storage"), &subject, world, findings);
     storage::warn_of_others(&pool, &spec.field("storage"), &subject, world, findings);
     unread::report(&document, &subject, findings);
     pool
@@ -251,8 +250,12 @@ fn read_pool(
 /// Adds observed state to a pool: the nodes that are no longer wanted, and the storage of pods that are created now.
 fn complete(pool: &mut Pool, cluster: &str, world: &World) {
     pool.wanted = pool.nodes.len();
-    let last = pool.nodes.last().map(|node| node.ordinal);
-    pool.nodes.extend(ids::started(cluster, &pool.name, world).into_iter().filter(|node| last < Some(node.ordinal)));
+    let mut leaving = ids::started(cluster, &pool.name, world);
+    leaving.retain(|node| pool.nodes.iter().all(|wanted| wanted.ordinal != node.ordinal));
+    // The outermost nodes stop first, so that no gap opens on the way.
+    let first = pool.nodes.first().map_or(0, |node| node.ordinal);
+    leaving.sort_by_key(|node| node.ordinal.abs_diff(first));
+    pool.nodes.extend(leaving);
     pool.started = pool.nodes.len();
     if detached::has_gap(&pool.nodes) {
         pool.templates.claim.annotations.insert(detached::POOL_ORDINALS.to_owned(), detached::text(&pool.nodes));
@@ -260,24 +263,38 @@ fn complete(pool: &mut Pool, cluster: &str, world: &World) {
     pool.storage_now = add_volume::storage_of_new_pods(pool, world);
 }
 
-/// Keeps the roles of existing nodes. Only a node that leaves hands over its replicas and its vote.
+/// Keeps the roles of existing nodes. [`broker_role`] drops that role once the brokers are empty. Only a node that leaves
+/// hands over its vote.
 fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, findings: &mut Findings) {
-    let set = world.stateful_set(&names::pool(cluster, &pool.name));
-    if set.is_some_and(|set| set.replicas() == Some(0)) {
+    let name = names::pool(cluster, &pool.name);
+    if world.stateful_set(&name).is_some_and(|set| ids::made((&name, set)).is_empty()) {
         return;
     }
     let Some([is_broker, is_controller]) = present_roles(cluster, &pool.name, world) else { return };
-    let roles = [("broker", is_broker, &mut pool.is_broker), ("controller", is_controller, &mut pool.is_controller)];
-    for (role, is_present, is_wanted) in roles {
-        if !*is_wanted && is_present {
-            *is_wanted = true;
-            let message = format!(
-                "spec.roles of KafkaNodePool {0} lacks {role}, which its nodes keep: to take the role away, create a pool with the roles that \
-                 you want, then delete {0}, whose nodes hand over what they hold",
-                pool.name
-            );
-            findings.warn(subject, Reason::ScaleDown, message);
-        }
+    let record = world.pool_config(cluster, &pool.name).and_then(|config| config.annotation(broker_role::DROPPING));
+    pool.drops_broker_role = !pool.is_broker && (is_broker || record.is_some());
+    pool.is_broker |= is_broker;
+    if is_controller && !pool.is_controller {
+        pool.is_controller = true;
+        let message = format!(
+            "spec.roles of KafkaNodePool {0} lacks controller, which its nodes keep: to take the role away, create a pool with the roles that \
+             you want, then delete {0}, whose nodes hand over what they hold",
+            pool.name
+        );
+        findings.warn(subject, Reason::ScaleDown, message);
+    }
+}
+
+/// Keeps the broker role in a cluster that is held at a release which ignored its removal.
+pub(super) fn hold_roles(pools: &mut [Pool], release: &Release, findings: &mut Findings) {
+    let is_held = !release.has(Change::DroppedBrokerRole);
+    for pool in pools.iter_mut().filter(|pool| is_held && pool.is_broker && pool.drops_broker_role) {
+        pool.drops_broker_role = false;
+        let message = format!(
+            "spec.roles of KafkaNodePool {} lacks broker, which its nodes keep until the cluster is upgraded from {}",
+            pool.name, release.version
+        );
+        findings.warn(&Subject::Pool(pool.name.clone()), Reason::ScaleDown, message);
     }
 }
 

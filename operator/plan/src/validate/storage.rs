@@ -9,7 +9,7 @@ use ottla_model::view::{Claim, Meta};
 use ottla_model::{names, quantity};
 
 use super::ids;
-use crate::model::{Pool, Storage, Volume, VolumeSource};
+use crate::model::{Node, Pool, Storage, Volume, VolumeSource};
 use crate::rules::{remove_volume, resizing};
 use crate::world::World;
 
@@ -160,13 +160,67 @@ fn warn_of_unused(place: &Place<'_>, subject: &Subject, findings: &mut Findings)
             "kraftMetadata" => kind != "jbod",
             _ => kind == "persistent-claim" || !OF_CLAIMS.contains(&name),
         };
-        let why = match name {
-            _ if !is_used => format!("storage of type {kind} does not use it"),
-            "overrides" => "storage classes of single brokers are given by node pools".to_owned(),
-            _ => continue,
-        };
-        field.take();
-        findings.warn(subject, Reason::UnsupportedFields, format!("{} has no effect: {why}", field.path()));
+        if !is_used {
+            field.take();
+            let message = format!("{} has no effect: storage of type {kind} does not use it", field.path());
+            findings.warn(subject, Reason::UnsupportedFields, message);
+        }
+    }
+}
+
+/// Returns the entries of `overrides` for a volume.
+fn overrides<'a>(storage: &Place<'a>, volume: &Volume) -> Vec<Place<'a>> {
+    let place = match volume.id {
+        None => Some(storage.clone()),
+        id => storage.field("volumes").elements().into_iter().find(|element| element.field("id").whole() == id),
+    };
+    place.map(|place| place.field("overrides").enter().elements()).unwrap_or_default()
+}
+
+fn is_for(entry: &Place<'_>, node: &Node) -> bool {
+    entry.field("broker").whole() == Some(node.id.0.into())
+}
+
+/// Checks the storage classes that older manifests give to single nodes. A StatefulSet creates all claims with one class,
+/// so a new node with another is refused. A node that exists never is: its cluster must remain manageable.
+pub(super) fn check_overrides(
+    cluster: &str,
+    pool: &Pool,
+    place: &Place<'_>,
+    subject: &Subject,
+    world: &World,
+    findings: &mut Findings,
+) {
+    let started = ids::started(cluster, &pool.name, world);
+    for volume in &pool.storage.volumes {
+        let VolumeSource::Claim { class, .. } = &volume.source else { continue };
+        for entry in overrides(place, volume) {
+            entry.take();
+            let path = entry.path();
+            let Some(node) = pool.nodes.iter().find(|node| is_for(&entry, node)) else {
+                let message = format!("{path} has no effect: its field broker names no node of the pool");
+                findings.warn(subject, Reason::UnsupportedFields, message);
+                continue;
+            };
+            let Some(other) = entry.field("class").text().filter(|other| Some(*other) != class.as_deref()) else {
+                findings.note(subject, format!("{path} is not needed: it names no other class than its volume"));
+                continue;
+            };
+            let claim = world.claim(&names::claim(&names::volume(volume.id), &node.pod));
+            let is_met = claim.is_some_and(|claim| claim.body()["spec"]["storageClassName"] == other);
+            if is_met || world.platform.machine().is_some() {
+                continue;
+            }
+            let why = format!(
+                "must name the class of its volume, because all new claims of a pool get that one (got {other:?} for node {}); \
+                 use a KafkaNodePool for each class",
+                node.id
+            );
+            match claim.is_some() || started.contains(node) {
+                true => findings.warn(subject, Reason::KafkaStorage, format!("{path} has no effect: it {why}")),
+                false => findings.refuse(subject, path, why),
+            }
+        }
     }
 }
 
@@ -221,8 +275,10 @@ pub(super) fn warn_of_others(
         let name = names::claim(&names::volume(volume.id), &node.pod);
         let claim = world.claim(&name);
         let present_class = claim.and_then(|claim| claim.body()["spec"]["storageClassName"].as_str());
+        let asks_for_it = |entry: &Place<'_>| is_for(entry, node) && entry.field("class").text() == present_class;
         if let (Some(class), Some(present)) = (class, present_class)
             && class != present
+            && !overrides(place, volume).iter().any(asks_for_it)
         {
             let message = format!(
                 "{} asks for the class {class}, and the claim {name} has {present} from before: it stays. For another disk, \

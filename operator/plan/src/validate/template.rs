@@ -18,6 +18,7 @@ use super::listeners;
 use crate::model::{
     ContainerTemplate, ListenerType, Metadata, PodTemplate, PoolTemplates, Probes, ServiceTemplate, Templates,
 };
+use crate::rules::detached;
 
 /// The directory under which users may mount volumes, as in Strimzi. Elsewhere they could hide the broker's files.
 const MOUNTS: &str = "/mnt";
@@ -86,16 +87,38 @@ pub(super) fn of_pool(
     let broker_service = if_any(services, "perPodService");
     let broker_ingress = if_any(ingresses, "perPodIngress");
     let broker_route = if_any(routes, "perPodRoute");
-    PoolTemplates {
+    let mut templates = PoolTemplates {
         stateful_set,
         pod: metadata(&pod, &pod_subject, findings),
         pod_spec: pod_spec(&pod, part, &pod_subject, findings),
+        templated_volumes: Vec::new(),
         container: container(&container_place, &container_subject, findings),
         init_container: container(&init_place, &init_subject, findings),
         claim: metadata(&claim_place, &claim_subject, findings),
         broker_service,
         broker_ingress,
         broker_route,
+    };
+    add_templated_volumes(&pod.field("templatedVolumes"), &mut templates, &pod_subject, findings);
+    templates
+}
+
+/// Adds the templated volumes that a container mounts. Only those with a placeholder make the pods [`detached`].
+fn add_templated_volumes(place: &Place<'_>, templates: &mut PoolTemplates, subject: &Subject, findings: &mut Findings) {
+    for element in place.elements() {
+        let Some(value) = element.take() else { continue };
+        let mut mounts = templates.container.volume_mounts.iter().chain(&templates.init_container.volume_mounts);
+        if !mounts.any(|mount| value["name"] == mount.name) {
+            let message = format!("{} has no effect: no container mounts it", element.path());
+            findings.warn(subject, Reason::UnsupportedFields, message);
+            continue;
+        }
+        let text = value.to_string();
+        let volumes = match text.contains(detached::NODE_ID) || text.contains(detached::NODE_POD) {
+            true => &mut templates.templated_volumes,
+            false => templates.pod_spec.spec.volumes.get_or_insert_default(),
+        };
+        volumes.extend(typed::<core::Volume>(value, &element, subject, findings));
     }
 }
 

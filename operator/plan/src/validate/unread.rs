@@ -6,7 +6,6 @@ use ottla_model::finding::{Findings, Reason, Subject};
 const NO_LISTENER: &str = "no listener of the cluster uses it";
 const OF_POOLS: &str = "every KafkaNodePool has its own";
 const OTHER_ISSUER: &str = "only the type cert-manager uses it";
-const SAME_VOLUMES: &str = "all pods of a pool have the same volumes; use the field volumes";
 
 /// Reasons why fields that users may rely on have no effect. The longest matching path prefix wins.
 const REASONS: &[(&str, &str)] = &[
@@ -15,8 +14,6 @@ const REASONS: &[(&str, &str)] = &[
     ("spec.kafka.template.kafkaContainer", OF_POOLS),
     ("spec.kafka.template.initContainer", OF_POOLS),
     ("spec.kafka.template.persistentVolumeClaim", OF_POOLS),
-    ("spec.kafka.template.pod.templatedVolumes", SAME_VOLUMES),
-    ("spec.template.pod.templatedVolumes", SAME_VOLUMES),
     ("spec.kafka.affinity", "the affinity of a pod template takes precedence"),
     ("spec.kafka.tolerations", "the tolerations of a pod template take precedence"),
     ("spec.kafka.rack", "this type of rack does not use it"),

@@ -75,7 +75,7 @@ fn annotations_are_true_and_false_in_any_case() {
 fn annotations_that_give_up_data_need_lower_case_and_say_so() {
     let (mut namespace, mut kafka) = built(&smallest());
     annotate_object(&mut namespace, ObjectKind::Pod, "my-cluster-kafka-0", names::DELETE_POD_AND_CLAIMS, "True");
-    let annotations = [(names::SKIP_SCALE_DOWN_CHECK, "True"), ("strimzi.io/in-place-resizing", "true")];
+    let annotations = [(names::SKIP_SCALE_DOWN_CHECK, "True")];
     kafka.metadata.annotations = Some(names::keys(annotations));
     let plan = namespace.plan(&kafka, &[]);
     assert!(!plan.actions.iter().any(|action| matches!(action, Action::Delete { .. } | Action::RestartPod { .. })));
@@ -84,7 +84,6 @@ fn annotations_that_give_up_data_need_lower_case_and_say_so() {
         "delete-pod-and-pvc of pod my-cluster-kafka-0 has no effect: it must be \"true\" in lower",
     );
     assert_says(&plan.status, "skip-broker-scaledown-check has no effect");
-    assert_says(&plan.status, "in-place-resizing has no effect");
 }
 
 #[test]
@@ -262,11 +261,12 @@ fn no_entry_of_an_existing_secret_is_overwritten() {
 
 #[test]
 fn fields_of_another_type_of_storage_say_so() {
-    let volume = json!({"id": 0, "type": "persistent-claim", "size": "1Gi", "sizeLimit": "1Gi", "overrides": []});
+    let volume =
+        json!({"id": 0, "type": "persistent-claim", "size": "1Gi", "sizeLimit": "1Gi", "overrides": [{"broker": 7}]});
     let status = plan_with("/kafka/storage", json!({"type": "jbod", "class": "fast", "volumes": [volume]})).status;
     assert_says(&status, "spec.kafka.storage.class has no effect: storage of type jbod does not use it");
     assert_says(&status, "volumes[0].sizeLimit has no effect: storage of type persistent-claim does not use it");
-    assert_says(&status, "volumes[0].overrides has no effect: storage classes of single brokers");
+    assert_says(&status, "volumes[0].overrides[0] has no effect: its field broker names no node");
     let mut scratch = pool("scratch", 1, &json!(["controller", "broker"]));
     scratch.spec.json_mut()["storage"]["type"] = json!("ephemeral");
     let plan = Namespace::default().plan(&pooled(), &[scratch]);

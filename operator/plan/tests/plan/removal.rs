@@ -1,6 +1,9 @@
 //! Removing nodes: their replicas and votes move first, even if the operator is interrupted or the user reverts the
 //! change. The simulated namespace panics if a pod with a replica or a vote is removed for good.
 
+mod broker_role;
+mod named;
+
 use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
@@ -106,41 +109,27 @@ fn a_pool_leaves_even_without_its_stateful_set() {
 }
 
 #[test]
-fn nodes_keep_the_roles_that_others_rely_on() {
+fn nodes_keep_the_controller_role() {
     let (mut namespace, mut kafka, mut pools) = mixed(3);
     let before = crate::support::shown(&namespace.world);
     let more = pool("b", 1, &json!(["controller", "broker"]));
-    for (left, kept) in [("controller", "broker"), ("broker", "controller")] {
-        pools[0].spec.json_mut()["roles"] = json!([left]);
-        let plan = namespace.plan(&kafka, &[pools[0].clone(), more.clone()]);
-        let said = format!("spec.roles of KafkaNodePool a lacks {kept}, which its nodes keep");
-        assert!(messages(&plan.pool_statuses["a"])[0].starts_with(&said), "{:#}", plan.pool_statuses["a"]);
-        assert_eq!(plan.pool_statuses["a"]["roles"], json!(["controller", "broker"]));
-    }
+    pools[0].spec.json_mut()["roles"] = json!(["broker"]);
+    let mut both = [pools[0].clone(), more];
+    let status = &namespace.plan(&kafka, &both).pool_statuses["a"];
+    assert!(messages(status)[0].starts_with("spec.roles of KafkaNodePool a lacks controller, which its nodes keep"));
+    assert_eq!(status["roles"], json!(["controller", "broker"]));
     pools[0].spec.json_mut()["roles"] = json!(["controller", "broker"]);
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(crate::support::shown(&namespace.world), before);
 
     // The roles also stay while the StatefulSet is being recreated, as for a new volume.
-    for roles in [json!(["broker"]), json!(["controller"])] {
-        let (mut namespace, mut kafka) = (namespace.clone(), kafka.clone());
-        let mut both = [pools[0].clone(), more.clone()];
-        both[0].spec.json_mut()["roles"] = roles;
-        leave_alone(&mut namespace, "my-cluster-a");
-        namespace.converge(&mut kafka, &mut both);
-        assert_eq!(both[0].status.json()["roles"], json!(["controller", "broker"]));
-        assert_eq!(pods(&namespace).len(), 4);
-    }
-}
-
-#[test]
-fn remove_node_ids_gets_a_warning_that_names_the_leaving_nodes() {
-    let (namespace, kafka, mut pools) = mixed(3);
-    pools[0].metadata.annotations = Some([("strimzi.io/remove-node-ids".to_owned(), "[0]".to_owned())].into());
-    assert!(namespace.plan(&kafka, &pools).is_settled());
-    pools[0].spec.json_mut()["replicas"] = json!(2);
-    let status = &namespace.plan(&kafka, &pools).pool_statuses["a"];
-    assert!(messages(status)[0].ends_with("the last nodes of a pool leave first, here 2"), "{status:#}");
+    leave_alone(&mut namespace, "my-cluster-a");
+    both[0].spec.json_mut()["roles"] = json!(["controller"]);
+    assert_eq!(namespace.plan(&kafka, &both).pool_statuses["a"]["roles"], json!(["controller", "broker"]));
+    both[0].spec.json_mut()["roles"] = json!(["broker"]);
+    namespace.converge(&mut kafka, &mut both);
+    assert_eq!(both[0].status.json()["roles"], json!(["controller", "broker"]));
+    assert_eq!(pods(&namespace).len(), 4);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 mod advice;
 mod habits;
 mod healing;
+mod pools;
 
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;

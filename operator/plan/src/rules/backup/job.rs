@@ -28,8 +28,11 @@ pub(super) fn name(cluster: &Cluster, task: &str) -> String {
 }
 
 pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) -> Object {
-    let templates =
+    let mut templates =
         cluster.nodes.pools.iter().find(|pool| pool.is_broker).map(|pool| pool.templates.clone()).unwrap_or_default();
+    // Templated volumes belong to single nodes.
+    let of_nodes = &templates.templated_volumes;
+    templates.container.volume_mounts.retain(|mount| of_nodes.iter().all(|volume| volume.name != mount.name));
     let [certificate, key] = ["crt", "key"].map(|kind| format!("{}.{kind}", names::OPERATOR_IDENTITY));
     let files = [(names::TRUSTSTORE, "ca.crt"), (&certificate, "tls.crt"), (&key, "tls.key")];
     let mut volumes = vec![

@@ -143,10 +143,10 @@ impl Issuer<'_> {
             }
         }
         secret.data.extend(self.truststore(&present));
-        if pool.is_broker {
+        if pool.may_serve_clients() {
             secret.data.extend(self.of_listeners(&present));
         }
-        secret.data.extend(super::copied::entries(self.holders.listeners, pool.is_broker));
+        secret.data.extend(super::copied::entries(self.holders.listeners, pool.may_serve_clients()));
         if console::reads_token_key(self.holders.spec, pool, self.inquiry.world) {
             let entry = present.data.get_key_value(console::TOKEN_KEY_FILE);
             secret.data.extend(entry.map(|(name, key)| (name.clone(), key.clone())));
@@ -330,7 +330,8 @@ fn names_of_node(spec: &Spec, listeners: &Listeners, pool: &Pool, node: &Node) -
     if let Some(machine) = spec.platform.machine() {
         all.extend([platform::LOOPBACK.to_string(), "localhost".to_owned(), machine.host.to_string()]);
     }
-    let shows = |listener: &&Listener| pool.is_broker && listener.has_tls && listener.own_certificate.is_none();
+    let shows =
+        |listener: &&Listener| pool.may_serve_clients() && listener.has_tls && listener.own_certificate.is_none();
     for listener in listeners.open.iter().filter(shows) {
         all.extend(listener.alternative_names.iter().cloned());
         all.extend(addresses::hosts(spec, listener, node));

@@ -17,6 +17,7 @@ use crate::upkeep::INTERNAL_TOPICS;
 impl Departure<'_> {
     /// Decides which brokers are cordoned and emptied. Returns those that must keep running.
     pub(super) fn drain(&self, removal: &mut Removal, findings: &mut Findings) -> BTreeSet<NodeId> {
+        let wait = if self.stay_controllers { Wait::BrokerRole } else { Wait::Removal };
         let staying: BTreeSet<NodeId> = self.nodes.staying_brokers().map(|node| node.id).collect();
         let mut hosted: BTreeMap<NodeId, Vec<&ObservedPartition>> = BTreeMap::new();
         for partition in &self.assignments.partitions {
@@ -38,7 +39,7 @@ impl Departure<'_> {
                 continue;
             }
             let what = format!("{} partitions have moved to other brokers", partitions.len());
-            removal.steps.waits.push(Wait::Removal(self.leaving[broker].clone(), what));
+            removal.steps.waits.push(wait(self.leaving[broker].clone(), what));
         }
         let mut needed: BTreeSet<NodeId> = hosted.into_keys().collect();
         removal.cordoned = if self.members.can_cordon { draining.clone() } else { BTreeSet::new() };
@@ -46,9 +47,9 @@ impl Departure<'_> {
         // An empty broker that is not cordoned could get a new topic while it stops.
         for (broker, pod) in self.leaving.iter().filter(|(id, _)| self.members.can_cordon && self.is_up(**id)) {
             let found = self.world.pod(pod);
-            let found = found.filter(|pod| pod.is_up());
+            let found = found.filter(|pod| pod.is_up() && pod.is_broker());
             if found.and_then(reconfigure::is_cordoned) == Some(false) && needed.insert(*broker) {
-                removal.steps.waits.push(Wait::Removal(pod.clone(), "it takes no new partitions".to_owned()));
+                removal.steps.waits.push(wait(pod.clone(), "it takes no new partitions".to_owned()));
             }
         }
         needed
@@ -65,14 +66,18 @@ impl Departure<'_> {
     ) -> bool {
         let pod = &self.leaving[&broker];
         let giving_up = format!(
-            "The annotation {}: \"true\" removes the node at once. Partitions that no other broker has are lost then",
+            ". The annotation {}: \"true\" removes the node at once. Partitions that no other broker has are lost then",
             names::SKIP_SCALE_DOWN_CHECK
         );
+        let (outcome, giving_up) = match self.stay_controllers {
+            true => ("keeps the broker role", ""),
+            false => ("is not removed", giving_up.as_str()),
+        };
         if let Some(stranded) = partitions.iter().find(|partition| !partition.in_sync.iter().any(|id| self.is_up(*id)))
         {
             let message = format!(
-                "node {pod} is not removed: no broker that runs has partition {} in sync, so it cannot be copied. Start one that \
-                 has it. {giving_up}",
+                "node {pod} {outcome}: no broker that runs has partition {} in sync, so it cannot be copied. Start one that \
+                 has it{giving_up}",
                 stranded.name
             );
             findings.warn(&Subject::Kafka, Reason::ScaleDown, message);
@@ -84,15 +89,16 @@ impl Departure<'_> {
         });
         let Some(partition) = too_wide else { return true };
         let message = format!(
-            "node {pod} is not removed: partition {} has more replicas than brokers would be left ({staying}). Keep the node, or \
-             give the topic fewer replicas. {giving_up}",
+            "node {pod} {outcome}: partition {} has more replicas than brokers would be left ({staying}). Keep the node, or \
+             give the topic fewer replicas{giving_up}",
             partition.name
         );
         findings.warn(&Subject::Kafka, Reason::ScaleDown, message);
         false
     }
 
-    fn is_up(&self, id: NodeId) -> bool {
+    /// Returns whether a broker is registered and not fenced.
+    pub(super) fn is_up(&self, id: NodeId) -> bool {
         self.members.brokers.iter().any(|broker| broker.id == id && !broker.is_fenced)
     }
 }

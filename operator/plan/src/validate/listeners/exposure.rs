@@ -162,7 +162,8 @@ pub(super) fn check_routes(asked: &Asked<'_>, exposure: &Exposure, pools: &[Pool
         refuse(configuration.field("bootstrap").field("host").path(), why);
     }
     let host = |node: &Node| exposure.brokers.get(&node.id).and_then(|entrance| entrance.host.as_ref());
-    let mut staying = pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| pool.nodes.iter().take(pool.wanted));
+    let pools = pools.iter().filter(|pool| pool.is_broker && !pool.drops_broker_role);
+    let mut staying = pools.flat_map(|pool| pool.nodes.iter().take(pool.wanted));
     if let Some(node) = staying.find(|node| host(node).is_none()) {
         let why = format!(
             "is missing, and broker {} has no host: type {kind} needs one for each, such as broker-{{nodeId}}.example.com",

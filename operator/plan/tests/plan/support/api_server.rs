@@ -54,6 +54,9 @@ impl Namespace {
                 }
                 self.world.insert(Object { key, body });
             }
+            Action::Resize { resources, .. } => {
+                self.edit(action.target(), |pod| merge(&mut pod["spec"]["containers"][0]["resources"], resources));
+            }
             Action::RestartPod { pod, uid, reasons } => {
                 assert!(!reasons.is_empty(), "no pod is restarted without a reason");
                 let key = ObjectKind::Pod.named(pod);

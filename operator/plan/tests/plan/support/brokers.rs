@@ -64,8 +64,9 @@ impl Namespace {
                 assert!(!self.voters.is_empty(), "nobody votes any more");
                 self.retired.insert(self.uid(&ObjectKind::Pod.named(pod)), REJOINS_AFTER);
             }
-            Action::Unregister { node, pod, .. } => {
-                assert!(self.world.named(ObjectKind::Pod, pod).is_none(), "{pod} would register again");
+            Action::Unregister { node, pod, stays_controller, .. } => {
+                let is_done = self.world.pod(pod).is_none_or(|pod| *stays_controller && !pod.is_broker());
+                assert!(is_done, "{pod} would register again");
                 self.brokers.remove(node);
             }
             other => unreachable!("{other} goes to the API server"),
