@@ -1632,7 +1632,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'no effect: all pods have the same volumes'
+                        description: 'Kafka nodes only: volumes of single pods'
                         items:
                           properties:
                             configMap:
@@ -2634,7 +2634,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'no effect: all pods have the same volumes'
+                        description: 'Kafka nodes only: volumes of single pods'
                         items:
                           properties:
                             configMap:

@@ -1599,7 +1599,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'no effect: all pods have the same volumes'
+                        description: 'Kafka nodes only: volumes of single pods'
                         items:
                           properties:
                             configMap:

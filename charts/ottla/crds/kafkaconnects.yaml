@@ -1653,7 +1653,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'no effect: all pods have the same volumes'
+                        description: 'Kafka nodes only: volumes of single pods'
                         items:
                           properties:
                             configMap:
@@ -2655,7 +2655,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'no effect: all pods have the same volumes'
+                        description: 'Kafka nodes only: volumes of single pods'
                         items:
                           properties:
                             configMap:

@@ -136,7 +136,7 @@ spec:
                     - shared
                     type: string
                   overrides:
-                    description: 'no effect: use a node pool for each class'
+                    description: 'old claims only: use a pool for each class'
                     items:
                       properties:
                         broker:
@@ -186,7 +186,7 @@ spec:
                           - shared
                           type: string
                         overrides:
-                          description: 'no effect: use a node pool for each class'
+                          description: 'old claims only: use a pool for each class'
                           items:
                             properties:
                               broker:
@@ -986,7 +986,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'no effect: all pods have the same volumes'
+                        description: 'Kafka nodes only: volumes of single pods'
                         items:
                           properties:
                             configMap:

@@ -1739,7 +1739,7 @@ spec:
                         - shared
                         type: string
                       overrides:
-                        description: 'no effect: use a node pool for each class'
+                        description: 'old claims only: use a pool for each class'
                         items:
                           properties:
                             broker:
@@ -1789,7 +1789,7 @@ spec:
                               - shared
                               type: string
                             overrides:
-                              description: 'no effect: use a node pool for each class'
+                              description: 'old claims only: use a pool for each class'
                               items:
                                 properties:
                                   broker:
@@ -2753,7 +2753,7 @@ spec:
                                 type: object
                             type: object
                           templatedVolumes:
-                            description: 'no effect: all pods have the same volumes'
+                            description: 'Kafka nodes only: volumes of single pods'
                             items:
                               properties:
                                 configMap:

@@ -31,7 +31,7 @@ pub struct Storage {
     pub selector: Option<PlainMap>,
     /// whether the claim is deleted with the cluster
     pub delete_claim: Option<bool>,
-    /// no effect: use a node pool for each class
+    /// old claims only: use a pool for each class
     pub overrides: Option<Vec<StorageOverride>>,
     /// no effect: a single volume always has the metadata log
     pub kraft_metadata: Option<KraftMetadata>,
@@ -90,7 +90,7 @@ pub struct JbodVolume {
     pub selector: Option<PlainMap>,
     /// whether the claim is deleted with the cluster
     pub delete_claim: Option<bool>,
-    /// no effect: use a node pool for each class
+    /// old claims only: use a pool for each class
     pub overrides: Option<Vec<StorageOverride>>,
     /// marks the volume of the metadata log; by default the one with the lowest id
     pub kraft_metadata: Option<KraftMetadata>,
