@@ -1,6 +1,6 @@
 //! The source task: one loop that moves the batches of all its partitions.
 //!
-//! The loop never waits for one broker. It starts requests, at most one to each leader on either side, and handles
+//! The loop never waits for one broker. It starts requests, at most one to each broker on either side, and handles
 //! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first, on one
 //! of the `lanes`. `save` stores the progress, `gaps` finds the records of other writers, `survey` watches the ends of the
 //! source's logs, and `partition` holds the reactions to a single partition's results. In a failback, each fetch also passes
@@ -75,6 +75,8 @@ struct Mirror<'a> {
     partitions: Vec<Partition>,
     source: Relay,
     target: Relay,
+    /// The `client.rack` of the source's consumer. It may be empty.
+    rack: String,
     codec: Option<Codec>,
     queued_bytes_max: usize,
     /// The room of the queued batches.
@@ -145,11 +147,13 @@ impl<'a> Mirror<'a> {
         let opposite = Opposite::new(context)?.map(Arc::new);
         let screened = opposite.clone().filter(|_| !context.settings.keeps_offsets);
         let affordable = (budget::share(memory::PERCENT) / context.settings.tasks_max).max(LIMITED_QUEUED_BYTES_MIN);
+        let rack = client::config(Role::SourceConsumer, &context.config, &context.worker).remove("client.rack");
         Ok(Mirror {
             context,
             partitions: partitions.collect(),
             source: Relay::new(&source.bootstrap, source.settings.clone()),
             target: Relay::new(&target.bootstrap, target.settings.clone()),
+            rack: rack.unwrap_or_default().trim().to_owned(),
             codec: codec(&client::config(Role::Writer, &context.config, &context.worker))?,
             queued_bytes_max: (QUEUED_BYTES_MAX / context.settings.tasks_max)
                 .max(TASK_QUEUED_BYTES_MIN)
@@ -251,10 +255,10 @@ impl<'a> Mirror<'a> {
         let mut requests: BTreeMap<NodeId, (Vec<usize>, bool)> = BTreeMap::new();
         for index in self.rotation() {
             let partition = &self.partitions[index];
-            let Some(leader) = partition.source.leader().filter(|leader| !self.source.is_lent(*leader)) else {
+            let Some(broker) = partition.source.broker().filter(|broker| !self.source.is_lent(*broker)) else {
                 continue;
             };
-            let (ready, is_busy) = requests.entry(leader).or_default();
+            let (ready, is_busy) = requests.entry(broker).or_default();
             if partition.wants_records(bytes_max) {
                 ready.push(index);
             } else {
@@ -262,10 +266,10 @@ impl<'a> Mirror<'a> {
             }
         }
         let requests = Vec::from_iter(requests.into_iter().filter(|(_, (ready, _))| !ready.is_empty()));
-        // A fetch in flight may return its limit at any time. With many leaders, each gets a smaller part.
-        let leaders = requests.len() + self.fetches.len();
-        for (leader, (indexes, is_busy)) in requests {
-            let bytes_max = bytes_max.min(self.queued_bytes_max / leaders);
+        // A fetch in flight may return its limit at any time. With many brokers, each gets a smaller part.
+        let brokers = requests.len() + self.fetches.len();
+        for (broker, (indexes, is_busy)) in requests {
+            let bytes_max = bytes_max.min(self.queued_bytes_max / brokers);
             let limits = FetchLimits {
                 isolation: isolation(self.context),
                 wait: if is_busy { BUSY_FETCH_WAIT } else { FETCH_WAIT },
@@ -274,13 +278,15 @@ impl<'a> Mirror<'a> {
             };
             let wanted: Vec<(Route, Position)> =
                 indexes.iter().map(|index| self.partitions[*index].begin_fetch()).collect();
-            let mut link = self.source.lend(leader);
+            let names_rack = indexes.iter().all(|index| self.partitions[*index].source.accepts_follower());
+            let rack = if names_rack { self.rack.clone() } else { String::new() };
+            let mut link = self.source.lend(broker);
             self.turn += 1;
             let all = indexes.iter().map(|index| self.partitions[*index].fetching());
             let screen = self.screen.clone().map(|screen| (screen, all.collect::<Vec<_>>()));
             self.fetches.spawn(async move {
                 let mut room = Room::empty();
-                let result = room.fetch(&mut link, &wanted, limits, queued_bytes).await;
+                let result = room.fetch(&mut link, &wanted, limits, &rack, queued_bytes).await;
                 let verdicts = match (screen, &result) {
                     (Some((screen, all)), Ok(found)) => Box::pin(screen.examine(&all, found)).await,
                     _ => Vec::new(),
@@ -301,13 +307,14 @@ impl<'a> Mirror<'a> {
 
     fn on_fetched(&mut self, ((link, indexes, result), verdicts, room): Screened) {
         self.room.merge(room);
-        let leader = link.broker();
+        let broker = link.broker();
         self.source.take_back(link);
         let mut results = result.map(Vec::into_iter);
         for (place, index) in indexes.into_iter().enumerate() {
             let found = results.as_mut().map(|results| results.next().expect("each partition has a result"));
             let partition = &mut self.partitions[index];
-            if partition.source.end_request(leader) {
+            let answer = found.as_ref().ok().and_then(|found| found.as_ref().ok());
+            if partition.source.end_request(broker) && partition.source.choose_replica(answer) {
                 match (found, verdicts.get(place).unwrap_or(&Verdict::Queue(None))) {
                     (Ok(Ok(found)), Verdict::Queue(copies)) => {
                         let found = (found, copies.as_ref());

@@ -6,9 +6,10 @@ use crate::settings::{Config, SettingError, list};
 pub(crate) const UNKNOWN: &str = "the native mirror does not have this setting";
 
 /// Keys that are honored with any valid value.
-const HONORED: [&str; 10] = [
+const HONORED: [&str; 11] = [
     "bootstrap.servers",
     "client.id",
+    "client.rack",
     "request.timeout.ms",
     "security.protocol",
     "sasl.jaas.config",
@@ -146,7 +147,6 @@ pub fn unsupported(key: &str, value: &str) -> Option<&'static str> {
         "compression.type" => {
             only(&["none", "gzip", "snappy", "lz4", "zstd"], "must be none, gzip, snappy, lz4 or zstd")
         }
-        "client.rack" => (!value.is_empty()).then_some("the native mirror fetches only from leaders"),
         "interceptor.classes" => (!value.is_empty()).then_some("the native mirror cannot run Java interceptors"),
         // The native worker serves the same metrics itself.
         "metric.reporters" => list(value)

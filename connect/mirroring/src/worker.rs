@@ -104,7 +104,7 @@ mod tests {
             ("exactly.once.source.support=preparing", false),
             ("connector.client.config.override.policy=None", false),
             ("listeners=http://:1,HTTPS://:2", false),
-            ("consumer.client.rack=a", false),
+            ("consumer.client.rack=a", true),
             ("access.control.allow.origin=*", false),
         ] {
             let (key, value) = line.split_once('=').unwrap();

@@ -3,6 +3,8 @@
 //! The caller drives everything: it looks up leaders, borrows a [`Link`] to a leader for each request, and decides what
 //! to retry. Topics are addressed by id where brokers allow it, so that a recreated topic is never mistaken for the old.
 
+mod session;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +13,7 @@ pub use ottla_records::import;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, ProducerId, TopicId, Uuid};
 use ottla_wire::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
 use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use ottla_wire::{FetchResponse, ProduceResponse, Records};
+use ottla_wire::{ErrorCode, FetchResponse, ProduceResponse, Records};
 use tokio::time::Instant;
 
 use crate::admin::members::PartitionName;
@@ -25,6 +27,7 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::producer::new_identity;
+use session::Session;
 
 /// The last version of Fetch and of Produce that names topics. The next has ids.
 const VERSION_WITH_NAMES: i16 = 12;
@@ -40,6 +43,8 @@ const IMPORT_MAX: Duration = Duration::from_secs(120);
 pub struct Relay {
     leaders: Leaders,
     created: Instant,
+    /// The fetch sessions of the links that are not lent.
+    sessions: BTreeMap<NodeId, Session>,
 }
 
 /// Where requests for a partition go.
@@ -76,12 +81,13 @@ pub type Burst = Vec<Arc<Vec<u8>>>;
 pub struct Link {
     broker: NodeId,
     connection: Connection,
+    session: Session,
 }
 
 impl Relay {
     /// Creates a relay that knows no leaders yet.
     pub fn new(bootstrap: &[String], settings: Settings) -> Relay {
-        Relay { leaders: Leaders::new(bootstrap, settings), created: Instant::now() }
+        Relay { leaders: Leaders::new(bootstrap, settings), created: Instant::now(), sessions: BTreeMap::new() }
     }
 
     /// Looks up the leaders of these topics.
@@ -181,14 +187,22 @@ impl Relay {
         self.leaders.is_lent(broker)
     }
 
-    /// Lends out the connection to the leader of a [`Route`].
+    /// Returns whether the connection to a broker has been borrowed for at least this long.
+    pub fn is_lent_for(&self, broker: NodeId, time: Duration) -> bool {
+        self.leaders.is_lent_for(broker, time)
+    }
+
+    /// Lends out the connection to the leader of a [`Route`], or to a [`Fetched::preferred_replica`].
     pub fn lend(&mut self, broker: NodeId) -> Link {
-        Link { broker, connection: self.leaders.lend(broker) }
+        let session = self.sessions.remove(&broker).unwrap_or_default();
+        Link { broker, connection: self.leaders.lend(broker), session }
     }
 
     /// Keeps a connection for the next request.
     pub fn take_back(&mut self, link: Link) {
         self.leaders.take_back(link.broker, link.connection);
+        self.sessions.insert(link.broker, link.session);
+        self.sessions.retain(|broker, _| self.leaders.brokers().contains_key(broker));
     }
 }
 
@@ -235,6 +249,56 @@ impl Link {
         self.send_fetch(wanted, limits, false, admit).await
     }
 
+    /// Like [`Link::fetch_if`], in a fetch session: idle partitions cause no traffic, and the broker chooses their order.
+    /// Also returns `None` if the broker has lost the session; the next call opens another.
+    ///
+    /// Unless `rack` is empty, a leader may answer with a [`Fetched::preferred_replica`].
+    ///
+    /// # Errors
+    /// If the whole request fails.
+    pub async fn fetch_in_session(
+        &mut self,
+        wanted: &[(Route, Position)],
+        limits: FetchLimits,
+        rack: &str,
+        admit: impl FnOnce(usize) -> bool,
+    ) -> Result<Option<Vec<Result<Found, ClientError>>>, ClientError> {
+        use ErrorCode::{FetchSessionIdNotFound, FetchSessionTopicIdError, InvalidFetchSessionEpoch};
+        self.connection.wait_until_unmuted(THROTTLE_MAX).await;
+        let index = Index::new(wanted.iter().map(|(route, _)| route));
+        let mut session = self.session.begin(wanted, &index);
+        let is_incremental = session.epoch != 0;
+        let changed =
+            Vec::from_iter(wanted.iter().filter(|one| !session.has(one, limits.partition_bytes_max)).cloned());
+        let request = FetchRequest {
+            session_id: session.id,
+            session_epoch: session.epoch,
+            forgotten_topics_data: session.forget(&index).into(),
+            rack_id: rack.into(),
+            ..fetch_request(&changed, limits)
+        };
+        let Some(answer) = self.connection.call_if(index.version_max, &request, admit).await? else { return Ok(None) };
+        let response: FetchResponse<'_> = answer.read()?;
+        let lost = [FetchSessionIdNotFound, FetchSessionTopicIdError, InvalidFetchSessionEpoch].map(Some);
+        let results = match index.fetched(&response, wanted.len()) {
+            Err(error) if is_incremental && lost.contains(&error.code()) => return Ok(None),
+            results => results?,
+        };
+        self.session = session.advance(response.session_id, wanted, limits.partition_bytes_max, &results);
+        let throttle_time_ms = response.throttle_time_ms;
+        drop(response);
+        drop(answer);
+        self.connection.on_throttle(throttle_time_ms);
+        let results = wanted.iter().zip(results).map(|((route, _), result)| match result {
+            Some(result) => result,
+            None if is_incremental && throttle_time_ms == 0 => {
+                Ok(Found::Batches(Fetched::empty(self.session.end(route))))
+            }
+            None => absent(throttle_time_ms),
+        });
+        Ok(Some(results.collect()))
+    }
+
     /// Returns the size of the broker's response to the last fetch, whether it was admitted or not.
     pub fn last_fetch_bytes(&self) -> usize {
         self.connection.expected_bytes
@@ -248,54 +312,16 @@ impl Link {
         admit: impl FnOnce(usize) -> bool,
     ) -> Result<Option<Vec<Result<Found, ClientError>>>, ClientError> {
         self.connection.wait_until_unmuted(THROTTLE_MAX).await;
-        let topics = wanted.chunk_by(|(one, _), (other, _)| one.partition.0 == other.partition.0).map(|chunk| {
-            let partitions = chunk.iter().map(|(route, position)| FetchPartition {
-                partition: route.partition.1,
-                current_leader_epoch: route.epoch.0,
-                fetch_offset: position.offset.0,
-                // Brokers without topic ids may not know this field.
-                last_fetched_epoch: if route.topic_id.0.is_zero() { -1 } else { position.last_epoch.0 },
-                partition_max_bytes: i32::try_from(limits.partition_bytes_max).unwrap_or(i32::MAX),
-                ..FetchPartition::default()
-            });
-            let route = &chunk[0].0;
-            FetchTopic {
-                topic: (&route.partition.0).into(),
-                topic_id: route.topic_id.0,
-                partitions: partitions.collect(),
-            }
-        });
-        let request = FetchRequest {
-            replica_id: NodeId::NONE.0,
-            max_wait_ms: millis(limits.wait),
-            min_bytes: 1,
-            max_bytes: i32::try_from(limits.bytes_max).unwrap_or(i32::MAX),
-            isolation_level: limits.isolation as i8,
-            topics: topics.collect(),
-            include_removals,
-            ..FetchRequest::default()
-        };
+        let request = FetchRequest { include_removals, ..fetch_request(wanted, limits) };
         let index = Index::new(wanted.iter().map(|(route, _)| route));
         let Some(answer) = self.connection.call_if(index.version_max, &request, admit).await? else { return Ok(None) };
         let response: FetchResponse<'_> = answer.read()?;
-        check("Fetch", response.error_code, None)?;
-        // A consumer over its quota gets only a throttle time.
+        let results = index.fetched(&response, wanted.len())?;
         let throttle_time_ms = response.throttle_time_ms;
-        let absent =
-            || if 0 < throttle_time_ms { Ok(Found::Batches(Fetched::default())) } else { Err(unanswered("Fetch")) };
-        let mut results: Vec<_> = wanted.iter().map(|_| None).collect();
-        for topic in &response.responses {
-            for partition in &topic.partitions {
-                if let Some(place) = index.find(&topic.topic, topic.topic_id, partition.partition_index) {
-                    results[place] =
-                        Some(check("Fetch", partition.error_code, None).map(|()| fetch::found(&partition)));
-                }
-            }
-        }
         drop(response);
         drop(answer);
         self.connection.on_throttle(throttle_time_ms);
-        Ok(Some(results.into_iter().map(|result| result.unwrap_or_else(absent)).collect()))
+        Ok(Some(results.into_iter().map(|result| result.unwrap_or_else(|| absent(throttle_time_ms))).collect()))
     }
 
     /// Produces batches with acks=all, and returns the first offset of each. A request carries one batch per partition,
@@ -335,6 +361,36 @@ impl Link {
     }
 }
 
+fn fetch_request(wanted: &[(Route, Position)], limits: FetchLimits) -> FetchRequest<'_> {
+    let topics = wanted.chunk_by(|(one, _), (other, _)| one.partition.0 == other.partition.0).map(|chunk| {
+        let partitions = chunk.iter().map(|(route, position)| FetchPartition {
+            partition: route.partition.1,
+            current_leader_epoch: route.epoch.0,
+            fetch_offset: position.offset.0,
+            // Brokers without topic ids may not know this field.
+            last_fetched_epoch: if route.topic_id.0.is_zero() { -1 } else { position.last_epoch.0 },
+            partition_max_bytes: i32::try_from(limits.partition_bytes_max).unwrap_or(i32::MAX),
+            ..FetchPartition::default()
+        });
+        let route = &chunk[0].0;
+        FetchTopic { topic: (&route.partition.0).into(), topic_id: route.topic_id.0, partitions: partitions.collect() }
+    });
+    FetchRequest {
+        replica_id: NodeId::NONE.0,
+        max_wait_ms: millis(limits.wait),
+        min_bytes: 1,
+        max_bytes: i32::try_from(limits.bytes_max).unwrap_or(i32::MAX),
+        isolation_level: limits.isolation as i8,
+        topics: topics.collect(),
+        ..FetchRequest::default()
+    }
+}
+
+/// Returns the result for a partition that a response lacks. A consumer over its quota gets only a throttle time.
+fn absent(throttle_time_ms: i32) -> Result<Found, ClientError> {
+    if 0 < throttle_time_ms { Ok(Found::Batches(Fetched::default())) } else { Err(unanswered("Fetch")) }
+}
+
 /// Builds the request that carries the batch with index `round` of every burst.
 fn produce_request(bursts: &[(Route, Burst)], round: usize, timeout_ms: i32) -> ProduceRequest<'_> {
     /// Every in-sync replica has a batch before it is acknowledged.
@@ -371,6 +427,25 @@ impl<'a> Index<'a> {
         }
         let version_max = VERSION_WITH_NAMES + i16::from(!names.contains_key(&TopicId(Uuid::ZERO)));
         Index { by_name, names, version_max }
+    }
+
+    /// Returns the result at each of `count` places, if the response has one.
+    fn fetched(
+        &self,
+        response: &FetchResponse<'_>,
+        count: usize,
+    ) -> Result<Vec<Option<Result<Found, ClientError>>>, ClientError> {
+        check("Fetch", response.error_code, None)?;
+        let mut results: Vec<_> = (0..count).map(|_| None).collect();
+        for topic in &response.responses {
+            for partition in &topic.partitions {
+                if let Some(place) = self.find(&topic.topic, topic.topic_id, partition.partition_index) {
+                    results[place] =
+                        Some(check("Fetch", partition.error_code, None).map(|()| fetch::found(&partition)));
+                }
+            }
+        }
+        Ok(results)
     }
 
     fn find(&self, name: &str, id: Uuid, partition: i32) -> Option<usize> {

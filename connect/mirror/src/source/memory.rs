@@ -42,6 +42,7 @@ impl Room {
         link: &mut Link,
         wanted: &[(Route, Position)],
         limits: FetchLimits,
+        rack: &str,
         queued_bytes: usize,
     ) -> Result<Vec<Result<Found, ClientError>>, ClientError> {
         let free_bytes = FREE_BYTES.saturating_sub(queued_bytes) + wanted.len() * PARTITION_BYTES;
@@ -53,7 +54,7 @@ impl Room {
                 self.0 = POOL.acquire_many(units as u32).await.expect("the pool is never closed");
             }
             let admit = |bytes: usize| self.try_grow_to(bytes.saturating_sub(free_bytes));
-            if let Some(found) = link.fetch_if(wanted, limits, admit).await? {
+            if let Some(found) = link.fetch_in_session(wanted, limits, rack, admit).await? {
                 return Ok(found);
             }
         }

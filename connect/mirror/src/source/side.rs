@@ -1,13 +1,34 @@
 //! A partition on one of the two clusters: its leader, its request in flight, and its failures.
+//!
+//! With `client.rack`, the source's leader may name a follower to fetch from. A follower is trusted only for batches: one
+//! that lags may call a valid position out of range or diverged, and acting on that would skip or repeat records.
+
+use std::time::Duration;
 
 use ottla_client::ClientError;
-use ottla_client::relay::{Relay, Route};
+use ottla_client::relay::{Found, Relay, Route};
 use ottla_mirroring::PartitionName;
 use ottla_vocabulary::NodeId;
 use tokio::time::Instant;
 
 use crate::Context;
 use crate::report::Failure;
+
+/// How long a follower is used before the leader is asked again, because it may have dropped out of sync.
+const FOLLOWER_AGE_MAX: Duration = Duration::from_secs(60);
+/// The same while it returns no batches, as it does when it is cut off from its leader.
+const FOLLOWER_QUIET_MAX: Duration = Duration::from_secs(10);
+/// How long a follower may take to respond.
+const FOLLOWER_SILENCE_MAX: Duration = Duration::from_secs(5);
+/// How long the rack is left out after a follower has failed. The leader would name the same one again.
+const RACK_PAUSE: Duration = Duration::from_secs(30);
+
+/// The replica that the leader has named.
+struct Follower {
+    broker: NodeId,
+    named: Instant,
+    quiet_since: Instant,
+}
 
 /// A partition on one of the clusters.
 pub(super) struct Side {
@@ -21,16 +42,79 @@ pub(super) struct Side {
     pub(super) has_failed: bool,
     /// When the current series of failures began.
     pub(super) failing_since: Option<Instant>,
+    follower: Option<Follower>,
+    follower_failed: Option<Instant>,
 }
 
 impl Side {
     pub(super) fn new(name: PartitionName, verb: &str, cluster: &str) -> Side {
         let attempt = format!("{verb} partition {} of topic {} in {cluster}", name.1, name.0);
-        Side { name, attempt, route: None, asked: None, has_failed: true, failing_since: None }
+        Side {
+            name,
+            attempt,
+            route: None,
+            asked: None,
+            has_failed: true,
+            failing_since: None,
+            follower: None,
+            follower_failed: None,
+        }
     }
 
     pub(super) fn leader(&self) -> Option<NodeId> {
         self.route.as_ref().map(|route| route.leader)
+    }
+
+    /// Returns the broker for the next request.
+    pub(super) fn broker(&self) -> Option<NodeId> {
+        self.follower.as_ref().map(|follower| follower.broker).or(self.leader())
+    }
+
+    /// Returns whether a fetch of this partition may name the rack.
+    pub(super) fn accepts_follower(&self) -> bool {
+        self.follower_failed.is_none_or(|failed| RACK_PAUSE <= failed.elapsed())
+    }
+
+    /// Chooses the replica after a fetch, whose result is `None` for an error. Returns whether the result may be used.
+    pub(super) fn choose_replica(&mut self, found: Option<&Found>) -> bool {
+        let now = Instant::now();
+        match (&mut self.follower, found) {
+            (None, Some(Found::Batches(fetched))) => {
+                self.follower =
+                    fetched.preferred_replica.map(|broker| Follower { broker, named: now, quiet_since: now });
+                self.follower.is_none()
+            }
+            (None, _) => true,
+            (Some(follower), Some(Found::Batches(fetched))) if fetched.preferred_replica.is_none() => {
+                if fetched.batches().next().is_some() {
+                    follower.quiet_since = now;
+                }
+                true
+            }
+            (Some(_), _) => {
+                self.avoid_follower();
+                false
+            }
+        }
+    }
+
+    /// Returns to the leader for a while. A late response of the follower must not pass for the leader's.
+    fn avoid_follower(&mut self) {
+        if self.follower.take().is_some() {
+            self.follower_failed = Some(Instant::now());
+            self.asked = None;
+        }
+    }
+
+    /// Returns to the leader if the follower is silent or due for a check, or if the route `has_changed`.
+    fn check_follower(&mut self, relay: &Relay, has_changed: bool) {
+        let Some(Follower { broker, named, quiet_since }) = self.follower else { return };
+        if relay.is_lent_for(broker, FOLLOWER_SILENCE_MAX) {
+            self.avoid_follower();
+        } else if has_changed || FOLLOWER_AGE_MAX <= named.elapsed() || FOLLOWER_QUIET_MAX <= quiet_since.elapsed() {
+            self.follower = None;
+            self.asked = None;
+        }
     }
 
     pub(super) fn has_failed(&self) -> bool {
@@ -47,7 +131,7 @@ impl Side {
     }
 
     pub(super) fn begin_request(&mut self) -> Route {
-        self.asked = self.leader();
+        self.asked = self.broker();
         self.route.clone().expect("a partition that is ready has a route")
     }
 
@@ -55,9 +139,10 @@ impl Side {
     pub(super) fn follow(&mut self, relay: &Relay) -> Result<(), ClientError> {
         let route = relay.route(&self.name);
         self.has_failed = route.is_err();
+        self.check_follower(relay, route.as_ref().ok() != self.route.as_ref());
         self.route = None;
-        let route = self.route.insert(route?);
-        self.asked.take_if(|asked| *asked != route.leader);
+        self.route = Some(route?);
+        self.asked = self.asked.filter(|asked| Some(*asked) == self.broker());
         Ok(())
     }
 
@@ -73,6 +158,7 @@ impl Side {
     /// Reports a failure, and makes no request until the next lookup of leaders.
     pub(super) fn fail(&mut self, context: &Context, failure: Failure) {
         self.has_failed = true;
+        self.avoid_follower();
         self.report(context, failure);
     }
 
@@ -80,5 +166,49 @@ impl Side {
         if self.failing_since.take().is_some() {
             context.report.resolve(&self.attempt);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::relay::{Fetched, Position};
+    use ottla_vocabulary::{LeaderEpoch, Offset, TopicId};
+
+    use super::*;
+
+    const LEADER: NodeId = NodeId(1);
+    const NEAR: NodeId = NodeId(2);
+
+    fn referred() -> Side {
+        let partition = ("orders".to_owned(), 0);
+        let mut side = Side::new(partition.clone(), "read", "a");
+        side.route = Some(Route { partition, topic_id: TopicId::default(), leader: LEADER, epoch: LeaderEpoch(0) });
+        let mut referral = Fetched::default();
+        referral.preferred_replica = Some(NEAR);
+        assert!(!side.choose_replica(Some(&Found::Batches(referral))));
+        assert_eq!(side.broker(), Some(NEAR));
+        side
+    }
+
+    #[test]
+    fn only_the_leader_may_doubt_the_position() {
+        let diverged = Found::Truncated(Position { offset: Offset::ZERO, last_epoch: LeaderEpoch(0) });
+        for doubt in [Some(&diverged), None] {
+            let mut side = referred();
+            assert!(!side.choose_replica(doubt));
+            assert_eq!((side.broker(), side.accepts_follower()), (Some(LEADER), false));
+            assert!(side.choose_replica(doubt));
+        }
+    }
+
+    #[test]
+    fn a_follower_without_batches_is_left_and_its_late_response_is_ignored() {
+        let mut side = referred();
+        side.follower.as_mut().unwrap().quiet_since -= FOLLOWER_QUIET_MAX;
+        assert!(side.choose_replica(Some(&Found::Batches(Fetched::default()))));
+        side.begin_request();
+        side.check_follower(&Relay::new(&[], Default::default()), false);
+        assert_eq!((side.broker(), side.accepts_follower()), (Some(LEADER), true));
+        assert!(!side.end_request(NEAR));
     }
 }

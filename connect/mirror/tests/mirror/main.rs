@@ -5,6 +5,7 @@
 
 mod delays;
 mod failback;
+mod followers;
 mod gate;
 mod identical;
 mod losses;

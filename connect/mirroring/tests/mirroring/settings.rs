@@ -23,6 +23,7 @@ fn a_setting_is_either_honored_or_named() {
         source.cluster.ssl.truststore.type=PEM
         source.cluster.ssl.truststore.location=/ca.pem
         target.cluster.config.storage.replication.factor=1
+        consumer.client.rack=a
         source.consumer.fetch.max.bytes=1000
         producer.override.compression.type=zstd"#;
     assert_eq!(unsupported(&config(supported)), None);
@@ -35,7 +36,6 @@ fn a_setting_is_either_honored_or_named() {
         "errors.tolerance=all",
         "source.cluster.sasl.mechanism=OAUTHBEARER",
         "source.cluster.ssl.endpoint.identification.algorithm=",
-        "consumer.client.rack=a",
         "producer.override.interceptor.classes=com.example.Tracer",
         "sync.group.ofsets.enabled=true",
     ] {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use ottla_records::{AbortedFilter, BatchError, BatchView, DecompressError, Decompressor, Records, batches};
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{NodeId, Offset, ProducerId};
 
 use super::fetch::Position;
 use crate::record::{Header, Record};
@@ -22,6 +22,8 @@ pub struct Fetched {
     /// The offset below which tombstones may have been removed, and a stamp that changes with every removal. Only Ottla
     /// reports them, to [`crate::relay::Link::fetch_with_removals`].
     pub removals: Option<(Offset, i64)>,
+    /// The replica in the client's rack, which the leader has named instead of sending batches (KIP-392).
+    pub preferred_replica: Option<NodeId>,
 }
 
 /// The batches of a fetch that applications see.
@@ -34,6 +36,10 @@ pub struct Visible<'a> {
 }
 
 impl Fetched {
+    pub(crate) fn empty(end: Option<Offset>) -> Fetched {
+        Fetched { end, ..Fetched::default() }
+    }
+
     /// Returns the batches that applications see, without decoding their records.
     ///
     /// # Errors

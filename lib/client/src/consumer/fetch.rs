@@ -142,6 +142,10 @@ pub(crate) fn found(partition: &PartitionData<'_>) -> Found {
     if 0 <= cut.end_offset {
         return Found::Truncated(Position { offset: Offset(cut.end_offset), last_epoch: LeaderEpoch(cut.epoch) });
     }
+    if 0 <= partition.preferred_read_replica {
+        let preferred_replica = Some(NodeId(partition.preferred_read_replica));
+        return Found::Batches(Fetched { preferred_replica, ..Fetched::default() });
+    }
     let mut bytes = match partition.records {
         Some(Records::Bytes(bytes)) => bytes.to_vec(),
         _ => Vec::new(),
@@ -154,7 +158,8 @@ pub(crate) fn found(partition: &PartitionData<'_>) -> Found {
         if partition.aborted_transactions.is_some() { partition.last_stable_offset } else { partition.high_watermark };
     let removed_before = partition.removed_before;
     let removals = (0 <= removed_before).then_some((Offset(removed_before), partition.removal_stamp));
-    Found::Batches(Fetched { bytes, aborted: aborted.collect(), end: (0 <= end).then_some(Offset(end)), removals })
+    let end = (0 <= end).then_some(Offset(end));
+    Found::Batches(Fetched { bytes, aborted: aborted.collect(), end, removals, preferred_replica: None })
 }
 
 #[cfg(test)]

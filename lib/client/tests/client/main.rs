@@ -13,5 +13,6 @@ mod proxy;
 mod records;
 mod scripted;
 mod security;
+mod sessions;
 mod shutdown;
 mod transactions;
