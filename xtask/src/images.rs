@@ -9,6 +9,7 @@
 mod contents;
 mod debian;
 mod java;
+mod jdk;
 mod kafka;
 mod postgres;
 mod system;

@@ -98,7 +98,7 @@ pub(super) fn components(root: &Path) -> Result<Vec<Value>> {
     Ok(components)
 }
 
-fn component(purl: &str, name: &str, version: &str, license: &str) -> Value {
+pub(super) fn component(purl: &str, name: &str, version: &str, license: &str) -> Value {
     let licenses = [json!({"license": {"name": license}})];
     json!({"type": "library", "bom-ref": purl, "name": name, "version": version, "purl": purl, "licenses": licenses})
 }

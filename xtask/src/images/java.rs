@@ -16,12 +16,12 @@ use ottla_harness::{cache, ports};
 use serde_json::Value;
 
 use super::system::System;
-use super::{contents, debian};
+use super::{contents, debian, jdk};
 use crate::build::{self, Target};
 use crate::{packages, place, program, progress};
 
 /// The files of the checkout that determine the result.
-const RECIPE: [&str; 8] = [
+const RECIPE: [&str; 9] = [
     "connect/program/java/pom.xml",
     "connect/program/src/distribution.rs",
     "connect/program/src/training.rs",
@@ -29,6 +29,7 @@ const RECIPE: [&str; 8] = [
     "xtask/src/images/contents.rs",
     "xtask/src/images/debian.rs",
     "xtask/src/images/java.rs",
+    "xtask/src/images/jdk.rs",
     "xtask/src/images/system.rs",
 ];
 
@@ -88,8 +89,8 @@ pub(super) fn root(target: &Target) -> Result<Root> {
     if inputs(&folder, &sources).ok().is_none_or(|inputs| fs::read_to_string(&stamp).ok() != Some(inputs)) {
         let step = progress::step("assemble Java and Kafka Connect");
         fs::remove_dir_all(&cached).with_context(|| format!("clear {}", cached.display()))?;
-        assemble(&folder, &sources).with_context(|| format!("assemble {}", folder.display()))?;
-        fs::write(&listed, serde_json::to_vec(&contents::components(&folder)?)?)?;
+        let components = assemble(&folder, &sources).with_context(|| format!("assemble {}", folder.display()))?;
+        fs::write(&listed, serde_json::to_vec(&components)?)?;
         fs::write(&stamp, inputs(&folder, &sources)?)?;
         step.done();
     }
@@ -104,10 +105,8 @@ pub fn ensure_java(target: &Target) -> Result<()> {
 
 /// Chooses this machine's JDK, or Debian's for another architecture. jlink reads only modules of its own major version.
 fn sources(target: &Target) -> Result<Sources> {
-    let tools = std::path::absolute(jdk()?)?;
-    let release = fs::read_to_string(tools.join("release"))?;
-    let major: String =
-        contents::field(&release, "JAVA_VERSION=\"")?.chars().take_while(char::is_ascii_digit).collect();
+    let tools = jdk::choose(target)?;
+    let major = jdk::major(&tools)?;
     let system = System::of(target, "connect", &["ca-certificates", "curl", &format!("openjdk-{major}-jdk-headless")])
         .with_context(|| format!("get Java {major}; if Debian lacks that version, set JAVA_HOME to one that it has"))?;
     let jdk = match system.foreign {
@@ -117,22 +116,14 @@ fn sources(target: &Target) -> Result<Sources> {
     Ok(Sources { system, jdk, tools })
 }
 
-/// Returns the JDK in `JAVA_HOME`, or else the one on the path.
-fn jdk() -> Result<PathBuf> {
-    if let Some(home) = std::env::var_os("JAVA_HOME") {
-        return Ok(home.into());
-    }
-    let jlink = fs::canonicalize(program::find("jlink").context("find jlink; install a JDK, or set JAVA_HOME")?)?;
-    Ok(jlink.ancestors().nth(2).context("jlink is in the folder bin of a JDK")?.to_owned())
-}
-
 fn inputs(root: &Path, Sources { system, jdk, .. }: &Sources) -> Result<String> {
     let recipe = program::output(Command::new("sha256sum").args(RECIPE).current_dir(place::checkout()))?;
     let versions = program::output(system.dpkg_query().arg("--show").args(contents::package_names(root)?))?;
     Ok([recipe, versions, fs::read_to_string(system.path(jdk).join("release"))?].concat())
 }
 
-fn assemble(root: &Path, Sources { system, jdk, tools }: &Sources) -> Result<()> {
+/// Creates the file system, and returns its contents as components of an SBOM.
+fn assemble(root: &Path, Sources { system, jdk, tools }: &Sources) -> Result<Vec<Value>> {
     debian::create(system, root, USER)?;
     for folder in ["etc/ssl/certs", "opt", "var/lib/kafka"] {
         fs::create_dir_all(root.join(folder))?;
@@ -151,6 +142,7 @@ fn assemble(root: &Path, Sources { system, jdk, tools }: &Sources) -> Result<()>
         jlink.args(["--strip-native-debug-symbols", &format!("objcopy={}", objcopy.display())]);
     }
     program::run(jlink.arg("--output").arg(&jre))?;
+    let added = jdk::add_libraries(jdk, root)?;
     add_authorities(system, root, tools)?;
     let mut copied = add_programs(system, root, &jre)?;
     copied.extend([AUTHORITIES.into(), debian::LOCALE.into(), jdk.join("bin/java")]);
@@ -164,7 +156,8 @@ fn assemble(root: &Path, Sources { system, jdk, tools }: &Sources) -> Result<()>
     archive_classes(system, root, connect)?;
 
     debian::set_permissions(root)?;
-    debian::chmod(root, "g+w", &["var/lib/kafka"])
+    debian::chmod(root, "g+w", &["var/lib/kafka"])?;
+    Ok(contents::components(root)?.into_iter().chain(added).collect())
 }
 
 fn add_authorities(system: &System, root: &Path, jdk: &Path) -> Result<()> {
