@@ -7,8 +7,12 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use ottla_administration::connectors::{Call, RestApi};
 use ottla_connect::distribution;
+use ottla_connect_plan::{configuration, rest_tls};
+use ottla_harness::certificates::Certificates;
 use ottla_harness::ottla_broker::OttlaBroker;
+use ottla_harness::process::Process;
 use ottla_harness::{http, ports};
 
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -22,6 +26,17 @@ fn launcher(folder: &Path, properties: &str) -> Command {
     command.arg0("/opt/kafka/kafka_connect_run.sh").arg(folder.join("worker.properties")).arg("--scratch").arg(folder);
     command.env("KAFKA_HOME", home).env("OTTLA_JAVA_PROFILE", "short").env("OTTLA_TERMINATION_LOG", folder.join("why"));
     command
+}
+
+fn group_properties(broker: &OttlaBroker) -> String {
+    let topic = |kind| format!("{kind}.storage.topic={kind}\n{kind}.storage.replication.factor=-1\n");
+    format!(
+        "bootstrap.servers={}\ngroup.id=g\n{}\
+         key.converter=org.apache.kafka.connect.storage.StringConverter\n\
+         value.converter=org.apache.kafka.connect.storage.StringConverter\n",
+        broker.bootstrap,
+        ["config", "offset", "status"].map(topic).concat()
+    )
 }
 
 fn eventually(what: &str, log: &Path, mut condition: impl FnMut() -> bool) {
@@ -39,14 +54,10 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     let file = |name: &str| folder.path().join(name);
     let broker = OttlaBroker::start(&file("broker"), &[]).unwrap();
     let [rest, metrics] = ports::free().unwrap().map(|port| format!("127.0.0.1:{port}"));
-    let topic = |kind| format!("{kind}.storage.topic={kind}\n{kind}.storage.replication.factor=-1\n");
     let properties = format!(
-        "bootstrap.servers={}\ngroup.id=g\nlisteners=http://{rest}\n{}\
-         key.converter=org.apache.kafka.connect.storage.StringConverter\n\
-         value.converter=org.apache.kafka.connect.storage.StringConverter\n\
+        "{}listeners=http://{rest}\n\
          config.providers=secrets\nconfig.providers.secrets.class=io.strimzi.kafka.KubernetesSecretConfigProvider",
-        broker.bootstrap,
-        ["config", "offset", "status"].map(topic).concat()
+        group_properties(&broker)
     );
     let mut command = launcher(folder.path(), &properties);
     distribution::archive_classes(&distribution::default_directory().unwrap(), &broker.bootstrap).unwrap();
@@ -74,6 +85,48 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     drop(worker.stdin.take());
     eventually("the end", &file("log"), || worker.try_wait().unwrap().is_some());
     assert_eq!(worker.wait().unwrap().code(), Some(143));
+}
+
+#[tokio::test]
+#[ignore = "needs java, openssl"]
+async fn workers_with_different_certificates_of_one_ca_serve_the_operator_and_each_other() {
+    let root = tempfile::tempdir().unwrap();
+    let broker = OttlaBroker::start(&root.path().join("broker"), &[]).unwrap();
+    let certificates = Certificates::create(root.path()).unwrap();
+    let mut workers = [&certificates.broker, &certificates.client].map(|identity| {
+        let [port] = ports::free().unwrap();
+        let folder = root.path().join(port.to_string());
+        fs::create_dir(&folder).unwrap();
+        let mut secret = ottla_pki::Secret::named("rest");
+        for (key, file) in [("tls.crt", identity), ("tls.key", identity), ("ca.crt", &certificates.authority)] {
+            secret.data.insert(key.to_owned(), fs::read(file).unwrap());
+        }
+        for (name, content) in rest_tls::files(&secret, &["localhost"]).unwrap() {
+            fs::write(folder.join(name), content).unwrap();
+        }
+        let url = format!("https://localhost:{port}");
+        let mut properties = rest_tls::properties(folder.to_str().unwrap());
+        properties.insert("listeners".to_owned(), url.clone());
+        configuration::add_providers(&mut properties);
+        let mut command = launcher(&folder, &(group_properties(&broker) + &configuration::text(&properties)));
+        (url, Process::start("worker", &mut command, &folder.join("log")).unwrap())
+    });
+    for (_, worker) in &mut workers {
+        worker.wait_for_output("Kafka Connect started", PATIENCE).unwrap();
+        worker.wait_for_output("Finished starting connectors and tasks", PATIENCE).unwrap();
+    }
+    let authorities = fs::read_to_string(&certificates.authority).unwrap();
+    let foreign = fs::read_to_string(Certificates::create(root.path()).unwrap().authority).unwrap();
+    // One of the two forwards its request to the other, which leads.
+    for (number, (url, worker)) in workers.iter().enumerate() {
+        let config =
+            serde_json::json!({"connector.class": "FileStreamSource", "file": root.path().join("in"), "topic": "t"});
+        let api = RestApi::trusting(url, Some(&authorities));
+        let created = api.call(&number.to_string(), &Call::Update(config)).await;
+        assert!(created.is_ok(), "{created:?}\n{}", worker.last_lines());
+        assert!(RestApi::trusting(url, Some(&foreign)).names().await.is_err());
+        assert!(RestApi::new(&url.replace("https", "http")).names().await.is_err());
+    }
 }
 
 #[test]

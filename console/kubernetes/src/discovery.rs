@@ -87,7 +87,7 @@ pub(crate) fn discover(
         };
         let given = [publication].into_iter().chain(registry.and_then(published)).flat_map(|one| &one.properties);
         let mut properties: Properties = given.collect();
-        add_workers(&mut properties, &workers, &scope);
+        add_workers(&mut properties, &workers, &scope, published);
         if !publication.is_guarded && !policy.allows_unguarded_changes {
             properties.set("read.only", "true");
         }
@@ -123,19 +123,25 @@ fn storage_of(resource: &Resource) -> Address {
     Address::new(&servers.unwrap_or_default(), &resource.namespace)
 }
 
-fn add_workers(properties: &mut Properties, workers: &[&Resource], scope: &Scope) {
+fn add_workers<'a>(
+    properties: &mut Properties,
+    workers: &[&Resource],
+    scope: &Scope,
+    published: impl Fn(&Resource) -> Option<&'a Publication>,
+) {
     let mut listed = Vec::new();
     for one in workers {
         let Some(reported) = WorkerStatus::decode(&one.status()).url else { continue };
         // Somebody who may write a status must not choose the addresses that the console calls.
-        let service = Names { kind: one.kind, resource: &one.name }.api_service();
-        let url = if scope.is_on_kubernetes {
-            format!("http://{service}.{}.svc:{REST_PORT}", one.namespace)
-        } else {
-            reported
-        };
+        let host = Names { kind: one.kind, resource: &one.name }.api_host(&one.namespace);
+        let tls = published(one).filter(|_| reported.starts_with("https:"));
+        let scheme = if tls.is_some() { "https" } else { "http" };
+        let url = if scope.is_on_kubernetes { format!("{scheme}://{host}:{REST_PORT}") } else { reported };
         let name = scope.service_name(one.kind, &one.namespace, &one.name);
         properties.set(format!("connect.{name}.url"), url);
+        for (key, value) in tls.iter().flat_map(|entry| &entry.properties) {
+            properties.set(format!("connect.{name}.{key}"), value);
+        }
         listed.push(name);
     }
     if !listed.is_empty() {
@@ -207,6 +213,20 @@ mod tests {
             shown(&resources, &publications.collect(), Policy { allows_unguarded_changes: true, ..POLICY }),
             expected
         );
+    }
+
+    #[test]
+    fn workers_with_tls_are_called_with_the_published_authorities() {
+        let connect = json!({
+            "kind": "KafkaConnect", "metadata": {"namespace": "a", "name": "etl", "uid": "a/etl"},
+            "spec": {"bootstrapServers": "shop-kafka-bootstrap:9092"}, "status": {"url": "https://other"},
+        });
+        let resources = [resource("Kafka", "a/shop", &json!({})), Resource::read(&connect).unwrap()];
+        let publications = [publish(&resources[0], "kafka"), publish(&resources[1], "ssl.truststore.certificates")];
+        let lines = shown(&resources, &publications.into(), POLICY);
+        for expected in ["url=https://etl-connect-api.a.svc:8083", "ssl.truststore.certificates=a/etl"] {
+            assert!(lines.contains(&format!("a_shop connect.etl.{expected}")), "{lines:?}");
+        }
     }
 
     #[test]

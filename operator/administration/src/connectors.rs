@@ -86,6 +86,10 @@ async fn drive(api: &RestApi, mut pass: Pass, now: &impl Fn() -> Timestamp) -> R
         let reply = api.call(pass.name(), &call).await;
         match &reply {
             Ok(_) if call.is_write() => tracing::info!(connector = pass.name(), "done: {call}"),
+            // The message may quote a Secret. The status has it in redacted form.
+            Err(RestError::Refused { status, .. }) => {
+                tracing::debug!(connector = pass.name(), "could not {call}: HTTP status {status}");
+            }
             Err(error) => tracing::debug!(connector = pass.name(), "could not {call}: {error}"),
             Ok(_) => {}
         }

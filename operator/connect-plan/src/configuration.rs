@@ -19,7 +19,7 @@ use crate::connector::Sources;
 use crate::credentials::Credentials;
 use crate::model::{Connector, Metrics, Properties, Runtime, Workers};
 use crate::references::{Entries, References};
-use crate::{applied, names, revisions};
+use crate::{applied, names, rest_tls, revisions};
 
 /// The configuration of a cluster of workers.
 pub(crate) struct Configuration {
@@ -59,6 +59,10 @@ pub(crate) fn build(
     credentials.resolve(&mut properties, references);
     credentials.resolve(&mut prefixed, references);
     properties.append(&mut prefixed);
+    if let Some(secret) = &workers.rest_tls_secret {
+        properties.extend(rest_tls::properties(credentials.directory));
+        credentials.files.extend(rest_tls::credentials(workers, secret, references));
+    }
     let mut connectors = workers.connectors.clone();
     connectors.iter_mut().for_each(|connector| credentials.resolve(&mut connector.config, references));
 
@@ -81,6 +85,11 @@ pub(crate) fn build(
     files.extend(rules.map(|rules| (names::METRICS_FILE.to_owned(), rules)));
     // Workers reload the logging configuration, so that is left out.
     let fingerprint = fingerprint::of_value(&json!([files, references.digest()]));
+    // This provider is left out too, so that the workers of an older operator get it only when they restart anyway.
+    if !workers.kind.is_mirror() {
+        properties::add_secret_provider(&mut properties, platform);
+        files.insert(names::PROPERTIES_FILE.to_owned(), text(&properties));
+    }
     let logging = logging::file(&workers.logging, &logging::OF_WORKERS, references, findings);
     if workers.runtime == Runtime::Native {
         logging::warn_of_appenders(&logging, findings);

@@ -6,7 +6,8 @@
 //!
 //! Reading order: `call` is the vocabulary, `requests` reads the annotations, `pass` decides the calls, `restarts`
 //! decides automatic restarts, `deferred` the work that is put off, `sources` finds the Secrets of a connector,
-//! `diagnosis` explains its state, `reachability` adds what the operator sees of a mirror's source, and `status` writes
+//! `redaction` hides their values, `diagnosis` explains its state,
+//! `reachability` adds what the operator sees of a mirror's source, and `status` writes
 //! the statuses. `ottla-administration` sends the calls.
 
 mod call;
@@ -14,6 +15,7 @@ mod deferred;
 mod diagnosis;
 mod pass;
 mod reachability;
+mod redaction;
 mod requests;
 mod restarts;
 mod sources;
@@ -54,6 +56,8 @@ pub struct Context {
     pub secrets_delay: Duration,
     /// How the workers read Secrets. Empty for a mirror, whose workers are restarted when a Secret changes.
     pub sources: Sources,
+    /// See [`Api::lacks_secret_provider`](crate::Api::lacks_secret_provider).
+    pub lacks_secret_provider: bool,
     /// The [revision](crate::Api::revision) of the workers. A refused configuration is sent again when it changes.
     pub workers_revision: String,
     /// True for a mirror whose spec cannot be applied yet. Its connectors are checked, restarted and halted, but none is

@@ -104,5 +104,6 @@ fn foreign_classes<'a>(key: &str, value: &'a str) -> Vec<&'a str> {
         let (package, name) = word.rsplit_once('.').unwrap_or(("", word));
         name.starts_with(char::is_uppercase) && (!package.is_empty() || key.ends_with("converter"))
     };
-    words.filter(is_class).filter(|class| !class.starts_with("org.apache.kafka.")).collect()
+    let is_built_in = |class: &str| class.starts_with("org.apache.kafka.") || class == names::SECRET_PROVIDER_CLASS;
+    words.filter(is_class).filter(|class| !is_built_in(class)).collect()
 }

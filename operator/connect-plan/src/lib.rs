@@ -6,7 +6,7 @@
 //! - [`model`] describes a cluster of workers and a connector, whatever their kind and API version.
 //! - [`validate`] builds the model from a resource, chooses the runtime of a mirror, and finds conflicts.
 //! - [`client`] turns a connection into the settings of Kafka's clients.
-//! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials` and `configuration` find what
+//! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials`, [`rest_tls`] and `configuration` find what
 //!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
 //!   `interim` decides what changes during a build, and `start_list` which connectors may run when workers return.
 //!   `trouble`, `status` and `applied` report.
@@ -33,6 +33,7 @@ pub mod inspect;
 mod interim;
 pub mod references;
 mod render;
+pub mod rest_tls;
 mod revisions;
 pub mod roll;
 mod start_list;

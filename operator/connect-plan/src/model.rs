@@ -57,6 +57,8 @@ pub struct Workers {
     pub jvm: JvmOptions,
     /// JMX access, if it is enabled. It never is for the native runtime.
     pub jmx: Option<Jmx>,
+    /// The Secret with the certificate of the REST API, if that has TLS.
+    pub rest_tls_secret: Option<String>,
     /// The log levels.
     pub logging: Logging,
     /// How metrics are served, if they are.

@@ -10,6 +10,8 @@ use ottla_model::view::Meta;
 
 /// Annotation that users set on a resource or its StatefulSet: build the image again.
 pub const FORCE_REBUILD: &str = "strimzi.io/force-rebuild";
+/// Annotation that users set on a resource: the Secret with the certificate of the REST API.
+pub const REST_TLS_SECRET: &str = "ottla.io/rest-tls-secret";
 /// Annotation of the build's Job and the workers' ConfigMap: fingerprint of the inputs of the build.
 pub const BUILD_REVISION: &str = "strimzi.io/connect-build-revision";
 /// Annotation of the workers' ConfigMap: the image that was pushed for [`BUILD_REVISION`], with its digest.
@@ -22,6 +24,10 @@ pub const WORKER_GROUP: &str = "ottla.io/worker-group";
 pub const WORKER_BROKERS: &str = "ottla.io/worker-brokers";
 /// Annotation of pods: the revisions of the Secrets and ConfigMaps that the worker reads only once.
 pub const WORKER_INPUTS: &str = "ottla.io/worker-inputs";
+/// Annotation of pods: present if the worker has the config provider [`SECRET_PROVIDER`].
+pub const WORKER_SECRET_PROVIDER: &str = "ottla.io/worker-secret-provider";
+/// Annotation of pods: present if the worker's REST API has TLS.
+pub const WORKER_REST_TLS: &str = "ottla.io/worker-rest-tls";
 
 /// The port of the REST API.
 pub const REST_PORT: u16 = 8083;
@@ -59,8 +65,12 @@ pub const LOGGING_FILE: &str = "log4j2.properties";
 /// The ConfigMap entry and file name of the JMX exporter's rules.
 pub const METRICS_FILE: &str = "metrics-config.json";
 
-/// The start of a placeholder for an entry of a Secret. Workers never see it: `credentials` replaces it with a
-/// placeholder for a mounted file.
+/// The config provider with which KafkaConnectors read the Secrets that the workers' ServiceAccount may get.
+pub const SECRET_PROVIDER: &str = "strimzisecrets";
+/// The class of [`SECRET_PROVIDER`].
+pub(crate) const SECRET_PROVIDER_CLASS: &str = "io.strimzi.kafka.KubernetesSecretConfigProvider";
+/// The start of a placeholder for an entry of a Secret. Except in a KafkaConnector, workers never see it: `credentials`
+/// replaces it with a placeholder for a mounted file.
 pub const SECRET_PLACEHOLDER: &str = "${strimzisecrets:";
 
 /// The placeholder for the worker's rack. It is replaced if the rack comes from an environment variable.
@@ -128,6 +138,11 @@ impl Names<'_> {
     /// Returns the name of the Service of the REST API.
     pub fn api_service(self) -> String {
         format!("{}-api", self.component())
+    }
+
+    /// Returns the host name of the Service of the REST API.
+    pub fn api_host(self, namespace: &str) -> String {
+        format!("{}.{namespace}.svc", self.api_service())
     }
 
     /// Returns the name of the workers' ConfigMap.

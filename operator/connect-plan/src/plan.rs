@@ -6,6 +6,7 @@
 use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_crds::{CommonStatus, Part, Status};
 use ottla_model::condition::{self, Trouble};
+use ottla_model::console::{Publication, Publishing};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names as shared};
@@ -25,7 +26,9 @@ use crate::references::{self, Entries, References};
 use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
 use crate::trouble;
-use crate::{adoption, applied, configuration, image, inspect, interim, revisions, roll, start_list, validate};
+use crate::{
+    adoption, applied, configuration, image, inspect, interim, rest_tls, revisions, roll, start_list, validate,
+};
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
 /// end of another resource's workers.
@@ -71,10 +74,14 @@ pub struct WorkersPlan {
 }
 
 /// The REST API of a cluster of workers.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Api {
     /// Its address.
     pub url: String,
+    /// The CAs of its certificate in PEM form, if it has TLS.
+    pub authorities: Option<String>,
+    /// Whether a worker was started without [`names::SECRET_PROVIDER`].
+    pub lacks_secret_provider: bool,
     /// The selector of the workers' pods.
     pub label_selector: String,
     /// The number of workers that there should be.
@@ -163,7 +170,12 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
     let unwatched = [Reason::MissingResource, Reason::ForeignObject, Reason::ResourceConflict];
     let is_polled = findings.refusals.iter().any(|one| unwatched.contains(&one.reason));
     plan.again_at = (is_polled || !plan.waits.is_empty()).then_some(Timestamp(now.0 + POLL_MS));
-    planned.api = api(resource, workers.as_ref(), world);
+    planned.api = api(resource, workers.as_ref(), inquiry);
+    if let Some(authorities) = planned.api.as_ref().and_then(|api| api.authorities.as_ref()) {
+        let properties = shared::keys([("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", authorities)]);
+        let uid = resource.metadata.uid.clone().unwrap_or_default();
+        plan.console = Publishing::Set(Box::new(Publication { uid, properties, ..Publication::default() }));
+    }
     let (workers, api) = (workers.as_ref(), planned.api.as_ref());
     plan.status =
         status::of_workers(&Report { resource, workers, findings: &findings, plan, obstacle, api, world, now });
@@ -320,13 +332,16 @@ fn jmx_login(
 }
 
 /// Describes the REST API from the observed objects, so that connectors are served even while the resource is refused.
-fn api(resource: &WorkerResource, workers: Option<&Workers>, world: &World) -> Option<Api> {
+fn api(resource: &WorkerResource, workers: Option<&Workers>, inquiry: &Inquiry<'_>) -> Option<Api> {
+    let world = inquiry.world;
     let names = Names { kind: resource.kind, resource: resource.name() };
     let set = world.named(ObjectKind::StatefulSet, &names.component()).filter(|set| names.has_labels(set))?;
     let ready: Vec<&str> =
         roll::pods(names, world).into_iter().filter(|(_, pod)| roll::is_up(pod)).map(|(name, _)| name).collect();
+    let authorities = rest_tls::authorities(names, set, inquiry);
+    let scheme = if authorities.is_some() { "https" } else { "http" };
     let url = match world.platform.machine() {
-        None => format!("http://{}.{}.svc:{}", names.api_service(), resource.namespace(), names::REST_PORT),
+        None => format!("{scheme}://{}:{}", names.api_host(resource.namespace()), names::REST_PORT),
         Some(_) => {
             let pod = ready.first().map_or_else(|| names.pod(0), |name| (*name).to_owned());
             format!("http://{LOOPBACK}:{}", world.platform.port(&pod, names::REST_PORT))
@@ -337,7 +352,10 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, world: &World) -> O
     // The last pod restarts last.
     let last = roll::pods(names, world).pop().map(|(_, pod)| pod);
     let marks = [shared::REVISION, names::WORKER_INPUTS].map(|key| Meta::of(last?).annotation(key));
+    let lacks_provider = |pod| Meta::of(pod).annotation(names::WORKER_SECRET_PROVIDER).is_none();
     Some(Api {
+        authorities,
+        lacks_secret_provider: roll::pods(names, world).into_iter().any(|(_, pod)| lacks_provider(pod)),
         revision: marks.into_iter().flatten().collect(),
         url,
         label_selector: shared::selector_text(&names.selector()),

@@ -40,11 +40,12 @@ pub(crate) fn is_complete(workers: &Workers, template: &Value, world: &World) ->
 /// Returns the wait during which the StatefulSet must have no replicas, if there is one.
 ///
 /// Workers of different runtimes cannot join one group. Workers of different groups, topics or Kafka clusters would all
-/// run the same connectors, and write every record twice.
+/// run the same connectors, and write every record twice. A worker without TLS cannot call a leader that has it.
 pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) -> Option<Wait> {
     let mut rules = vec![
         (names::WORKER_RUNTIME, "the runtime has changed"),
         (names::WORKER_GROUP, "the group or its topics have changed"),
+        (names::WORKER_REST_TLS, "TLS for the REST API was turned on or off"),
     ];
     rules.extend(workers.templates.recreates.then_some((shared::REVISION, "the deployment strategy is Recreate")));
     let name = workers.names().component();

@@ -19,7 +19,7 @@ use crate::roll;
 use crate::trouble;
 
 /// The condition that says which program a mirror runs, and why.
-const RUNTIME: &str = "Runtime";
+pub(crate) const RUNTIME: &str = "Runtime";
 /// The reason of workers, servers or a connector that have never been ready.
 pub const CREATING: &str = "Creating";
 /// The condition of a ready cluster that is being changed, and the reason of anything else that is.

@@ -40,6 +40,7 @@ pub use runtime::RUNTIME;
 use crate::applied::{Applied, Storage};
 use crate::model::{Connection, Connector, JvmOptions, Properties, Runtime, Source, StorageTopics, Workers};
 use crate::names::Names;
+use crate::rest_tls;
 use crate::workload::Workload;
 
 /// The annotation with which a KafkaConnect asks the operator to manage its connectors.
@@ -151,8 +152,14 @@ fn read(
         .then(|| rack::read(&spec.field("rack"), WORKERS, findings))
         .flatten();
     let jmx = (has_pods && kind != Kind::KafkaMirrorMaker).then(|| process::jmx(&spec.field("jmxOptions"))).flatten();
-    let needs =
-        runtime::Needs { has_image: image.is_some(), has_tracing, has_jmx: jmx.is_some(), has_rack: rack.is_some() };
+    let rest_tls_secret = rest_tls::read(resource, has_pods, findings);
+    let needs = runtime::Needs {
+        has_image: image.is_some(),
+        has_tracing,
+        has_jmx: jmx.is_some(),
+        has_rack: rack.is_some(),
+        has_rest_tls: rest_tls_secret.is_some(),
+    };
     let (runtime, runtime_reason) = runtime::decide(resource, &role, &needs, findings);
     let is_java = runtime == Runtime::Java;
     if kind == Kind::KafkaMirrorMaker && is_java {
@@ -181,6 +188,7 @@ fn read(
         build,
         jvm: if is_java { process::jvm(&spec.field("jvmOptions"), findings) } else { JvmOptions::default() },
         jmx,
+        rest_tls_secret,
         logging: process::logging(&spec.field("logging"), findings),
         metrics,
         has_tracing,

@@ -62,7 +62,8 @@ impl Localizer<'_> {
 
     pub(crate) fn connector(&self, original: &KafkaConnector, connect: &WorkerResource) -> Localized<KafkaConnector> {
         let mut resource = original.clone();
-        let (mounts, awaited) = self.translate(resource.spec.json_mut(), original.namespace(), &Sources::of(connect));
+        let (mounts, awaited) =
+            self.translate(resource.spec.json_mut(), original.namespace(), &Sources::of_connectors(connect));
         Localized { resource, mounts, awaited }
     }
 

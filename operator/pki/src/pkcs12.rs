@@ -59,6 +59,20 @@ impl Identity {
     }
 }
 
+impl Certificate {
+    /// Returns certificates as a PKCS#12 trust store.
+    pub fn pkcs12_truststore(trusted: &[Certificate], password: &str) -> Vec<u8> {
+        let trust = attribute(TRUSTED_USAGE, &identifier(ANY_USAGE));
+        let mut bags = Vec::new();
+        for (index, certificate) in trusted.iter().enumerate() {
+            bags.extend(certificate_bag(certificate, &set(&[&trust, &friendly_name(&format!("ca-{index}"))])));
+        }
+        let sum = digest::digest(&digest::SHA256, &bags);
+        let (salts, _) = sum.as_ref().as_chunks::<16>();
+        file(&bags, password, &salts[0], ITERATIONS)
+    }
+}
+
 impl Authority {
     /// Returns the entries `ca.p12` and `ca.password`: all trusted certificates as a trust store, named like their PEM entries.
     ///

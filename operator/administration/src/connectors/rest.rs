@@ -43,6 +43,12 @@ impl RestApi {
         RestClient::new(url, Peers::default(), None).into()
     }
 
+    /// Creates a client that trusts these CAs, in PEM form. Without a usable one, every call over TLS fails.
+    pub fn trusting(url: &str, authorities: Option<&str>) -> RestApi {
+        let tls = authorities.and_then(|pem| ottla_client::Tls::new(pem.as_bytes(), None).ok());
+        RestClient::new(url, tls.as_ref().map(Peers::trusting).unwrap_or_default(), None).into()
+    }
+
     /// Returns the URL.
     pub fn url(&self) -> &str {
         self.client.url()

@@ -13,8 +13,8 @@ use ottla_plan::image::Image;
 use crate::names::{self, Names};
 use crate::validate::{self, process};
 
-/// The locations of the workers' credentials in Strimzi up to 1.0. Connectors with their own Kafka client often reuse them.
-const STRIMZIS_CREDENTIALS: [&str; 7] = [
+/// The locations of the workers' credentials in Strimzi. Connectors with their own Kafka client often reuse them.
+const STRIMZIS_CREDENTIALS: [&str; 8] = [
     "/opt/kafka/connect-certs",
     "/opt/kafka/connect-password",
     "/opt/kafka/oauth",
@@ -22,6 +22,7 @@ const STRIMZIS_CREDENTIALS: [&str; 7] = [
     "/tmp/kafka/oauth.",
     "/tmp/strimzi-connect.properties",
     ":CERTS_STORE_PASSWORD}",
+    "connect-tls-trusted-certs:",
 ];
 
 /// A resource that Strimzi runs, with the inputs for checking it.
@@ -47,6 +48,12 @@ impl Candidate<'_> {
             None if spec.build.is_some() => None,
             None => self.unnamed_image(),
         };
+        let key = names::REST_TLS_SECRET;
+        if self.resource.annotation(key).is_some() {
+            return Some(format!(
+                "Strimzi's workers cannot call a REST API with TLS; set the annotation {key} after the adoption"
+            ));
+        }
         let has_resources = is_true(self.resource.annotation(validate::USE_CONNECTOR_RESOURCES));
         let mut connectors = self.connectors.iter().filter(|_| has_resources);
         of_image.or_else(|| missing_credential(spec.config.as_ref()?)).or_else(|| connectors.find_map(of_connector))

@@ -2,7 +2,7 @@
 
 use ottla_model::names::METRICS_PORT;
 use ottla_plan::allow_list::{self, Process};
-use ottla_plan::platform::LOOPBACK;
+use ottla_plan::platform::{LOOPBACK, Platform};
 
 use crate::client;
 use crate::model::{Metrics, Properties, Runtime, Workers};
@@ -19,8 +19,9 @@ const REBALANCE_DELAY_MS: &str = "45000";
 const PROVIDERS: [(&str, &str); 3] = [
     ("strimzienv", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"),
     ("strimzifile", "org.apache.kafka.common.config.provider.FileConfigProvider"),
-    ("strimzidir", "org.apache.kafka.common.config.provider.DirectoryConfigProvider"),
+    ("strimzidir", DIRECTORY_PROVIDER),
 ];
+const DIRECTORY_PROVIDER: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 /// The setting that confines the directory provider.
 const ALLOWED_PATHS: &str = "config.providers.strimzidir.param.allowed.paths";
 
@@ -115,6 +116,13 @@ pub fn add_providers(all: &mut Properties) {
         add_to_list(all, "config.providers", alias);
         set(all, &format!("config.providers.{alias}.class"), class);
     }
+}
+
+/// Adds the provider with which connectors read Secrets. On a machine, each Secret is a directory.
+pub(super) fn add_secret_provider(all: &mut Properties, platform: &Platform) {
+    let class = if platform.machine().is_some() { DIRECTORY_PROVIDER } else { names::SECRET_PROVIDER_CLASS };
+    add_to_list(all, "config.providers", names::SECRET_PROVIDER);
+    set(all, &format!("config.providers.{}.class", names::SECRET_PROVIDER), class);
 }
 
 /// Formats properties as a file.

@@ -16,8 +16,9 @@ use super::deferred::Refusal;
 use super::diagnosis::{self, REST_ERROR, Warning};
 use super::requests::{OF_RESTART, OF_TASK_RESTART, OffsetsRequest, Request, Requests};
 use super::restarts::{Memory, NextRestart, Secrets, decide_restart};
-use super::{Call, Context, ListedOffsets, RestError};
+use super::{Call, Context, ListedOffsets, RestError, redaction};
 use crate::model::{Connector, State};
+use crate::names;
 
 /// A pass over one connector. Call [`Pass::next_call`] and [`Pass::on_reply`] in turn, and then [`Pass::finish`].
 #[derive(Clone, Debug)]
@@ -144,7 +145,8 @@ impl Pass {
     }
 
     /// Takes the reply to the call that [`Pass::next_call`] has returned. An empty body is `null`.
-    pub fn on_reply(&mut self, call: &Call, reply: Result<Value, RestError>, now: Timestamp) {
+    pub fn on_reply(&mut self, call: &Call, mut reply: Result<Value, RestError>, now: Timestamp) {
+        redaction::redact(&mut reply, call, self.config.as_ref(), &self.context);
         let stage = STAGES[self.stage];
         self.stage += 1;
         match reply {
@@ -218,6 +220,18 @@ impl Pass {
     }
 
     fn decide_configuration(&mut self, now: Timestamp) -> Option<Call> {
+        // A worker would take the placeholder itself for the value.
+        if self.context.lacks_secret_provider
+            && let Some((key, _)) =
+                self.wanted.config.iter().find(|(_, value)| value.contains(names::SECRET_PLACEHOLDER))
+        {
+            let message = format!(
+                "spec.config.{key} needs the provider strimzisecrets, which the workers get when they restart; annotate \
+                 their StatefulSet with strimzi.io/manual-rolling-update=true"
+            );
+            self.report.problem = Some(Trouble::stalled(Reason::MissingResource.name(), message));
+            return None;
+        }
         if let Some(name) = self.missing_secret() {
             let message =
                 format!("spec.config names Secret {name}, which does not exist; create it or correct the name");

@@ -20,7 +20,7 @@ use crate::names;
 
 /// The config providers that read objects through the Kubernetes API.
 const PROVIDERS: [(&str, ObjectKind); 2] = [
-    ("io.strimzi.kafka.KubernetesSecretConfigProvider", ObjectKind::Secret),
+    (names::SECRET_PROVIDER_CLASS, ObjectKind::Secret),
     ("io.strimzi.kafka.KubernetesConfigMapConfigProvider", ObjectKind::ConfigMap),
 ];
 
@@ -76,6 +76,13 @@ impl Sources {
         mounts.sort_by(|one, other| other.path.cmp(&one.path));
         let providers = configs.iter().flatten().filter_map(provider).collect();
         Sources { namespace: connect.namespace().to_owned(), providers, mounts }
+    }
+
+    /// Returns the sources of the KafkaConnectors of a KafkaConnect, which also have [`names::SECRET_PROVIDER`].
+    pub fn of_connectors(connect: &WorkerResource) -> Sources {
+        let mut sources = Sources::of(connect);
+        sources.providers.insert(names::SECRET_PROVIDER.to_owned(), ObjectKind::Secret);
+        sources
     }
 
     /// Returns the sources of workers that find each object in a directory, as after [`Sources::relocate`].

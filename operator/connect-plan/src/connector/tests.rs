@@ -2,6 +2,7 @@
 
 mod deferred;
 mod failures;
+mod secrets;
 
 use std::collections::BTreeMap;
 

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};
 use crate::model::Runtime;
-use crate::names;
 use crate::workload::{Extras, Health};
+use crate::{names, rest_tls};
 
 /// Workers have one endpoint for all probes.
 const HEALTH: Health = Health { port: names::REST_PORT_NAME, liveness: "/health", readiness: "/health" };
@@ -34,6 +34,12 @@ pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
         (names::WORKER_BROKERS, &wanted.configuration.brokers),
     ]));
     annotations.extend(wanted.configuration.inputs.clone().map(|inputs| (names::WORKER_INPUTS.to_owned(), inputs)));
+    let marks = [
+        (names::WORKER_SECRET_PROVIDER, !workers.kind.is_mirror()),
+        (names::WORKER_REST_TLS, workers.rest_tls_secret.is_some()),
+    ];
+    annotations
+        .extend(marks.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (key.to_owned(), "true".to_owned())));
     json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": spec})
 }
 
@@ -63,10 +69,14 @@ fn container(wanted: &Wanted<'_>) -> Container {
     let mut ports = vec![container_port(names::REST_PORT_NAME, names::REST_PORT)];
     ports.extend(workers.metrics.as_ref().map(|_| container_port(shared::METRICS_PORT_NAME, shared::METRICS_PORT)));
     ports.extend(workers.jmx.map(|_| container_port(names::JMX_PORT_NAME, names::JMX_PORT)));
-    Container {
+    let mut container = Container {
         command: Some(command),
         env: Some(environment::of_container(wanted)),
         ports: Some(ports),
         ..workers.container(&wanted.image, HEALTH, wanted.settings)
+    };
+    if workers.rest_tls_secret.is_some() {
+        rest_tls::adapt_probes(workers, &mut container);
     }
+    container
 }

@@ -8,7 +8,6 @@ use ottla_plan::validate::{check_spec, unread};
 
 use super::{required, settings};
 use crate::model::{AutoRestart, Connector, Properties, State};
-use crate::names;
 
 /// Validates a KafkaConnector. Returns no connector if the resource is refused. Only a worker knows the settings of a
 /// class, so they are not checked here.
@@ -23,12 +22,6 @@ pub fn connector(resource: &KafkaConnector) -> (Option<Connector>, Findings) {
     let why = "name one of the classes in status.connectorPlugins of the KafkaConnect";
     let class = required(&spec.field("class"), why, subject, &mut findings);
     let connector = read(&spec, resource.name(), class.trim(), subject, &mut findings);
-    // Workers have no such provider, and would take the placeholder itself for the value.
-    for (key, _) in connector.config.iter().filter(|(_, value)| value.contains(names::SECRET_PLACEHOLDER)) {
-        let rule = "must not use the provider strimzisecrets, which works only in the settings of workers and mirrors: \
-                    the placeholder itself would be used as the value; give the KafkaConnect the Secret as a variable, and use strimzienv";
-        findings.refuse(subject, spec.field("config").field(key).path(), rule);
-    }
     if !findings.refusals.is_empty() {
         return (None, findings);
     }

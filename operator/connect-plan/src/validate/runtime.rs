@@ -1,16 +1,15 @@
 //! Chooses the program that the workers run: the native mirror if it can honour the whole resource, and otherwise
 //! Apache's worker. docs/internals/design/connect.md#two-runtimes has the reasoning.
 
-use ottla_crds::Part;
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::shared::Workers;
+use ottla_crds::{CommonStatus, Part, Status};
 use ottla_mirroring::settings::REVOKE_ACLS;
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 use ottla_model::finding::{Findings, Reason};
 
 use super::{Role, WORKERS};
 use crate::model::Runtime;
-use crate::names;
 
 /// The annotation that forces a runtime: `native` or `java`.
 pub const RUNTIME: &str = "ottla.io/runtime";
@@ -25,6 +24,7 @@ pub(super) struct Needs {
     pub(super) has_tracing: bool,
     pub(super) has_jmx: bool,
     pub(super) has_rack: bool,
+    pub(super) has_rest_tls: bool,
 }
 
 /// Returns the runtime, and the reason as a sentence.
@@ -40,6 +40,9 @@ pub(super) fn decide(
     };
     let forced = format!("the annotation {RUNTIME} asks for it");
     let (runtime, why) = match (resource.annotation(RUNTIME), obstacle) {
+        (None, None) if has_rack_on_java(resource, role, needs) => {
+            (Runtime::Java, format!("a mirror with a rack stays on Java until the annotation {RUNTIME} is native"))
+        }
         (None, None) => (Runtime::Native, "it supports all settings of the resource".to_owned()),
         (None, Some(obstacle)) => (Runtime::Java, obstacle),
         (Some("java"), _) => (Runtime::Java, forced),
@@ -76,14 +79,23 @@ pub(super) fn decide(
     (runtime, format!("{program} is used, because {why}"))
 }
 
+/// Returns whether a mirror runs on Java and has a rack. Older operators chose Java for that, and an upgrade must neither
+/// stop all workers nor change how offsets are translated.
+fn has_rack_on_java(resource: &WorkerResource, role: &Role, needs: &Needs) -> bool {
+    let mut keys = role.connectors.iter().flat_map(|connector| connector.config.keys()).chain(role.config.keys());
+    // Strimzi's definitions prune `status.runtime`, but not the condition.
+    let status = CommonStatus::decode(&resource.status);
+    (needs.has_rack || keys.any(|key| key.ends_with("client.rack")))
+        && status.condition(crate::status::RUNTIME).is_some_and(|runtime| runtime.reason() == "Java")
+}
+
 /// Returns the first thing in a mirror's resource that the native runtime cannot honour.
 fn obstacle(resource: &WorkerResource, role: &Role, needs: &Needs) -> Option<String> {
-    let needs_rack = needs.has_rack && ottla_mirroring::client::unsupported("client.rack", names::RACK).is_some();
     let sections = [
         (needs.has_image, "spec.image names an image with a Java worker"),
         (needs.has_tracing, "spec.tracing needs Java's interceptors"),
         (needs.has_jmx, "spec.jmxOptions needs a Java virtual machine"),
-        (needs_rack, "spec.rack needs a consumer that reads from the nearest replica"),
+        (needs.has_rest_tls, "the native worker serves its REST API without TLS"),
     ];
     let of_sections = sections.into_iter().find(|(applies, _)| *applies).map(|(_, why)| why.to_owned());
     let of_jvm = || {

@@ -246,7 +246,7 @@ fn an_obstacle_is_named_and_nothing_changes() {
 #[test]
 fn workers_stay_with_strimzi_while_a_connector_would_lose_its_password() {
     for (value, expected) in [
-        ("${strimzisecrets:streams/db:password}", "must not use the provider strimzisecrets"),
+        ("${strimzisecrets:my-connect-tls-trusted-certs:ca.crt}", "must not refer to connect-tls-trusted-certs,"),
         ("${dir:/opt/kafka/connect-password/user:password}", "must not refer to /opt/kafka/connect-password,"),
         ("${strimzienv:CERTS_STORE_PASSWORD}", "must not refer to CERTS_STORE_PASSWORD,"),
     ] {
@@ -257,7 +257,7 @@ fn workers_stay_with_strimzi_while_a_connector_would_lose_its_password() {
         assert!(progress.starts_with("Blocked: KafkaConnector orders: spec.config.password"), "{progress}");
         assert!(progress.contains(expected), "{progress}");
         assert_eq!((shared.pods(), shared.resource.annotation(PAUSE)), ([3, 0], None));
-        shared.namespace.connectors[0].spec.json_mut()["config"]["password"] = "${strimzienv:PASSWORD}".into();
+        shared.namespace.connectors[0].spec.json_mut()["config"]["password"] = "${strimzisecrets:db:password}".into();
         assert!(shared.follow(Custody::Adopted).starts_with("Adopted"));
     }
 }

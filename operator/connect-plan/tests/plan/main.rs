@@ -10,5 +10,6 @@ mod convergence;
 mod golden;
 mod machine;
 mod older_manifests;
+mod rest_tls;
 mod restarts;
 mod support;

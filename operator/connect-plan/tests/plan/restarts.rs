@@ -256,3 +256,13 @@ fn workers_restart_when_a_secret_changes_that_they_read_from_a_volume() {
         assert_eq!(resource.spec["replicas"], namespace.restarted.len(), "{set}");
     }
 }
+
+#[test]
+fn a_worker_without_the_provider_for_secrets_is_noticed_but_not_restarted() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    assert!(!namespace.plan(&connect).api.unwrap().lacks_secret_provider);
+    let older = json!({"metadata": {"annotations": {"ottla.io/worker-secret-provider": null}}});
+    namespace.patch(&ObjectKind::Pod.named("my-connect-1"), &older);
+    assert!(namespace.converge(&mut connect).pop().unwrap().api.unwrap().lacks_secret_provider);
+    assert_eq!(namespace.restarted, [""; 0]);
+}

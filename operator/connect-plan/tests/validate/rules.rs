@@ -112,12 +112,6 @@ fn a_user_name_cannot_end_its_jaas_value() {
 }
 
 #[test]
-fn a_placeholder_that_no_worker_resolves_is_refused() {
-    let text = check(Kind::KafkaConnector, true, &["spec: {config: {password: '${strimzisecrets:db:password}'}}"]);
-    assert!(text.contains("spec.config.password must not use the provider strimzisecrets"), "{text}");
-}
-
-#[test]
 fn a_level_that_log4j_1_does_not_have_is_named() {
     let text = check(Kind::KafkaConnect, false, &["spec: {logging: {type: inline, loggers: {log4j.logger.a: LOUD}}}"]);
     assert!(text.contains("it must be OFF, FATAL") && text.contains("(got \"LOUD\")"), "{text}");

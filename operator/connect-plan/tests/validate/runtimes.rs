@@ -35,7 +35,7 @@ fn the_reason_for_java_names_its_cause() {
         ("spec: {image: example.com/mirror}", "spec.image"),
         ("spec: {tracing: {type: opentelemetry}}", "spec.tracing"),
         ("spec: {jmxOptions: {}}", "spec.jmxOptions"),
-        ("spec: {rack: {topologyKey: zone}}", "spec.rack"),
+        ("metadata: {annotations: {ottla.io/rest-tls-secret: rest}}", "without TLS"),
         ("spec: {jvmOptions: {javaSystemProperties: [{name: javax.net.ssl.trustStore, value: /ca}]}}", "trustStore"),
         ("spec: {target: {config: {exactly.once.source.support: enabled}}}", "exactly.once.source.support"),
         ("spec: {mirrors: [{sourceConnector: {version: 4.1.0}}]}", "connector.plugin.version"),
@@ -54,6 +54,19 @@ fn a_change_of_runtime_keeps_the_group_the_topics_and_the_connectors() {
     let [native, java] =
         ["native", "java"].map(|name| mirror(&format!("metadata: {{annotations: {{ottla.io/runtime: {name}}}}}")));
     assert_eq!((native.group_id, native.topics, native.connectors), (java.group_id, java.topics, java.connectors));
+}
+
+#[test]
+fn a_mirror_with_a_rack_is_native_unless_it_already_runs_on_java() {
+    for rack in ["spec: {rack: {topologyKey: zone}}", &with_setting("consumer.client.rack: a")] {
+        let workers = mirror(rack);
+        assert_eq!(workers.runtime, Runtime::Native);
+        assert!(workers.connectors[0].config.contains_key("consumer.client.rack"));
+        let on_java = format!("{rack}\nstatus: {{conditions: [{{type: Runtime, status: 'True', reason: Java}}]}}");
+        assert_eq!(mirror(&on_java).runtime, Runtime::Java);
+        let forced = format!("{on_java}\nmetadata: {{annotations: {{ottla.io/runtime: native}}}}");
+        assert_eq!(mirror(&forced).runtime, Runtime::Native);
+    }
 }
 
 #[test]

@@ -193,7 +193,15 @@ impl Supervisor {
         let objects = references.iter().filter_map(|key| self.state.object(home, key)).collect();
         let (label_selector, workers_revision) = (api.label_selector.clone(), api.revision.clone());
         // The files of changed Secrets are written before the jobs start.
-        Context { label_selector, objects, secrets_delay: Duration::ZERO, sources, workers_revision, is_held: false }
+        Context {
+            label_selector,
+            objects,
+            secrets_delay: Duration::ZERO,
+            sources,
+            lacks_secret_provider: api.lacks_secret_provider,
+            workers_revision,
+            is_held: false,
+        }
     }
 }
 
@@ -206,9 +214,7 @@ mod tests {
     #[test]
     fn the_workers_of_a_conflicting_resource_are_not_called() {
         for (reason, is_called) in [("InvalidResourceException", true), ("ResourceConflict", false)] {
-            let (url, label_selector) = (String::new(), String::new());
-            let api =
-                Api { url, label_selector, replicas: 1, ready: 1, manages_connectors: true, revision: String::new() };
+            let api = Api { replicas: 1, ready: 1, manages_connectors: true, ..Api::default() };
             let (mut plan, mut group) = (WorkersPlan { api: Some(api), ..WorkersPlan::default() }, Group::default());
             plan.plan.status = json!({"conditions": [{"type": "NotReady", "status": "True", "reason": reason}]});
             group.adopt(&plan);

@@ -23,6 +23,10 @@ pub(super) struct Link {
     pub(super) service: Service,
     /// The REST API, while a worker is ready.
     pub(super) api: Option<RestApi>,
+    /// The CAs of the REST API, if it has TLS.
+    pub(super) authorities: Option<String>,
+    /// See [`connector::Context::lacks_secret_provider`].
+    pub(super) lacks_secret_provider: bool,
     /// The number of ready workers. Plugins can change only when it does.
     pub(super) ready: usize,
     /// The connectors of a mirror. `None` if they are to be left alone.
@@ -75,18 +79,21 @@ impl Link {
         };
         let may_read = service != Service::Suspended || adoption::shares_workers(resource);
         let reachable = plan.api.as_ref().filter(|api| 0 < api.ready && may_read);
-        // The address depends only on the resource's name.
-        let connect = |url: &str| earlier.and_then(|link| link.api.clone()).unwrap_or_else(|| RestApi::new(url));
+        let authorities = plan.api.as_ref().and_then(|api| api.authorities.clone());
+        // Apart from TLS, the address depends only on the resource's name.
+        let kept = earlier.filter(|link| link.authorities == authorities).and_then(|link| link.api.clone());
         Link {
             kind: resource.kind,
             resource: compact,
             service,
-            api: reachable.map(|api| connect(&api.url)),
+            api: reachable.map(|api| kept.unwrap_or_else(|| RestApi::trusting(&api.url, authorities.as_deref()))),
+            authorities,
+            lacks_secret_provider: plan.api.as_ref().is_some_and(|api| api.lacks_secret_provider),
             ready: reachable.map_or(0, |api| api.ready),
             wanted: plan.connectors.clone().or_else(|| plan.held.clone()),
             is_held: plan.held.is_some(),
             is_conflicting,
-            sources: if resource.kind.is_mirror() { Sources::default() } else { Sources::of(resource) },
+            sources: if resource.kind.is_mirror() { Sources::default() } else { Sources::of_connectors(resource) },
             label_selector: plan.api.as_ref().map(|api| api.label_selector.clone()).unwrap_or_default(),
             workers_revision: plan.api.as_ref().map(|api| api.revision.clone()).unwrap_or_default(),
         }
@@ -101,6 +108,14 @@ impl Link {
     pub(super) fn context(&self, objects: Vec<Object>) -> connector::Context {
         let (label_selector, sources) = (self.label_selector.clone(), self.sources.clone());
         let (workers_revision, is_held) = (self.workers_revision.clone(), self.is_held);
-        connector::Context { label_selector, objects, secrets_delay: SECRETS_DELAY, sources, workers_revision, is_held }
+        connector::Context {
+            label_selector,
+            objects,
+            secrets_delay: SECRETS_DELAY,
+            sources,
+            lacks_secret_provider: self.lacks_secret_provider,
+            workers_revision,
+            is_held,
+        }
     }
 }

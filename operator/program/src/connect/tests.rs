@@ -42,6 +42,8 @@ fn planned<'a>(server: &Server, context: &'a Context, service: Service) -> Conne
         resource: Arc::new(serde_json::from_value(kafka_connect("true")).unwrap()),
         service,
         api: Some(RestApi::new(&server.url())),
+        authorities: None,
+        lacks_secret_provider: false,
         ready: 1,
         wanted: None,
         is_held: false,

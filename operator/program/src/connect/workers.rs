@@ -10,6 +10,7 @@ use ottla_connect_plan::{Inputs, WorkersPlan, adoption, plan_workers};
 use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_crds::shared::{ConnectorPlugin, WorkerStatus};
 use ottla_crds::{Kind, Status};
+use ottla_model::console::Publishing;
 use ottla_plan::World;
 use ottla_plan::question::ROUNDS_MAX;
 use serde::Deserialize;
@@ -24,7 +25,7 @@ use crate::error::Error;
 use crate::owner::{Owner, Reference, reference};
 use crate::queue::Part;
 use crate::watched::{self, Watched};
-use crate::{kafka, observe, report};
+use crate::{console, kafka, observe, report};
 
 /// A plan with its inputs.
 struct Planned {
@@ -38,7 +39,15 @@ impl Connect<'_> {
     /// Reconciles the objects and the status of a resource. Returns the time until the next pass, or `None` if the
     /// resource is gone.
     pub(super) async fn reconcile_workers(&self, id: &Reference) -> Result<Option<Duration>, Error> {
-        let Some(Planned { compact, resource, world, mut plan }) = self.plan(id).await? else {
+        let planned = self.plan(id).await?;
+        let had_tls = self.link(id).is_some_and(|link| link.authorities.is_some());
+        let entry = match &planned {
+            Some(planned) => &planned.plan.plan.console,
+            None if had_tls => &Publishing::Remove,
+            None => &Publishing::Keep,
+        };
+        console::publish(self.context, id.kind, &id.namespace, &id.name, entry).await;
+        let Some(Planned { compact, resource, world, mut plan }) = planned else {
             self.forget(id);
             return Ok(None);
         };

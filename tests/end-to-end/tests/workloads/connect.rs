@@ -88,6 +88,47 @@ fn a_worker_runs_a_connector_with_plugins_from_an_image_and_a_download() {
     namespace.discard().unwrap();
 }
 
+/// Creates the Secret `rest`, with a certificate that is its own CA.
+fn create_rest_certificate(namespace: &Namespace) {
+    let kafka = namespace.get("kafka/my-cluster").unwrap();
+    let home = kafka["metadata"]["namespace"].as_str().unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let arguments = format!(
+        "req -x509 -newkey rsa:2048 -nodes -subj /CN=rest -keyout key -out crt -addext basicConstraints=critical,CA:FALSE \
+         -addext subjectAltName=DNS:my-cluster-connect-api.{home}.svc,DNS:*.my-cluster-connect.{home}.svc"
+    );
+    run(Command::new("openssl").args(arguments.split_whitespace()).current_dir(&folder)).unwrap();
+    let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
+    let entries = json!({"tls.crt": read("crt"), "tls.key": read("key"), "ca.crt": read("crt")});
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "rest"}, "stringData": entries});
+    namespace.apply(&secret.to_string()).unwrap();
+}
+
+#[test]
+fn connectors_are_managed_over_tls_and_resolve_only_the_secrets_that_the_workers_may_read() {
+    let namespace = Namespace::new("connect-secrets");
+    namespace.cluster("kafka-ephemeral.yaml").unwrap();
+    create_rest_certificate(&namespace);
+    namespace.apply(include_str!("connect-secrets.yaml")).unwrap();
+    namespace.wait_ready(CONNECT).unwrap();
+    assert!(namespace.get(CONNECT).unwrap()["status"]["url"].as_str().unwrap().starts_with("https://"));
+    for name in ["granted", "withheld"] {
+        let config = json!({"topics": "my-topic", "file": format!("${{strimzisecrets:{name}:file}}")});
+        let connector = json!({
+            "apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaConnector",
+            "metadata": {"name": name, "labels": {"strimzi.io/cluster": "my-cluster"}},
+            "spec": {"class": "org.apache.kafka.connect.file.FileStreamSinkConnector", "config": config},
+        });
+        namespace.apply(&connector.to_string()).unwrap();
+    }
+    let files = || namespace.ask(&["exec", WORKER, "--", "ls", "/tmp"]).unwrap_or_default();
+    namespace.wait(&format!("pod/{WORKER}"), "opening the file", |_| files().contains("granted.txt")).unwrap();
+    let is_denied = |found: &Value| found["status"].to_string().contains("Failed to retrieve");
+    let denied = namespace.wait("kafkaconnector/withheld", "denied its Secret", is_denied).unwrap();
+    assert!(!format!("{denied} {}", files()).contains("withheld.txt"));
+    namespace.discard().unwrap();
+}
+
 #[test]
 fn a_wrong_checksum_and_a_worker_out_of_memory_are_named_with_their_remedies() {
     let namespace = Namespace::new("connect-bad-input");

@@ -136,8 +136,12 @@ fn connectors_follow_their_resources() {
         kafka("a"),
         workers,
         resource("KafkaTopic", "lines", "a", json!({"partitions": 1})),
-        json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "paths"}, "stringData": {"output": first}}),
-        connector("source", "FileStreamSourceConnector", json!({"file": input, "topic": "lines"})),
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "paths"}, "stringData": {"output": first, "input": input}}),
+        connector(
+            "source",
+            "FileStreamSourceConnector",
+            json!({"file": "${strimzisecrets:paths:input}", "topic": "lines"}),
+        ),
         connector(
             "sink",
             "FileStreamSinkConnector",

@@ -1,0 +1,92 @@
+//! Removes the values of Secrets from the workers' replies, because more people can read a status than a Secret.
+//!
+//! Only placeholders that the workers have resolved count. The operator can read more Secrets than they can, and a
+//! connector's author could otherwise test guesses of any of them, by watching which words disappear from an error.
+
+use std::cmp::Reverse;
+
+use ottla_model::ObjectKind;
+use serde_json::Value;
+
+use super::{Call, Context, RestError};
+use crate::references;
+
+/// Kafka's text in place of a password.
+const HIDDEN: &str = "[hidden]";
+/// The start of the error for a configuration that a worker has resolved, and then found invalid.
+const INVALID: &str = "Connector configuration is invalid";
+
+/// Redacts the reply to a call. `accepted` is the configuration that the workers have.
+pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: Option<&Value>, context: &Context) {
+    match reply {
+        Ok(Value::Object(status)) if *call == Call::Status => {
+            let instances = status.values_mut().flat_map(|field| match field {
+                Value::Array(tasks) => tasks.as_mut_slice(),
+                connector => std::slice::from_mut(connector),
+            });
+            for instance in instances {
+                if let Some(Value::String(trace)) = instance.get_mut("trace") {
+                    hide(trace, accepted, context);
+                }
+            }
+        }
+        Err(RestError::Refused { message, .. }) => {
+            let resolved = match call {
+                Call::Create(body) if message.starts_with(INVALID) => body.get("config"),
+                Call::Update(config) if message.starts_with(INVALID) => Some(config),
+                _ => accepted,
+            };
+            hide(message, resolved, context);
+        }
+        _ => {}
+    }
+}
+
+fn hide(text: &mut String, config: Option<&Value>, context: &Context) {
+    let settings = config.and_then(Value::as_object).into_iter().flatten().filter_map(|(_, value)| value.as_str());
+    // As in Kafka, a placeholder reaches from the first opening to the next brace.
+    let placeholders =
+        settings.flat_map(|value| value.split_inclusive('}')).filter_map(|part| part.get(part.find("${")?..));
+    let mut values: Vec<String> = placeholders.filter_map(|placeholder| value_of(placeholder, context)).collect();
+    values.sort_by_key(|value| Reverse(value.len()));
+    for value in values.iter().map(|value| value.trim()).filter(|value| !value.is_empty()) {
+        *text = without(text, value);
+    }
+}
+
+/// Returns the value of a placeholder for an entry of a Secret, or for a property in such an entry.
+fn value_of(placeholder: &str, context: &Context) -> Option<String> {
+    let inner = placeholder.strip_prefix("${")?.strip_suffix('}').filter(|inner| !inner.contains("${"))?;
+    let key = inner.splitn(3, ':').nth(2)?;
+    let mut source = None;
+    // Without the object's directory, the path is empty or names one entry.
+    let relocated = context.sources.relocate(placeholder, |object| {
+        source.get_or_insert_with(|| object.clone());
+        String::new()
+    });
+    let source = source.filter(|source| source.kind == ObjectKind::Secret)?;
+    let secret = context.objects.iter().find(|object| object.key == source)?;
+    let mut entries = references::entries(ObjectKind::Secret, &secret.body);
+    let mut text = |entry: &str| String::from_utf8(entries.remove(entry)?).ok();
+    match relocated.split(':').nth(1)?.trim_matches('/') {
+        "" => text(key),
+        file => ottla_config::Properties::parse(&text(file)?).ok()?.remove(key),
+    }
+}
+
+/// Hides a value. A short one, such as a port, stays where it is only a part of a word.
+fn without(text: &str, value: &str) -> String {
+    const SHORT_BYTES_MAX: usize = 8;
+    let mut redacted = String::new();
+    let mut copied = 0;
+    for (start, _) in text.match_indices(value) {
+        let end = start + value.len();
+        let is_in_word =
+            text[..start].ends_with(char::is_alphanumeric) || text[end..].starts_with(char::is_alphanumeric);
+        if SHORT_BYTES_MAX < value.len() || !is_in_word {
+            redacted.extend([&text[copied..start], HIDDEN]);
+            copied = end;
+        }
+    }
+    redacted + &text[copied..]
+}

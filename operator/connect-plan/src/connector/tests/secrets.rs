@@ -1,0 +1,60 @@
+//! Connectors that name Secrets: the workers resolve them, and no status shows their values.
+
+use k8s_openapi::ByteString;
+
+use super::*;
+
+const PASSWORD: &str = "${strimzisecrets:streams/db:password}";
+
+/// Returns a bench whose password is a word of [`TRACE`].
+fn bench(placeholder: &str) -> Bench {
+    let spec = json!({"externalConfiguration": {"volumes": [{"name": "db", "secret": {"secretName": "db"}}]}});
+    let data = json!({"password": ByteString("refused".into()), "all": ByteString("password=refused".into())});
+    let mut bench = Bench::new(&json!({"config": {"url": format!("db?password={placeholder}")}}));
+    bench.context.sources = Sources::of_connectors(&WorkerResource::new(Kind::KafkaConnect, "streams", "c", spec));
+    bench.context.objects = vec![Object { key: ObjectKind::Secret.named("db"), body: json!({"data": data}) }];
+    bench
+}
+
+#[test]
+fn workers_get_the_placeholder_and_their_traces_lose_the_value() {
+    for placeholder in [
+        PASSWORD,
+        "${strimzidir:/opt/kafka/external-configuration/db:password}",
+        "${strimzifile:/opt/kafka/external-configuration/db/all:password}",
+    ] {
+        let mut bench = bench(placeholder);
+        bench.worker.is_database_down = true;
+        bench.run_until(1);
+        assert_eq!(bench.worker.config.as_ref().unwrap()["url"], format!("db?password={placeholder}"));
+        assert_has(&bench.conditions(), "IOException: [hidden]");
+        assert!(!bench.resource.status.json().to_string().contains("refused"), "{placeholder}");
+    }
+}
+
+#[test]
+fn an_error_reveals_neither_a_value_nor_whether_a_guess_of_an_unresolved_one_is_right() {
+    let invalid = "Connector configuration is invalid: got refused.";
+    for (placeholder, message, expected) in [
+        (PASSWORD, invalid, "got [hidden]."),
+        (PASSWORD, "Failed to retrieve Secret refused", "Secret refused"),
+        ("${a:${strimzisecrets:db:password}", invalid, "got refused."),
+    ] {
+        let mut bench = bench(placeholder);
+        bench.worker.errors.insert("create the connector", refused(400, message));
+        bench.pass();
+        assert_has(&bench.conditions(), expected);
+    }
+}
+
+#[test]
+fn a_connector_waits_until_all_workers_have_the_provider() {
+    let mut bench = bench(PASSWORD);
+    bench.context.lacks_secret_provider = true;
+    bench.pass();
+    assert_has(&bench.conditions(), "spec.config.url needs the provider strimzisecrets");
+    assert_eq!(bench.writes(), "");
+    bench.context.lacks_secret_provider = false;
+    bench.pass();
+    assert_eq!(bench.writes(), "create the connector");
+}
