@@ -39,22 +39,19 @@ impl Connect<'_> {
     /// Reconciles the objects and the status of a resource. Returns the time until the next pass, or `None` if the
     /// resource is gone.
     pub(super) async fn reconcile_workers(&self, id: &Reference) -> Result<Option<Duration>, Error> {
-        let planned = self.plan(id).await?;
-        let had_tls = self.link(id).is_some_and(|link| link.authorities.is_some());
-        let entry = match &planned {
-            Some(planned) => &planned.plan.plan.console,
-            None if had_tls => &Publishing::Remove,
-            None => &Publishing::Keep,
-        };
-        console::publish(self.context, id.kind, &id.namespace, &id.name, entry).await;
-        let Some(Planned { compact, resource, world, mut plan }) = planned else {
+        let Some(Planned { compact, resource, world, mut plan }) = self.plan(id).await? else {
+            let had_tls = self.link(id).is_some_and(|link| link.authorities.is_some());
             self.forget(id);
+            if had_tls {
+                console::publish(self.context, id.kind, &id.namespace, &id.name, &Publishing::Remove).await;
+            }
             return Ok(None);
         };
         let is_strimzis = ottla_plan::adoption::leaves_status(&plan.plan, &world);
         let is_suspended = is_strimzis && !adoption::takes_connectors(&resource);
         // Connectors are served even if actions fail.
         self.learn(id, Link::new(compact, &resource, &plan, is_suspended, self.link(id).as_deref()));
+        console::publish(self.context, id.kind, &id.namespace, &id.name, &plan.plan.console).await;
         let (client, owner) = (&self.context.client, Owner::from(&resource));
         let Some(applied) = apply(self.context, owner, &plan.plan, &world).await? else {
             return Ok(Some(kafka::AFTER_ACTIONS));
