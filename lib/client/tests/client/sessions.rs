@@ -37,6 +37,7 @@ fn serve_fetch(asked: &Asked, description: &mut String) -> Option<Vec<u8>> {
     let partitions = listed.into_iter().map(|partition_index| PartitionData {
         partition_index,
         high_watermark: 9,
+        last_stable_offset: 9,
         ..Default::default()
     });
     let topic = FetchableTopicResponse { topic: "t".into(), partitions: partitions.collect(), ..Default::default() };
