@@ -8,6 +8,7 @@ use ottla_crds::raw::KafkaRebalance;
 use ottla_crds::rebalance::KafkaRebalanceStatus;
 use ottla_crds::shared::FreeObject;
 use ottla_crds::{Kind, Status};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, fingerprint, names};
 use ottla_plan::validate;
 use ottla_vocabulary::Timestamp;
@@ -108,7 +109,10 @@ pub fn render_config_map(
     // The uid is not compared: the garbage collector may not have caught up with an earlier resource of this name.
     let is_resource = |owner: &Value| owner["kind"] == Kind::KafkaRebalance.name() && owner["name"] == resource.name();
     let is_ours = |body: &Value| body["metadata"]["ownerReferences"].as_array().into_iter().flatten().any(is_resource);
-    if !present.is_none_or(is_ours) {
+    let is_restored = |map: Meta<'_>| {
+        map.is_orphan_of(names::OPERATOR) && map.label(names::KIND) == Some(Kind::KafkaRebalance.name())
+    };
+    if !present.is_none_or(|body| is_ours(body) || is_restored(Meta::of(body))) {
         return None;
     }
     let mut data = present.and_then(|body| body["data"].as_object()).cloned().unwrap_or_default();

@@ -104,6 +104,11 @@ impl<'a> Meta<'a> {
         !owner.is_empty() && list(&self.0["metadata"]["ownerReferences"]).any(|reference| reference["uid"] == owner)
     }
 
+    /// Returns whether the object has no owner, and this manager's label. Tools such as Velero restore objects like that.
+    pub fn is_orphan_of(self, manager: &str) -> bool {
+        self.label(names::MANAGED_BY) == Some(manager) && list(&self.0["metadata"]["ownerReferences"]).next().is_none()
+    }
+
     /// Returns whether the labels say that this operator manages the object for this Kafka. Owners are not checked:
     /// claims have none, and neither do pods while their StatefulSet is being replaced.
     pub fn has_our_labels(self, cluster: &str) -> bool {

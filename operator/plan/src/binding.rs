@@ -27,6 +27,9 @@ use crate::plan::Action;
 use crate::tenancy::Tenants;
 use crate::validate;
 
+/// The manager in the labels of the Secrets that Strimzi's access operator writes.
+const ACCESS_OPERATOR: &str = "kafka-access-operator";
+
 /// The validated spec of a KafkaAccess.
 #[derive(Clone, Debug)]
 pub struct Binding {
@@ -157,7 +160,7 @@ impl Binding {
             }
         };
         let present = observed.secrets.iter().find(|secret| secret.key == self.secret);
-        let entries = match present.is_none_or(|secret| is_own(secret, resource)) {
+        let entries = match present.is_none_or(|secret| is_own(secret, resource) || is_restored(secret)) {
             true => self.entries(kafka, user, observed.credentials.as_ref()),
             false => Err(refusal(
                 Reason::ForeignObject,
@@ -344,6 +347,14 @@ fn authentication(user: &KafkaUser) -> Option<String> {
 fn is_own(secret: &Object, resource: &KafkaAccess) -> bool {
     let mut owners = secret.body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     owners.any(|owner| owner["kind"] == Kind::KafkaAccess.name() && owner["name"] == resource.name())
+}
+
+/// Returns whether a Secret was created for some KafkaAccess, and has lost its owner. It may be taken over, but is not
+/// deleted: the Kafka and the user may be restored later.
+fn is_restored(secret: &Object) -> bool {
+    let secret = Meta::of(&secret.body);
+    secret.is_orphan_of(ACCESS_OPERATOR)
+        || (secret.is_orphan_of(names::OPERATOR) && secret.label(names::KIND) == Some(Kind::KafkaAccess.name()))
 }
 
 fn refusal(reason: Reason, message: String) -> Finding {

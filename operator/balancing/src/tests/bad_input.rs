@@ -88,6 +88,15 @@ fn a_config_map_of_the_same_name_is_not_taken_over() {
     assert_eq!(render_config_map(&resource, "r", Some(&theirs), &(Entries::new(), &[])), None);
 }
 
+#[test]
+fn a_config_map_that_was_restored_without_its_owner_is_taken_back() {
+    let resource = KafkaRebalance::new("n", "r", json!({}));
+    let written = render_config_map(&resource, "r", None, &(Entries::new(), &[])).unwrap();
+    let mut restored = written.body.clone();
+    restored["metadata"]["ownerReferences"].take();
+    assert_eq!(render_config_map(&resource, "r", Some(&restored), &(Entries::new(), &[])), Some(written));
+}
+
 fn warnings(plan: &ottla_plan::Plan) -> Vec<&str> {
     let messages = plan.status["conditions"].as_array().unwrap().iter().filter_map(|one| one["message"].as_str());
     messages.filter(|message| message.starts_with("spec.cruiseControl")).collect()

@@ -160,6 +160,30 @@ fn a_secret_of_strimzi_stays_until_it_can_be_taken_over() {
 }
 
 #[test]
+fn a_secret_that_was_restored_without_its_owner_is_taken_back() {
+    let ours = |kind: &str| json!({names::MANAGED_BY: names::OPERATOR, names::KIND: kind});
+    for (labels, owners, is_taken) in [
+        (ours("KafkaAccess"), Value::Null, true),
+        (json!({names::MANAGED_BY: "kafka-access-operator"}), json!([]), true),
+        (ours("KafkaAccess"), json!([{"kind": "KafkaAccess", "name": "other"}]), false),
+        (ours("Kafka"), Value::Null, false),
+        (json!({}), Value::Null, false),
+    ] {
+        let mut case = Case::new("streams", "tls");
+        case.settle();
+        let metadata = &mut case.observed.secrets[0].body["metadata"];
+        metadata["labels"] = labels;
+        metadata["ownerReferences"] = owners;
+        let kafka = case.observed.kafka.take();
+        case.settle();
+        assert_eq!(case.observed.secrets.len(), 1, "the Secret waits for the Kafka");
+        case.observed.kafka = kafka;
+        assert_eq!(case.settle() == "Ready", is_taken);
+        assert_eq!(is_own(&case.observed.secrets[0], &case.access), is_taken);
+    }
+}
+
+#[test]
 fn a_renamed_secret_replaces_the_old_one() {
     let mut case = Case::new("streams", "tls");
     case.settle();

@@ -211,7 +211,9 @@ impl Jobs<'_> {
             return running;
         };
         let soon = Some(self.pass.now.0 + POLL_MS);
-        let is_current = job.annotation(names::APPLIED) == Meta::of(&wanted.body).annotation(names::APPLIED);
+        // The result of a Job without an owner may be that of an earlier cluster.
+        let is_current = job.is_owned_by(&self.cluster.owner.uid)
+            && job.annotation(names::APPLIED) == Meta::of(&wanted.body).annotation(names::APPLIED);
         let ended = |kind| job.status().condition(kind).filter(|condition| condition.is_true());
         let created = job.created().unwrap_or(self.pass.now).0;
         let pods = self.pass.world.pods().map(|(_, pod)| pod).filter(|pod| pod.is_owned_by(job.uid()));
@@ -265,7 +267,8 @@ impl Jobs<'_> {
     }
 
     fn owns(&self, body: Meta<'_>) -> bool {
-        body.is_owned_by(&self.cluster.owner.uid)
+        let has_labels = || job::selector(self.cluster).iter().all(|(key, value)| body.label(key) == Some(value));
+        body.is_owned_by(&self.cluster.owner.uid) || (body.is_orphan_of(names::OPERATOR) && has_labels())
     }
 }
 

@@ -50,6 +50,22 @@ fn report(namespace: &mut Namespace, kafka: &mut Kafka, kind: &str) -> String {
 }
 
 #[test]
+fn a_job_and_a_policy_that_were_restored_without_their_owner_are_taken_back() {
+    let (namespace, kafka) = &mut built(&smallest());
+    annotate(kafka, "backup-to", "store");
+    let waiting = report(namespace, kafka, "BackedUp");
+    end(namespace, BACKUP, "Complete", "the result of an earlier cluster");
+    let keys = [ObjectKind::Job, ObjectKind::NetworkPolicy].map(|kind| kind.named(BACKUP));
+    for key in keys.clone() {
+        namespace.edit(key, |body| body["metadata"]["ownerReferences"] = Value::Null);
+    }
+    assert_eq!(report(namespace, kafka, "BackedUp"), waiting);
+    for key in keys {
+        assert_eq!(namespace.world.get(&key).unwrap()["metadata"]["ownerReferences"][0]["kind"], "Kafka", "{key}");
+    }
+}
+
+#[test]
 fn backups_repeat_and_never_affect_readiness() {
     let (namespace, kafka) = &mut built(&smallest());
     let (before, annotations) = (shown(&namespace.world), kafka.metadata.annotations.clone());

@@ -119,7 +119,7 @@ fn container(cluster: &Cluster, request: &Request, template: ContainerTemplate, 
 }
 
 /// Returns labels with a kind of their own, so that no rule takes these pods for nodes.
-fn selector(cluster: &Cluster) -> Keys {
+pub(super) fn selector(cluster: &Cluster) -> Keys {
     names::keys([
         (names::CLUSTER, cluster.name.as_str()),
         (names::KIND, "Backup"),
