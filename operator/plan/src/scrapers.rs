@@ -75,7 +75,9 @@ impl OperatorPolicy {
     }
 
     fn scrapers(&self, settings: &Settings) -> Option<Vec<NetworkPolicyPeer>> {
-        peers(settings, self.tenants.values().flatten().map(String::as_str)).filter(|_| settings.network_policies)
+        // The author of any Kafka can name tenants, and must not overrule the administrator's list.
+        let tenants = self.tenants.values().flatten().filter(|tenant| !settings.metrics_namespaces.contains(tenant));
+        peers(settings, tenants.map(String::as_str)).filter(|_| settings.network_policies)
     }
 
     fn render(&self, settings: &Settings) -> Option<Object> {

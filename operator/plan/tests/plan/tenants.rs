@@ -5,6 +5,7 @@ use ottla_crds::raw::{Kafka, KafkaTopic, KafkaUser, RawResource};
 use ottla_model::tenancy::TENANTS;
 use ottla_model::{ObjectKind, names};
 use ottla_plan::model::TopicController;
+use ottla_plan::scrapers::OperatorPolicy;
 use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::replicas::Change;
 use ottla_plan::topics::tenant::plan_served_topic;
@@ -12,6 +13,7 @@ use ottla_plan::topics::usage::Usage;
 use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, plan_topic};
 use ottla_plan::users::UserChange;
 use ottla_plan::users::tenant::confine;
+use ottla_plan::{Action, Settings};
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
 
@@ -131,6 +133,18 @@ fn tenants_cannot_reach_the_metrics_that_name_all_topics() {
     assert_eq!(peers(tenants, Some("monitoring")), selecting(&[listed, others]));
     assert_eq!(peers("[]", Some("monitoring")), selecting(&[listed]));
     assert_eq!(peers("[]", None), json!([null]));
+}
+
+#[test]
+fn a_grant_cannot_keep_a_listed_namespace_from_the_metrics_of_the_operator() {
+    let settings = Settings { metrics_namespaces: vec!["monitoring".to_owned()], ..Settings::default() };
+    let tenants = [("team/c".to_owned(), vec!["monitoring".to_owned()])].into();
+    let action = OperatorPolicy { tenants, ..OperatorPolicy::default() }.plan(&settings);
+    let Some(Action::Apply(policy)) = action else { panic!("{action:?}") };
+    assert_eq!(
+        policy.body["spec"]["ingress"][0]["from"][0]["namespaceSelector"]["matchExpressions"],
+        yaml("[{key: kubernetes.io/metadata.name, operator: In, values: [monitoring]}]")
+    );
 }
 
 #[test]
