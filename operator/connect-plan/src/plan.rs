@@ -13,7 +13,7 @@ use ottla_model::{Object, ObjectKind, names as shared};
 use ottla_pki::CryptoError;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::question::Inquiry;
-use ottla_plan::rules::{racks, relabel};
+use ottla_plan::rules::{pod_identity, racks, relabel};
 use ottla_plan::status::with_failures;
 use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference};
 use ottla_vocabulary::Timestamp;
@@ -140,10 +140,12 @@ impl AsMut<Plan> for WorkersPlan {
 fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     let Inputs { resource, world, now, .. } = *inputs;
     let names = Names { kind: resource.kind, resource: resource.name() };
-    // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
-    let (rack_labels, without_rack) = racks::decide_labels(|pod| names.has_labels(pod), inquiry);
+    // Pods of a paused or refused resource can still be evicted, and their successors need their labels.
+    let (mut labels, without_rack) = racks::decide_labels(|pod| names.has_labels(pod), inquiry);
+    let pods = roll::pods(names, world).into_iter();
+    labels.extend(pods.filter_map(|(name, _)| pod_identity::decide_for_pod(name, None, world)));
     if shared::is_true(resource.annotation(shared::PAUSE)) {
-        let mut plan = Plan { actions: rack_labels, status: status::paused(resource, now), ..Plan::default() };
+        let mut plan = Plan { actions: labels, status: status::paused(resource, now), ..Plan::default() };
         plan.actions.extend(start_list::decide_removal(names, &plan, world));
         applied::record(&mut plan.status, names, None, world);
         return WorkersPlan { plan, ..WorkersPlan::default() };
@@ -164,7 +166,7 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
     }
     let plan = &mut planned.plan;
     let targets: Vec<_> = plan.actions.iter().map(Action::target).collect();
-    plan.actions.extend(rack_labels.into_iter().filter(|action| !targets.contains(&action.target())));
+    plan.actions.extend(labels.into_iter().filter(|action| !targets.contains(&action.target())));
     plan.actions.extend(start_list::decide_removal(names, plan, world));
     plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
     let unwatched = [Reason::MissingResource, Reason::ForeignObject, Reason::ResourceConflict];

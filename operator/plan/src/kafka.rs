@@ -8,7 +8,7 @@ use ottla_vocabulary::Timestamp;
 use crate::layout::Layout;
 use crate::plan::Plan;
 use crate::question::Inquiry;
-use crate::rules::{Pass, backup, controllers, detached};
+use crate::rules::{Pass, backup, controllers, detached, pod_identity};
 use crate::settings::Settings;
 use crate::world::World;
 use crate::{adoption, hibernation, running, suspended, validate};
@@ -20,6 +20,7 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
     let (layout, inquiry) = (Layout::decide(kafka, pools, world), Inquiry::new(world));
     let pass = &Pass { kafka, pools: &layout.pools(), world, inquiry: &inquiry, settings, now };
     let mut plan = adoption::plan(pass).unwrap_or_else(|| layout.report(pass, plan_own(pass)));
+    pod_identity::add_to(&mut plan, pass);
     detached::add_to(&mut plan, pass);
     let plan =
         Plan { is_dormant: controllers::are_dormant(pass, &plan.status), questions: inquiry.questions(), ..plan };

@@ -19,6 +19,7 @@
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
 //! | changes without a restart | `pods`, `reconfigure`, `resources`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
 //! | restarts and drains | [`roll`], `evictions`, [`settling`], [`upgrade`] |
+//! | metadata for other programs | [`pod_identity`] |
 //! | other objects | [`backup`], `controllers`, `pruning` |
 //! | refusals and warnings | `checks`, `ownership`, `pool_size`, `tiered`, `failure_domains`, `services`, `metadata_version` |
 
@@ -47,6 +48,7 @@ pub mod metrics;
 pub(crate) mod new_disks;
 pub(crate) mod orphans;
 pub(crate) mod ownership;
+pub mod pod_identity;
 pub(crate) mod pods;
 pub(crate) mod pool_size;
 pub(crate) mod pruning;

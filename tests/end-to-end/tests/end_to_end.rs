@@ -124,6 +124,19 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
         .unwrap();
     namespace.wait_ready(&kafka()).unwrap();
     await_event("ManualRollingUpdate");
+
+    // This setting changes the pod template, and needs no restart.
+    let before = namespace.pod().unwrap();
+    namespace.patch(&kafka(), &json!({"spec": {"kafka": {"config": {"log.retention.ms": 7_200_000}}}})).unwrap();
+    let is_rolled_out = |set: &Value| {
+        set["spec"]["template"].to_string().contains("log.retention.ms")
+            && set["status"]["observedGeneration"] == set["metadata"]["generation"]
+            && set["status"]["updatedReplicas"] == set["spec"]["replicas"]
+    };
+    namespace.wait(&format!("statefulset/{CLUSTER}-dual-role"), "rolled out", is_rolled_out).unwrap();
+    let after = namespace.pod().unwrap();
+    assert_eq!(after["metadata"]["uid"], before["metadata"]["uid"]);
+    assert_eq!(after["metadata"]["labels"]["strimzi.io/pod-name"], name);
     let log = kubernetes().operator_log().unwrap();
     assert!(!log.contains("is forbidden: User"), "the chart gives the rights that are needed:\n{log}");
     namespace.discard().unwrap();

@@ -42,6 +42,19 @@ fn a_new_generation_is_observed_as_ready_only_when_all_workers_have_it() {
 }
 
 #[test]
+fn workers_have_strimzis_labels_and_count_as_updated_after_a_change_in_place() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    change(&mut connect, &json!({"template": {"pod": {"metadata": {"labels": {"team": "a"}}}}}));
+    namespace.converge(&mut connect);
+    namespace.patch(&ObjectKind::StatefulSet.named("my-connect"), &json!({"status": {"updateRevision": "next"}}));
+    namespace.converge(&mut connect);
+    let pod = namespace.world.pod("my-connect-0").unwrap();
+    let keys = ["strimzi.io/pod-name", "strimzi.io/controller-name", "controller-revision-hash"];
+    assert_eq!(keys.map(|key| pod.label(key)), ["my-connect-0", "my-connect", "next"].map(Some));
+    assert!(namespace.restarted.is_empty());
+}
+
+#[test]
 fn scaling_restarts_nothing_and_zero_workers_have_no_url() {
     let (mut namespace, mut connect) = running(connect(&json!({})));
     connect.status["connectorPlugins"] = json!([{"class": "File"}]);

@@ -33,6 +33,7 @@ mod older_manifests;
 mod own_volumes;
 mod pages;
 mod platform;
+mod pod_identity;
 mod questions;
 mod quotas;
 mod rack_restarts;
