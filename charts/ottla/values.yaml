@@ -139,6 +139,9 @@ clusterRelease: follow
 kubernetesServiceDnsDomain: cluster.local
 # A regular expression for label keys that are not copied from a custom resource to its objects.
 labelsExclusionPattern: ""
+# Prefixes of the labels and annotations that your webhooks read when a pod is created, such as `consul.hashicorp.com/`.
+# A change of such a key restarts the pods. Those of Istio, Linkerd, Vault, OpenTelemetry, EKS and Azure are built in.
+restartKeyPrefixes: []
 # Whether the operator creates NetworkPolicies and PodDisruptionBudgets for clusters.
 generateNetworkPolicy: true
 generatePodDisruptionBudget: true

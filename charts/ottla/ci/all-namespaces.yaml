@@ -7,3 +7,4 @@ logVolume: co-config-volume
 kafkaConnect: {image: {name: kafka, tagPrefix: ""}}
 podDisruptionBudget: {enabled: true, maxUnavailable: 0}
 metricsNamespaces: [monitoring]
+restartKeyPrefixes: [consul.hashicorp.com/, kuma.io/]

@@ -135,6 +135,10 @@ spec:
             - name: OTTLA_METRICS_NAMESPACES
               value: {{ join "," . | quote }}
             {{- end }}
+            {{- with .Values.restartKeyPrefixes }}
+            - name: OTTLA_RESTART_KEY_PREFIXES
+              value: {{ join "," . | quote }}
+            {{- end }}
             {{- with .Values.clusterRelease }}
             - name: OTTLA_CLUSTER_RELEASE
               value: {{ . }}

@@ -53,7 +53,7 @@ pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, slo
     slot.mount(servers.names(), &mut spec);
     let given = servers.given_metadata();
     let parts = [&spec, &json!(configuration.fingerprint), &json!(given)];
-    let revision = surroundings::revision(&parts, &Metadata::default(), &servers.templates.service_account);
+    let revision = surroundings::revision(&parts, &Metadata::default(), &servers.templates.service_account, settings);
     let Metadata { mut labels, mut annotations } = given;
     labels.extend(servers.names().labels());
     annotations.extend(shared::keys([

@@ -63,6 +63,8 @@ pub struct Settings {
     pub namespaces: Option<Vec<String>>,
     /// The labels that objects do not inherit from their resource.
     pub labels_exclusion: Option<KeyPattern>,
+    /// Further prefixes of the labels and annotations that take effect only in a new pod.
+    pub restart_key_prefixes: Vec<String>,
     /// The users that are left alone on the brokers although they have no KafkaUser.
     pub ignored_users: Option<KeyPattern>,
     /// The settings for the web console, if it is enabled.
@@ -110,6 +112,7 @@ impl Default for Settings {
             watched_namespaces: false,
             namespaces: None,
             labels_exclusion: None,
+            restart_key_prefixes: Vec::new(),
             ignored_users: None,
             console: None,
         }

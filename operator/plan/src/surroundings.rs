@@ -13,15 +13,17 @@ pub(crate) const ARCHITECTURE: &str = "kubernetes.io/arch";
 
 /// The prefixes of the labels and annotations by which webhooks give a pod a cloud identity or a sidecar. Webhooks see
 /// only new pods.
-const READ_ON_CREATION: [&str; 7] = [
+const READ_ON_CREATION: [&str; 6] = [
     "azure.workload.identity/",
     "eks.amazonaws.com/",
-    "sidecar.istio.io/",
     "istio.io/rev",
     "linkerd.io/inject",
     "vault.hashicorp.com/",
     "instrumentation.opentelemetry.io/",
 ];
+
+/// The ends of the domains of such keys. The other keys of `istio.io` itself are for the ambient mode, which needs no new pod.
+const MESH_SUBDOMAINS: [&str; 2] = [".istio.io", ".linkerd.io"];
 
 /// Completes a pod that has all of its containers.
 pub fn adapt(mut spec: PodSpec, settings: &Settings) -> PodSpec {
@@ -42,11 +44,17 @@ pub fn adapt(mut spec: PodSpec, settings: &Settings) -> PodSpec {
 
 /// Returns the revision of a pod template: the fingerprint of `parts`, and of the user's metadata that takes effect only
 /// in a new pod. All other metadata changes without a restart; see [`crate::rules::relabel`].
-pub fn revision(parts: &[&Value], pod: &Metadata, account: &Metadata) -> String {
+pub fn revision(parts: &[&Value], pod: &Metadata, account: &Metadata, settings: &Settings) -> String {
     let read = [&pod.labels, &pod.annotations, &account.labels, &account.annotations].into_iter().enumerate();
     let read = read.flat_map(|(place, keys)| keys.iter().map(move |(key, value)| (place, key, value)));
-    let read = read.filter(|(_, key, _)| READ_ON_CREATION.iter().any(|prefix| key.starts_with(prefix)));
+    let read = read.filter(|(_, key, _)| is_read_on_creation(key, settings));
     fingerprint::of_value(&parts.iter().map(|part| (*part).clone()).chain(read.map(|entry| json!(entry))).collect())
+}
+
+fn is_read_on_creation(key: &str, settings: &Settings) -> bool {
+    let mut prefixes = settings.restart_key_prefixes.iter().map(String::as_str).chain(READ_ON_CREATION);
+    prefixes.any(|prefix| key.starts_with(prefix))
+        || key.split_once('/').is_some_and(|(domain, _)| MESH_SUBDOMAINS.iter().any(|end| domain.ends_with(end)))
 }
 
 /// Adds the proxy variables that a container does not set itself, in either case.

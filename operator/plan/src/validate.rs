@@ -349,6 +349,13 @@ fn check_versions(kafka: &Kafka, part: &Place<'_>, world: &World, findings: &mut
             version.path()
         );
         findings.warn(&Subject::Kafka, Reason::KafkaVersion, message);
+    } else if let Some(text) = version.text().filter(|text| text.starts_with(['2', '3'])) {
+        let message = format!(
+            "{} is {text}, but the brokers speak {KAFKA_VERSION}, which refuses old clients (Java before 2.1, and some \
+             later libraries); test yours, and remove the field once Ottla runs the cluster",
+            version.path()
+        );
+        findings.warn(&Subject::Kafka, Reason::KafkaVersion, message);
     }
     metadata_version::check(kafka, &part.field("metadataVersion"), world, findings);
 }

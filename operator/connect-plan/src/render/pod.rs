@@ -22,7 +22,8 @@ pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
     let (spec, configuration) = (json!(spec(wanted)), &wanted.configuration.fingerprint);
     let given = workers.given_metadata();
     let memory = relabel::memory(&given).map(|memory| (shared::GIVEN.to_owned(), memory));
-    let revision = surroundings::revision(&[&spec, &json!(configuration)], &given, &workers.templates.service_account);
+    let parts = [&spec, &json!(configuration)];
+    let revision = surroundings::revision(&parts, &given, &workers.templates.service_account, wanted.settings);
     let Metadata { mut labels, mut annotations } = given;
     labels.extend(workers.names().labels());
     annotations.extend(memory);

@@ -70,10 +70,12 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
 }
 
 /// Returns the fingerprint of the parts of a rendered template that take effect only in a new pod.
-pub(crate) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value) -> String {
+pub(crate) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value, settings: &Settings) -> String {
     let parts = [&template["spec"], &template["metadata"]["annotations"][names::CONFIGURATION_HASH]];
     match cluster.release.wanted.has(Change::Surroundings) {
-        true => surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account),
+        true => {
+            surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account, settings)
+        }
         false => fingerprint::of_value(&serde_json::json!(parts)),
     }
 }

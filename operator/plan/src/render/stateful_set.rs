@@ -65,7 +65,7 @@ pub(super) fn render(
         status: None,
     };
     let mut object = Object::new(ObjectKind::StatefulSet, &set);
-    let fingerprint = pod::fingerprint(cluster, pool, &object.body["spec"]["template"]);
+    let fingerprint = pod::fingerprint(cluster, pool, &object.body["spec"]["template"], settings);
     let origin = origin::decide(cluster, pool, &fingerprint, world, settings, now);
     let of_pods = &mut object.body["spec"]["template"]["metadata"]["annotations"];
     of_pods[names::REVISION] = Value::String(origin.revision.clone());

@@ -49,6 +49,7 @@ impl Variables<'_> {
             watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
             namespaces: self.namespaces()?,
             labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
+            restart_key_prefixes: self.restart_key_prefixes()?,
             ignored_users: self.pattern(IGNORED_USERS)?,
             console: match self.text("OTTLA_CONSOLE_SECRET") {
                 Some(secret) => {
@@ -108,6 +109,19 @@ impl Variables<'_> {
             Err(self.invalid(name, "empty while STRIMZI_NETWORK_POLICY_GENERATION is false"))
         } else {
             Ok(namespaces)
+        }
+    }
+
+    fn restart_key_prefixes(&self) -> Result<Vec<String>, InvalidVariable> {
+        let name = "OTTLA_RESTART_KEY_PREFIXES";
+        let prefixes = words(&self.text(name).unwrap_or_default());
+        let is_prefix = |text: &String| {
+            text.starts_with(|first: char| first.is_ascii_alphanumeric())
+                && text.chars().all(|one| one.is_ascii_alphanumeric() || "-_./".contains(one))
+        };
+        match prefixes.iter().all(is_prefix) {
+            true => Ok(prefixes),
+            false => Err(self.invalid(name, "a list of prefixes of keys without wildcards, separated by commas")),
         }
     }
 

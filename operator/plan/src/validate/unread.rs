@@ -3,6 +3,7 @@
 use ottla_model::document::Document;
 use ottla_model::finding::{Findings, Reason, Subject};
 
+const NO_JMX: &str = "the brokers have no JMX; have your monitoring scrape /metrics on port 9404, and remove the field";
 const NO_LISTENER: &str = "no listener of the cluster uses it";
 const OF_POOLS: &str = "every KafkaNodePool has its own";
 const OTHER_ISSUER: &str = "only the type cert-manager uses it";
@@ -18,6 +19,8 @@ const REASONS: &[(&str, &str)] = &[
     ("spec.kafka.tolerations", "the tolerations of a pod template take precedence"),
     ("spec.kafka.rack", "this type of rack does not use it"),
     ("spec.kafka.quotas", "this type of quotas does not use it"),
+    ("spec.kafka.jmxOptions", NO_JMX),
+    ("spec.jmxTrans", NO_JMX),
     ("spec.kafka.logging", "this type of logging does not use it"),
     ("spec.clusterCa.certManager", OTHER_ISSUER),
     ("spec.clientsCa.certManager", OTHER_ISSUER),
@@ -44,10 +47,8 @@ const REASONS: &[(&str, &str)] = &[
 /// manifests, and get a note rather than a warning.
 const INAPPLICABLE: &[(&str, &str)] = &[
     ("spec.zookeeper", "no ZooKeeper is run: the brokers keep their metadata themselves"),
-    ("spec.jmxTrans", "metrics are served to Prometheus by the brokers themselves"),
     ("spec.kafka.jvmOptions", "the brokers have no Java virtual machine"),
     ("spec.jvmOptions", "the brokers have no Java virtual machine"),
-    ("spec.kafka.jmxOptions", "the brokers have no Java virtual machine"),
     ("spec.kafka.template.jmxSecret", "the brokers have no Java virtual machine"),
     ("spec.kafka.brokerRackInitImage", "the operator tells the brokers their racks"),
     ("spec.kafka.template.clusterRoleBinding", "the brokers need no rights in Kubernetes"),

@@ -3,6 +3,7 @@
 use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use ottla_model::time::text_of;
+use ottla_plan::settings::Variables;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, reasons, restarted, smallest, with};
@@ -57,6 +58,12 @@ fn metadata_that_only_webhooks_read_restarts_the_pods() {
         ("pod", "labels", "azure.workload.identity/use", 1),
         ("serviceAccount", "annotations", "eks.amazonaws.com/role-arn", 1),
         ("pod", "annotations", "linkerd.io/inject", 1),
+        ("pod", "annotations", "sidecar.istio.io/inject", 1),
+        ("pod", "annotations", "traffic.sidecar.istio.io/excludeInboundPorts", 1),
+        ("pod", "annotations", "proxy.istio.io/config", 1),
+        ("pod", "annotations", "config.linkerd.io/opaque-ports", 1),
+        ("pod", "labels", "istio.io/dataplane-mode", 0),
+        ("pod", "labels", "example.com/like.istio.io", 0),
         ("pod", "labels", "team", 0),
         // Google's metadata server reads it at each request.
         ("serviceAccount", "annotations", "iam.gke.io/gcp-service-account", 0),
@@ -67,6 +74,39 @@ fn metadata_that_only_webhooks_read_restarts_the_pods() {
             assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])).len(), restarts, "{key}");
         }
     }
+}
+
+#[test]
+fn a_further_prefix_restarts_a_held_cluster_only_when_its_owner_changes_such_a_key() {
+    let read =
+        |list: &str| Variables(&|name| (name == "OTTLA_RESTART_KEY_PREFIXES").then(|| list.to_owned())).settings();
+    assert!(read("*.example.com/").unwrap_err().to_string().contains("without wildcards"));
+    let meshed = |kafka: &Kafka, ports: &str| {
+        with(kafka, "/kafka/template", json!({"pod": {"metadata": {"annotations": {"mesh.example.com/ports": ports}}}}))
+    };
+    let (mut namespace, mut kafka) = built(&meshed(&smallest(), "9090"));
+    namespace.settings.holds_clusters = true;
+    namespace.settings.restart_key_prefixes = read("other/, mesh.example.com/").unwrap().restart_key_prefixes;
+    for clock in [0, 3_600_000] {
+        namespace.clock = clock;
+        assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0]);
+    }
+    assert_eq!(restarted(&namespace.converge(&mut meshed(&kafka, "9091"), &mut [])).len(), 1);
+}
+
+#[test]
+fn agents_and_clients_that_would_stop_working_get_a_warning() {
+    let warnings = |path, value| reasons(built(&with(&smallest(), path, value)).1.status.json(), "Warning").concat();
+    for (path, value, expected) in [
+        ("/kafka/jmxOptions", json!({}), "spec.kafka.jmxOptions has no effect: the brokers have no JMX"),
+        ("/jmxTrans", json!({"outputDefinitions": [], "kafkaQueries": []}), "spec.jmxTrans has no effect"),
+        ("/kafka/version", json!("3.9.0"), "old clients"),
+        ("/kafka/version", json!("2.8"), "old clients"),
+    ] {
+        let said = warnings(path, value);
+        assert!(said.contains(expected), "{said}");
+    }
+    assert_eq!(warnings("/kafka/version", json!("4.0.0")), "");
 }
 
 #[test]
