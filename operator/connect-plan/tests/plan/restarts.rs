@@ -140,7 +140,8 @@ fn connectors_of_a_mirror_hold_no_password_and_wait_for_the_workers_to_have_it()
     let (mut namespace, mut mirror) = running(mirror());
     namespace.secret("reader", &[("password", r#"se"cr\et"#)]);
     let plans = namespace.converge(&mut mirror);
-    assert!(plans.iter().all(|planned| planned.connectors.is_some() == planned.plan.is_settled()));
+    // The connectors do not wait for the labels of the last pod.
+    assert!(plans.iter().all(|planned| planned.connectors.is_some() == planned.plan.are_brokers_at_rest()));
     let connectors = plans.last().unwrap().connectors.as_ref().unwrap();
     let jaas = &connectors[0].config["source.cluster.sasl.jaas.config"];
     assert!(jaas.contains(r#"password="${strimzidir:/opt/kafka/credentials:_jaas_reader_password}""#), "{jaas}");

@@ -96,7 +96,8 @@ fn a_cluster_that_was_paused_is_ready_once_its_changes_are_done() {
     namespace.reconcile(&mut kafka, &mut []);
     kafka.metadata.annotations = None;
     for plan in namespace.converge(&mut kafka, &mut []) {
-        assert_eq!(state(&plan.status) == "Ready", plan.is_settled(), "{plan}");
+        // The new pod is labelled in the pass that reports it as ready.
+        assert_eq!(state(&plan.status) == "Ready", plan.are_brokers_at_rest(), "{plan}");
     }
 }
 

@@ -31,6 +31,8 @@ fn a_cluster_of_the_first_release_keeps_its_pod_until_its_turn_and_its_data_for_
     let (first_pod, first_claim) = (uid(&namespace, &pod), uid(&namespace, &claim));
     let mut held = kafka.clone();
     annotate(&mut held, "ottla.io/release", "hold");
+    let plan = namespace.reconcile(&mut held, &mut []);
+    assert!(matches!(plan.actions[..], [Action::Relabel { .. }]) && plan.are_brokers_at_rest(), "{plan}");
     let plan = namespace.plan(&held, &[]);
     assert!(plan.actions.is_empty() && plan.refusals[0].message.contains("(it runs b1fa8c57)"), "{plan}");
 
