@@ -133,7 +133,8 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 3. Serve health checks from now on: log recovery may take longer than a Kubernetes probe waits.
     let mut beside = JoinSet::new();
     let live = config_file::follow(options, &config, &mut beside);
-    let exposition = Arc::new(Exposition::new(Handle::current(), live.clone(), options.config.as_deref()));
+    let exposition =
+        Arc::new(Exposition::new(Handle::current(), live.clone(), options.config.as_deref(), config.roles.broker));
     let health = Health::start(http_socket, exposition.clone())?;
     // Certificates may also change during recovery.
     let (configs, in_force) = watch::channel(Arc::new(config.clone()));

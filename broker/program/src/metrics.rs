@@ -18,6 +18,8 @@ mod requests;
 mod services;
 mod spelling;
 mod telemetry;
+mod tiered;
+mod timings;
 mod transactions;
 mod zones;
 
@@ -33,6 +35,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+use self::groups::Rates;
 use self::history::{History, Reading};
 use self::lag::Lag;
 pub(crate) use self::requests::{Answered, QueueSize, RequestTimes, Sending, Timing};
@@ -47,6 +50,7 @@ pub(crate) struct Exposition {
     runtime: Handle,
     page: Mutex<SpelledPage>,
     lag: Lag,
+    is_broker: bool,
     open: OnceLock<Open>,
 }
 
@@ -54,6 +58,7 @@ struct Open {
     shell: Arc<Shell>,
     listeners: watch::Receiver<Vec<Arc<Served>>>,
     history: Mutex<History>,
+    rates: Mutex<Rates>,
     /// The size and the free space of each directory's volume. A scrape must not wait for a disk to measure them.
     volumes: Mutex<Vec<Option<(u64, u64)>>>,
 }
@@ -64,15 +69,23 @@ impl Exposition {
         runtime: Handle,
         settings: watch::Receiver<OttlaConfig>,
         config_file: Option<&Path>,
+        is_broker: bool,
     ) -> Exposition {
         let lag = Lag::new(settings.clone());
-        Exposition { runtime, lag, page: Mutex::new(SpelledPage::new(settings, config_file)), open: OnceLock::new() }
+        Exposition {
+            runtime,
+            lag,
+            is_broker,
+            page: Mutex::new(SpelledPage::new(settings, config_file)),
+            open: OnceLock::new(),
+        }
     }
 
     /// Starts reporting on the node and its listeners.
     pub(crate) fn on_open(&self, shell: Arc<Shell>, listeners: watch::Receiver<Vec<Arc<Served>>>) {
         let history = Mutex::new(History::new(Reading::take(&self.runtime, &shell)));
-        let open = self.open.set(Open { shell, listeners, history, volumes: Mutex::default() });
+        let open =
+            self.open.set(Open { shell, listeners, history, rates: Mutex::default(), volumes: Mutex::default() });
         debug_assert!(open.is_ok(), "a process has one node");
     }
 
@@ -80,6 +93,7 @@ impl Exposition {
     pub(crate) async fn keep_measuring(self: Arc<Self>) {
         let Some(open) = self.open.get() else { return };
         loop {
+            open.rates.lock().sample(&open.shell.node);
             let volumes = open.shell.node.replicas.measure_volumes().await;
             *open.volumes.lock() = volumes;
             tokio::time::sleep(history::INTERVAL).await;
@@ -107,7 +121,8 @@ impl Exposition {
                 open.render(page, &self.runtime);
                 self.lag.render(page, &open.shell.node);
             }
-            None => page.add("kafka_server_kafkaserver_brokerstate", &[], Stage::Starting as u8),
+            None if self.is_broker => page.add("kafka_server_kafkaserver_brokerstate", &[], Stage::Starting as u8),
+            None => {}
         }
         process::render(page);
         page.finish()
@@ -149,33 +164,44 @@ impl Open {
     fn render(&self, page: &mut Page, runtime: &Handle) {
         let (node, now) = (&self.shell.node, self.shell.clocks.now().instant);
         let measures = node.metrics();
-        page.add("kafka_server_kafkaserver_brokerstate", &[], measures.stage as u8);
-        partitions::render(page, &measures);
         self.render_volumes(page);
-        page.add("ottla_log_discarded_committed_offsets_total", &[], node.replicas.discarded_committed_offsets());
-        let tiered = self.shell.node.replicas.tiered_metrics();
-        page.add("ottla_tiered_copied_bytes_total", &[], tiered.copied_bytes);
-        page.add("ottla_tiered_fetched_bytes_total", &[], tiered.fetched_bytes);
-        page.add("ottla_tiered_failures_total", &[], tiered.failures);
-        zones::render(page, &self.shell.apis.zone_traffic, node.replicas.diskless_metrics());
-        cleaner::render(page, &measures.cleaner);
-        moves::render(page, &node.replicas.move_metrics());
-        transactions::render(page, &measures);
-        queues::render(page, &measures);
-        groups::render(page, node.groups.meters());
-        let shares = node.share_states.metrics();
-        page.add("kafka_server_share_coordinator_metrics_write_total", &[], shares.writes);
-        page.add("ottla_share_coordinator_share_partitions", &[], shares.share_partitions as u64);
+        if node.config().roles.broker {
+            self.render_broker(page, &measures);
+        }
         if node.config().roles.controller {
             controller::render_cluster(page, &measures);
+            controller::render_controller(page, node, &measures);
         }
         controller::render_quorum(page, &measures, node.controller.quorum_traffic());
+        controller::render_log(page, node);
         self.render_requests(page, &measures, runtime);
         self.render_connections(page);
         memory::render(page, node.view(), &self.shell.memory);
         services::render(page, &self.shell.services);
         quotas::render(page, &node.usage, now);
-        telemetry::render(page, node.telemetry(), now);
+    }
+
+    /// Adds what only brokers serve. Dashboards count brokers by these series.
+    fn render_broker(&self, page: &mut Page, measures: &NodeMetrics) {
+        let node = &self.shell.node;
+        page.add("kafka_server_kafkaserver_brokerstate", &[], measures.stage as u8);
+        partitions::render(page, node, measures);
+        tiered::render(page, node, measures);
+        zones::render(page, &self.shell.apis.zone_traffic, node.replicas.diskless_metrics());
+        cleaner::render(page, &measures.cleaner);
+        moves::render(page, &node.replicas.move_metrics());
+        transactions::render(page, node, measures);
+        queues::render(page, measures);
+        groups::render(page, node);
+        self.rates.lock().render(page, node);
+        controller::render_broker(page, node, measures);
+        telemetry::render(page, node.telemetry(), self.shell.clocks.now().instant);
+        page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Fetch"], measures.waiting_fetches);
+        page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Produce"], measures.waiting_produces);
+        let (sessions, places, evicted) = measures.sessions;
+        page.add("kafka_server_fetchsessioncache_numincrementalfetchsessions", &[], sessions);
+        page.add("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", &[], places);
+        page.add("kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", &[], evicted);
     }
 
     fn render_volumes(&self, page: &mut Page) {
@@ -206,12 +232,6 @@ impl Open {
         let waiting = scheduler.waiting() + traffic.requests.waiting_requests.get();
         page.add("kafka_network_requestchannel_requestqueuesize", &[], waiting);
         page.add("kafka_network_requestchannel_responsequeuesize", &[], traffic.requests.waiting_responses.get());
-        page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Fetch"], measures.waiting_fetches);
-        page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Produce"], measures.waiting_produces);
-        let (sessions, places, evicted) = measures.sessions;
-        page.add("kafka_server_fetchsessioncache_numincrementalfetchsessions", &[], sessions);
-        page.add("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", &[], places);
-        page.add("kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", &[], evicted);
     }
 
     fn render_connections(&self, page: &mut Page) {

@@ -225,6 +225,20 @@ fn each_series_comes_from_one_node_and_survives_its_loss() {
 }
 
 #[test]
+fn a_broker_reports_nothing_while_it_is_cut_off_from_the_controllers() {
+    let mut fixture = Fixture::start(true);
+    fixture.expect(OF_GROUPS);
+    fixture.cluster.pause_node(CONTROLLER).unwrap();
+    fixture.running.retain(|id| *id != CONTROLLER);
+    until("no series is left", || Ok(fixture.series()?.is_empty().then_some(()))).unwrap();
+    let broker = fixture.running[0];
+    let behind = fixture.cluster.metric(broker, "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms");
+    assert!((9e3..1e6).contains(&behind.unwrap()));
+    fixture.cluster.resume_node(CONTROLLER).unwrap();
+    fixture.expect(OF_GROUPS);
+}
+
+#[test]
 fn markers_and_aborted_records_keep_no_group_waiting() {
     let fixture = Fixture::start(true);
     let brokers: Vec<String> = fixture.cluster.brokers().into_values().collect();

@@ -155,6 +155,12 @@ impl Log {
         self.sealed_bytes + self.segments.last().map_or(0, |segment| u64::from(segment.size()))
     }
 
+    /// Returns the number and the size of the closed segments that end after an offset.
+    pub fn sealed_after(&self, offset: Offset) -> (u64, u64) {
+        let later = self.segments.windows(2).rev().take_while(|pair| offset < pair[1].base());
+        later.fold((0, 0), |(count, bytes), pair| (count + 1, bytes + u64::from(pair[0].size())))
+    }
+
     pub(crate) fn count_sealed(&self) -> u64 {
         self.segments.iter().rev().skip(1).map(|segment| u64::from(segment.size())).sum()
     }

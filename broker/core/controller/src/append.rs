@@ -3,6 +3,8 @@
 //! The records of a decision form one batch, which is replayed as soon as it is in the log. If the batch is too large
 //! or the disk is full, the request fails and nothing changes. Any other failure ends this node's leadership.
 
+use std::sync::atomic::Ordering;
+
 use ottla_commit_log::{FileError, FlushOutcome, FlushWork};
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
@@ -105,6 +107,8 @@ impl Controller {
             report_unclean_election(record, image);
         }
         self.counts.appended_records += records.len() as u64;
+        let eligible = records.iter().filter(|record| elects_eligible_replica(record, image)).count();
+        self.meters.eligible_elections.fetch_add(eligible as u64, Ordering::Relaxed);
         leading.uncommitted.on_append(self.log.end_offset(), now.instant);
         let mut replayed = (base.0..).zip(records).map(|(offset, record)| leading.state.replay(Offset(offset), record));
         if let Some(error) = replayed.find_map(Result::err) {
@@ -184,6 +188,13 @@ impl Controller {
         self.unflushed = true;
         self.flush_paused_until = Some(now + FLUSH_BACKOFF);
     }
+}
+
+/// Returns whether a record elects an eligible leader replica (KIP-966). `image` is the state before the record.
+fn elects_eligible_replica(record: &Record, image: &Image) -> bool {
+    let MetadataRecord::PartitionChange(change) = record else { return false };
+    let before = image.topics.partition(TopicId(change.topic_id), PartitionIndex(change.partition_id));
+    before.is_some_and(|before| before.elr.contains(&NodeId(change.leader)))
 }
 
 /// Returns whether a record elects a leader that may lack committed records. `image` is the state before the record.

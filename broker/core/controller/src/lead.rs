@@ -116,6 +116,7 @@ impl Controller {
         actions: Vec<Action>,
         now: Now,
     ) -> Result<Option<Answer>, MetadataLogError> {
+        self.elections.observe(&self.quorum, now.instant, &self.meters);
         let mut answer = None;
         let round = self.round + 1;
         for action in actions {
@@ -137,7 +138,7 @@ impl Controller {
                         self.log.evidence.clear_marks();
                     }
                     if let Some(leading) = &mut self.leading {
-                        leading.uncommitted.on_commit(offset, now.instant, &mut self.counts);
+                        leading.uncommitted.on_commit(offset, now.instant, &mut self.counts, &self.meters.commits);
                     }
                 }
                 Action::LeaderChanged(epoch_state) => {

@@ -64,8 +64,8 @@ use self::history::OutdatedLeader;
 pub use self::membership::VoterChange;
 use self::metadata_log::MetadataLog;
 pub use self::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID, MetadataLogError, metadata_partition};
-use self::metrics::Uncommitted;
-pub use self::metrics::{LogCounts, QuorumMetrics};
+pub use self::metrics::{ControllerMeters, LogCounts, QuorumMetrics};
+use self::metrics::{Elections, Uncommitted};
 use self::outbox::VoterRequest;
 pub use self::queries::{MetadataFetch, MetadataRead, SnapshotPiece};
 pub use self::thread::{ActiveController, ControllerThread, METADATA_DISK};
@@ -136,6 +136,8 @@ pub struct Controller {
     unclean_elections: u64,
     change_log: changes::ChangeLog,
     counts: LogCounts,
+    elections: Elections,
+    meters: Arc<ControllerMeters>,
 }
 
 /// The state of an active controller. It is dropped with the leadership, because part of it may never be committed.
@@ -223,6 +225,8 @@ impl Controller {
             unclean_elections: 0,
             change_log: changes::ChangeLog::default(),
             counts: LogCounts::default(),
+            elections: Elections::default(),
+            meters: Arc::new(ControllerMeters { snapshot_nanos: now.instant.nanos.into(), ..Default::default() }),
         };
         controller.perform(config, actions, now)?;
         Ok(controller)

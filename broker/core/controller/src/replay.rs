@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Span;
 use ottla_metadata::Metadata;
@@ -56,6 +57,8 @@ impl ControllerThread {
         if let Some((id, bytes)) = snapshot? {
             let read = ottla_metadata::snapshot::read_snapshot(id, &bytes);
             *metadata = read.map_err(|error| MetadataLogError::Damaged(id.file_name().into(), error.to_string()))?.0;
+            self.meters.loaded_snapshots.fetch_add(1, Ordering::Relaxed);
+            self.meters.snapshot_bytes.store(bytes.len() as u64, Ordering::Relaxed);
         }
         Ok(())
     }

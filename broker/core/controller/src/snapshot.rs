@@ -5,6 +5,7 @@
 //! kept, because a replica may be fetching the older one while the newer one is written.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_commit_log::FileError;
 use ottla_metadata::SnapshotId;
@@ -69,6 +70,8 @@ impl ControllerThread {
         match written.and_then(|()| Ok(file.finish()?)) {
             Ok(()) => {
                 tracing::info!(end = id.end.0, epoch = id.epoch.0, "made a snapshot of the metadata");
+                self.meters.snapshot_bytes.store(file.length(), Ordering::Relaxed);
+                self.meters.snapshot_nanos.store(now.instant.nanos, Ordering::Relaxed);
                 self.act(|controller, _, now| controller.on_snapshot(id, now));
             }
             Err(error) => {

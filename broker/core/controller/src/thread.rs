@@ -13,12 +13,12 @@ use ottla_config::memory::Part;
 use ottla_peers::network::Address;
 use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers};
 use ottla_quorum::{Event, Quorum, Role};
-use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset};
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::backlog::Backlog;
 use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, Watched, Woken, Work, before, ranks};
 use ottla_wire::{ErrorCode, Message};
 
-use crate::metrics::QuorumMetrics;
+use crate::metrics::{ControllerMeters, QuorumMetrics};
 use crate::{CommitPoint, Controller};
 
 /// The disk of the metadata log. It has threads of its own even if it shares a device with data.
@@ -84,6 +84,8 @@ pub struct ControllerThread {
     pub(crate) peers: Arc<Peers>,
     /// Sends and counts the quorum's own requests: fetches and elections.
     pub(crate) quorum_peers: Peers,
+    /// The timers and counters for metrics.
+    pub meters: Arc<ControllerMeters>,
     /// The controller's next deadline.
     due: Due,
     /// Bounds the memory of queued requests.
@@ -106,6 +108,7 @@ impl ControllerThread {
         let term = Watched::new(ranks::PUBLISHED_STATE, controller.term(), controller.high_watermark());
         let tail = Watched::new(ranks::PUBLISHED_STATE, controller.tail(), Offset::ZERO);
         let due = Due::new(controller.next_deadline());
+        let meters = Arc::clone(&controller.meters);
         let controller = Lock::new(ranks::CONTROLLER, Some(controller));
         let backlog = Backlog::new(view.usage(Part::Backlog));
         let is_joining = AtomicBool::new(view.config().quorum.auto_join);
@@ -116,6 +119,7 @@ impl ControllerThread {
             tail,
             peers,
             quorum_peers,
+            meters,
             due,
             backlog,
             queued_clients: Arc::default(),
@@ -216,7 +220,8 @@ impl ControllerThread {
         act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T + Send + 'static,
     ) -> BoxFuture<Option<T>> {
         let this = Arc::clone(self);
-        self.disks.later(METADATA_DISK, Work::Arrange, move || this.act(act))
+        let queued = self.disks.runtime().now().instant;
+        self.disks.later(METADATA_DISK, Work::Arrange, move || this.act_timed(queued, act))
     }
 
     /// Like [`ControllerThread::submit`], unless the returned future is dropped before the function starts. Only a few
@@ -227,11 +232,25 @@ impl ControllerThread {
         act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T + Send + 'static,
     ) -> BoxFuture<Option<T>> {
         let this = Arc::clone(self);
+        let queued = self.disks.runtime().now().instant;
         let place = is_for_client.then(|| Arc::clone(&self.queued_clients));
         let is_crowded = place.as_ref().is_some_and(|place| QUEUED_CLIENTS_MAX < Arc::strong_count(place) - 1);
         self.disks.run_cancellable(METADATA_DISK, if is_crowded { Work::Decide } else { Work::Arrange }, move || {
             drop(place);
-            this.act(act)
+            this.act_timed(queued, act)
+        })
+    }
+
+    fn act_timed<T>(
+        self: &Arc<Self>,
+        queued: Instant,
+        act: impl FnOnce(&mut Controller, &BrokerConfig, Now) -> T,
+    ) -> Option<T> {
+        self.act(|controller, config, now| {
+            self.meters.queueing.record(queued, now.instant);
+            let done = act(controller, config, now);
+            self.meters.processing.record(now.instant, self.disks.runtime().now().instant);
+            done
         })
     }
 

@@ -30,6 +30,7 @@ use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Hosted, Limits};
 use crate::journal::{Encoded, Journal, NewRecord, To};
 use crate::load::{Entry, Kind, Replayed};
+use crate::metrics::CoordinatorMetrics;
 use crate::pool::Pool;
 
 /// The topic in which the state of groups is kept.
@@ -112,6 +113,11 @@ impl GroupCoordinators {
     /// Returns the metrics of the groups that are coordinated here.
     pub fn meters(&self) -> &Meters {
         &self.meters
+    }
+
+    /// Returns the states and the timers of the coordinators.
+    pub fn coordinator_metrics(&self) -> CoordinatorMetrics {
+        self.host.metrics()
     }
 
     /// Includes the measuring of lag in the memory of groups, until the result is dropped.

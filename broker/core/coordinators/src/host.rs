@@ -7,7 +7,8 @@ use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_waiting::{BoxFuture, Disks, Lock, all, ranks};
 
-use crate::hosted::{Coordinator, Hosted, LargeLoads, Limits};
+use crate::hosted::{Coordinator, Hosted, LargeLoads, Limits, LoadState};
+use crate::metrics::{CoordinatorMetrics, CoordinatorTimers};
 
 /// The maximum number of concurrent operations for one request, which may name very many groups or transactions.
 const CONCURRENCY_MAX: usize = 100;
@@ -19,13 +20,21 @@ pub(crate) struct Host<S: Hosted> {
     limits: Limits,
     disks: Disks,
     large_loads: Arc<LargeLoads>,
+    timers: Arc<CoordinatorTimers>,
     table: Lock<BTreeMap<PartitionIndex, Arc<Coordinator<S>>>>,
 }
 
 impl<S: Hosted> Host<S> {
     pub(crate) fn new(context: S::Context, limits: Limits, disks: Disks) -> Host<S> {
         let large_loads = Arc::new(LargeLoads::new(ranks::PUBLISHED_STATE, BTreeSet::new(), Offset::ZERO));
-        Host { context: Arc::new(context), limits, disks, large_loads, table: Lock::new(ranks::TABLE, BTreeMap::new()) }
+        Host {
+            context: Arc::new(context),
+            limits,
+            disks,
+            large_loads,
+            timers: Arc::default(),
+            table: Lock::new(ranks::TABLE, BTreeMap::new()),
+        }
     }
 
     /// Starts the coordinator of a partition that this node leads. A new leader epoch changes nothing unless another
@@ -37,7 +46,14 @@ impl<S: Hosted> Host<S> {
         }
         self.resign(index);
         let (context, disks) = (Arc::clone(&self.context), self.disks.clone());
-        let coordinator = Arc::new(Coordinator::new(context, self.limits, Arc::clone(partition), led_since, disks));
+        let coordinator = Arc::new(Coordinator::new(
+            context,
+            self.limits,
+            Arc::clone(partition),
+            led_since,
+            disks,
+            Arc::clone(&self.timers),
+        ));
         self.table.with(|table| table.insert(index, Arc::clone(&coordinator)));
         self.disks.runtime().spawn(Box::pin(coordinator.run(Arc::clone(&self.large_loads))));
     }
@@ -53,6 +69,14 @@ impl<S: Hosted> Host<S> {
 
     pub(crate) fn at(&self, index: PartitionIndex) -> Option<Arc<Coordinator<S>>> {
         self.table.with(|table| table.get(&index).cloned())
+    }
+
+    pub(crate) fn metrics(&self) -> CoordinatorMetrics {
+        let all = self.every();
+        let count = |(name, state)| (name, all.iter().filter(|one| one.load_state() == state).count());
+        let states = [("loading", LoadState::Reading), ("active", LoadState::Complete), ("failed", LoadState::Failed)];
+        let queued = Arc::strong_count(&self.timers.queued) - 1;
+        CoordinatorMetrics { partitions: states.map(count), queued, timers: Arc::clone(&self.timers) }
     }
 
     pub(crate) fn every(&self) -> Vec<Arc<Coordinator<S>>> {

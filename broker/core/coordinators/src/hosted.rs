@@ -17,6 +17,7 @@ use ottla_wire::ErrorCode;
 
 use crate::journal::{Answered, Journal, To, coordinator_code};
 use crate::load::{Entry, LoadError, Replayed, load};
+use crate::metrics::CoordinatorTimers;
 
 /// The delay before a failed load is retried. Clients look for another coordinator meanwhile.
 const LOAD_RETRY: Duration = Duration::from_secs(10);
@@ -95,6 +96,7 @@ pub(crate) struct Coordinator<S: Hosted> {
     load_state: Watched<LoadState>,
     /// The shard's next deadline.
     due: Due,
+    timers: Arc<CoordinatorTimers>,
 }
 
 #[derive(Debug)]
@@ -107,7 +109,7 @@ struct Slot<S> {
 
 /// The loading state of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum LoadState {
+pub(crate) enum LoadState {
     Reading,
     Complete,
     /// The partition could not be read.
@@ -123,6 +125,7 @@ impl<S: Hosted> Coordinator<S> {
         partition: Arc<Partition>,
         led_since: LeaderEpoch,
         disks: Disks,
+        timers: Arc<CoordinatorTimers>,
     ) -> Coordinator<S> {
         Coordinator {
             partition,
@@ -133,6 +136,7 @@ impl<S: Hosted> Coordinator<S> {
             slot: Lock::new(ranks::COORDINATOR, Slot { shard: None, deleted: BTreeSet::new() }),
             load_state: Watched::new(ranks::PUBLISHED_STATE, LoadState::Reading, Offset::ZERO),
             due: Due::new(None),
+            timers,
         }
     }
 
@@ -142,6 +146,7 @@ impl<S: Hosted> Coordinator<S> {
 
     /// Loads the shard and then runs its timers, until the coordinator resigns.
     pub(crate) async fn run(self: Arc<Self>, large_loads: Arc<LargeLoads>) {
+        let elected = self.instant();
         loop {
             self.partition.opened().await;
             let disk = self.partition.disk();
@@ -162,6 +167,7 @@ impl<S: Hosted> Coordinator<S> {
                 LoadState::Reading | LoadState::Failed => self.disks.sleep(LOAD_RETRY).await,
             }
         }
+        self.timers.loading.record(elected, self.instant());
         while self.load_state() == LoadState::Complete {
             if self.due.has_come(&self.disks).await {
                 self.step_soon(S::tick).get().await;
@@ -169,7 +175,11 @@ impl<S: Hosted> Coordinator<S> {
         }
     }
 
-    fn load_state(&self) -> LoadState {
+    fn instant(&self) -> Instant {
+        self.disks.runtime().now().instant
+    }
+
+    pub(crate) fn load_state(&self) -> LoadState {
         self.load_state.read(|load_state| *load_state)
     }
 
@@ -250,8 +260,10 @@ impl<S: Hosted> Coordinator<S> {
         let Answered { reply, until } = answer.await.map_err(|oneshot::Canceled| ErrorCode::NotCoordinator)?;
         let last_offset = Offset(until.0 - 1);
         if !self.partition.is_committed(last_offset, self.led_since) {
+            let began = self.instant();
             let committed = self.partition.committed(last_offset, self.led_since);
             let committed = before(self.disks.sleep(self.limits.commit_timeout), committed).await;
+            self.timers.committing.record(began, self.instant());
             committed.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable)).map_err(coordinator_code)?;
         }
         Ok(reply)
@@ -304,7 +316,18 @@ impl<S: Hosted> Coordinator<S> {
         act: impl FnOnce(&mut S, &Journal<'_, S>) -> T + Send + 'static,
     ) -> MaybeReady<Option<T>> {
         let this = Arc::clone(self);
-        self.disks.soon(self.partition.disk(), move || this.step(act))
+        let queued = self.instant();
+        let place = Arc::clone(&self.timers.queued);
+        self.disks.soon(self.partition.disk(), move || {
+            this.step(|shard, journal| {
+                drop(place);
+                let began = this.instant();
+                this.timers.queueing.record(queued, began);
+                let done = act(shard, journal);
+                this.timers.processing.record(began, this.instant());
+                done
+            })
+        })
     }
 
     /// Runs a function on the shard. Returns `None` if it is not loaded. May block on the disk.

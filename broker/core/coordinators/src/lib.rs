@@ -14,6 +14,7 @@ mod hosted;
 mod journal;
 mod leadership;
 mod load;
+mod metrics;
 mod pool;
 mod producer_ids;
 mod share_groups;
@@ -22,6 +23,7 @@ mod transactions;
 
 pub use groups::{GroupCoordinators, OFFSETS_TOPIC};
 pub use leadership::Coordinators;
+pub use metrics::{CoordinatorMetrics, CoordinatorTimers};
 pub use ottla_groups::memory::Need;
 pub use pool::{Lease, Pool};
 pub use producer_ids::ProducerIds;

@@ -28,6 +28,7 @@ use self::shard::{Context, HostedShard};
 use crate::Pool;
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::Limits;
+use crate::metrics::CoordinatorMetrics;
 
 /// The topic in which the state of share partitions is kept.
 pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
@@ -137,6 +138,11 @@ impl ShareStates {
             share_partitions: share_partitions.load(Ordering::Relaxed),
             writes: writes.load(Ordering::Relaxed),
         }
+    }
+
+    /// Returns the states and the timers of the coordinators.
+    pub fn coordinator_metrics(&self) -> CoordinatorMetrics {
+        self.shared.coordinators.metrics()
     }
 
     /// Deletes the share partitions of deleted topics.

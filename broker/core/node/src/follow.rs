@@ -2,6 +2,7 @@
 //! controller's replies are sent only after that, so a client that created a topic can find it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_config::memory::Part;
 use ottla_controller::{METADATA_DISK, MetadataLogError};
@@ -31,6 +32,7 @@ impl Broker {
             self.controller.committed_beyond(end).await;
             let this = Arc::clone(&self);
             let followed = self.disks.later(METADATA_DISK, Work::Serve, move || this.catch_up()).await;
+            self.controller.meters.replay_errors.fetch_add(followed.is_err().into(), Ordering::Relaxed);
             if let Some(why) = failure_after(followed.as_ref().err(), &mut errors) {
                 return self.end(format!("the metadata log can no longer be read: {why}"));
             }

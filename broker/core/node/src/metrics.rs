@@ -21,6 +21,8 @@ pub struct NodeMetrics {
     pub topics: Vec<(TopicName, Traffic)>,
     /// The traffic of all topics together, including deleted ones.
     pub all: Traffic,
+    /// The number of partitions that are led here and are being reassigned.
+    pub reassigning: usize,
     /// The number of failed log directories.
     pub offline_directories: usize,
     /// The number of requests since startup.
@@ -74,6 +76,7 @@ impl Node {
             partitions: self.replicas.all_partition_metrics(),
             topics,
             all,
+            reassigning: self.count_reassigning(),
             offline_directories: directories.filter(|directory| directory.failure().is_some()).count(),
             requests: self.requests_handled(),
             waiting_fetches: self.fetch_sessions.waiting(),
@@ -92,6 +95,12 @@ impl Node {
     pub fn failure(&self) -> Option<String> {
         let of_controller = self.controller.failure();
         of_controller.or_else(|| self.broker.life.read(|life| life.ending.clone()))
+    }
+
+    fn count_reassigning(&self) -> usize {
+        let image = self.image();
+        let led = image.topics.partitions().filter(|(_, _, one)| one.leader == Some(self.identity().node_id));
+        led.filter(|(_, _, one)| !one.adding.is_empty() || !one.removing.is_empty()).count()
     }
 
     fn cluster_metrics(&self) -> ClusterMetrics {

@@ -6,7 +6,7 @@ use arc_swap::ArcSwap;
 use ottla_config::BrokerConfig;
 use ottla_config::memory::{PARTS, Part};
 use ottla_metadata::Image;
-use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Duration, Instant, NodeId, Offset, Uuid};
 use ottla_waiting::{Lock, Usage, Watched, ranks};
 
 use crate::network::Address;
@@ -91,6 +91,20 @@ impl ClusterView {
         self.leases.with(|leases| leases.iter().flatten().any(|lease| lease.end <= end && now < lease.expiry))
     }
 
+    /// Returns how long ago the image was last known to have all committed metadata, if it ever was.
+    pub fn image_age(&self, now: Instant) -> Option<Duration> {
+        let end = self.image.load().end;
+        let leases = self.leases.with(|leases| *leases);
+        let expiry = leases.iter().flatten().filter(|lease| lease.end <= end).map(|lease| lease.expiry).max()?;
+        Some((now + self.lease_duration()).max(expiry).since(expiry))
+    }
+
+    fn lease_duration(&self) -> Duration {
+        let config = self.config.load();
+        // Idle fetches renew the lease, and may take longer than a very short session.
+        config.session.session_timeout.max(config.quorum.fetch_timeout)
+    }
+
     /// Returns the address of another broker's inter-broker listener.
     pub fn address_of(&self, broker: NodeId) -> Option<Address> {
         let (image, config) = (self.image.load(), self.config.load());
@@ -141,9 +155,7 @@ impl ClusterView {
     /// Records the high watermark that the quorum's leader had at some time. A sole voter gives no time, because it
     /// cannot miss a change.
     pub fn on_committed(&self, end: Offset, at: Option<Instant>, now: Instant) {
-        let config = self.config.load();
-        // Idle fetches renew the lease, and may take longer than a very short session.
-        let duration = config.session.session_timeout.max(config.quorum.fetch_timeout);
+        let duration = self.lease_duration();
         let expiry = at.map_or(Instant { nanos: u64::MAX }, |at| at + duration);
         let published = self.image.load().end;
         self.leases.with(|[reached, latest]| {

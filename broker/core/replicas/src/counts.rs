@@ -1,6 +1,88 @@
-//! Traffic counters of topics. They are used only for metrics.
+//! The counters of topics and of the broker. They are used only for metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_records::validate::{Problem, RecordProblem};
+use ottla_records::{BatchError, Refusal};
+use ottla_wire::ErrorCode;
+
+/// A counter of a topic's use of tiered storage.
+#[derive(Clone, Copy, Debug)]
+pub enum RemoteCount {
+    /// Attempts to copy a segment.
+    Copies,
+    /// Bytes of the segments that were copied.
+    CopiedBytes,
+    /// Failed copies.
+    FailedCopies,
+    /// Reads of offloaded records.
+    Fetches,
+    /// The bytes that they returned.
+    FetchedBytes,
+    /// Failed reads.
+    FailedFetches,
+    /// Attempts to delete a segment.
+    Deletions,
+    /// Failed deletions.
+    FailedDeletions,
+    /// A follower's attempts to continue after the offloaded records.
+    Skips,
+    /// Failed ones among these.
+    FailedSkips,
+}
+
+const REMOTE_COUNTS: usize = RemoteCount::FailedSkips as usize + 1;
+
+/// A counter that Kafka keeps only for the whole broker.
+#[derive(Clone, Copy, Debug)]
+pub enum BrokerCount {
+    /// Bytes received from leaders.
+    ReplicatedIn,
+    /// Bytes sent to followers.
+    ReplicatedOut,
+    /// Accepted requests to remove replicas from an ISR.
+    IsrShrinks,
+    /// Replicas that were added to an ISR.
+    IsrExpands,
+    /// Failed requests to change an ISR.
+    FailedIsrUpdates,
+    /// Records without a key for a compacted topic.
+    MissingKeys,
+    /// Batches with a wrong checksum.
+    InvalidCrcs,
+    /// Batches with invalid offsets or sequences.
+    InvalidOffsets,
+}
+
+/// The values of [`BrokerCount`] since startup.
+#[derive(Debug, Default)]
+pub struct BrokerCounts([AtomicU64; BrokerCount::InvalidOffsets as usize + 1]);
+
+impl BrokerCounts {
+    /// Returns a current value.
+    pub fn get(&self, count: BrokerCount) -> u64 {
+        self.0[count as usize].load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn add(&self, count: BrokerCount, more: u64) {
+        self.0[count as usize].fetch_add(more, Ordering::Relaxed);
+    }
+
+    pub(crate) fn on_invalid(&self, refusal: &Refusal) {
+        match refusal.problem {
+            Problem::Unreadable(BatchError::Crc { .. }) => self.add(BrokerCount::InvalidCrcs, 1),
+            Problem::OffsetRange { .. }
+            | Problem::Count { .. }
+            | Problem::CountAndRange { .. }
+            | Problem::Control
+            | Problem::Sequence { .. } => self.add(BrokerCount::InvalidOffsets, 1),
+            _ => {
+                let keyless = refusal.records.iter().filter(|record| record.problem == RecordProblem::NoKey);
+                self.add(BrokerCount::MissingKeys, keyless.count() as u64);
+            }
+        }
+    }
+}
 
 /// The counters of one topic, or of several, since startup.
 #[derive(Debug, Default)]
@@ -13,6 +95,7 @@ pub struct TrafficCounts {
     failed_produces: AtomicU64,
     fetches: AtomicU64,
     failed_fetches: AtomicU64,
+    remote: [AtomicU64; REMOTE_COUNTS],
 }
 
 /// A snapshot of the counters.
@@ -24,7 +107,7 @@ pub struct Traffic {
     pub bytes_out: u64,
     /// Records that were appended.
     pub records_in: u64,
-    /// Bytes of batches that were rejected.
+    /// Bytes of batches that were too large.
     pub bytes_rejected: u64,
     /// Produce requests, counted per partition.
     pub produces: u64,
@@ -34,6 +117,8 @@ pub struct Traffic {
     pub fetches: u64,
     /// Failed fetch requests, counted per partition.
     pub failed_fetches: u64,
+    /// The value of each [`RemoteCount`].
+    pub remote: [u64; REMOTE_COUNTS],
 }
 
 impl TrafficCounts {
@@ -43,10 +128,18 @@ impl TrafficCounts {
         self.records_in.fetch_add(records, Ordering::Relaxed);
     }
 
-    pub(crate) fn produce_failed(&self, bytes: u64) {
+    /// Counts a rejected batch. As in Kafka, some expected errors are no failures.
+    pub(crate) fn produce_failed(&self, bytes: u64, code: ErrorCode) {
         self.produces.fetch_add(1, Ordering::Relaxed);
-        self.failed_produces.fetch_add(1, Ordering::Relaxed);
-        self.bytes_rejected.fetch_add(bytes, Ordering::Relaxed);
+        match code {
+            ErrorCode::MessageTooLarge => self.bytes_rejected.fetch_add(bytes, Ordering::Relaxed),
+            ErrorCode::UnknownTopicOrPartition
+            | ErrorCode::NotLeaderOrFollower
+            | ErrorCode::RecordListTooLarge
+            | ErrorCode::CorruptMessage
+            | ErrorCode::KafkaStorageError => return,
+            _ => self.failed_produces.fetch_add(1, Ordering::Relaxed),
+        };
     }
 
     pub(crate) fn fetched(&self, bytes: u64) {
@@ -54,9 +147,16 @@ impl TrafficCounts {
         self.bytes_out.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    pub(crate) fn fetch_failed(&self) {
+    /// Counts a fetch with an error. As in Kafka, errors about leaders, offsets and offline disks are no failures.
+    pub(crate) fn fetch_failed(&self, code: ErrorCode) {
         self.fetches.fetch_add(1, Ordering::Relaxed);
-        self.failed_fetches.fetch_add(1, Ordering::Relaxed);
+        if matches!(code, ErrorCode::CorruptMessage | ErrorCode::UnknownServerError) {
+            self.failed_fetches.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn add_remote(&self, count: RemoteCount, more: u64) {
+        self.remote[count as usize].fetch_add(more, Ordering::Relaxed);
     }
 
     /// Adds the counters of a deleted topic, so that the sum over all topics never decreases.
@@ -70,6 +170,9 @@ impl TrafficCounts {
         add(&self.failed_produces, gone.failed_produces);
         add(&self.fetches, gone.fetches);
         add(&self.failed_fetches, gone.failed_fetches);
+        for (count, more) in self.remote.iter().zip(gone.remote) {
+            add(count, more);
+        }
     }
 
     /// Returns the current values.
@@ -84,6 +187,7 @@ impl TrafficCounts {
             failed_produces: get(&self.failed_produces),
             fetches: get(&self.fetches),
             failed_fetches: get(&self.failed_fetches),
+            remote: self.remote.each_ref().map(get),
         }
     }
 }
@@ -98,5 +202,6 @@ impl core::ops::AddAssign for Traffic {
         self.failed_produces += other.failed_produces;
         self.fetches += other.fetches;
         self.failed_fetches += other.failed_fetches;
+        self.remote.iter_mut().zip(other.remote).for_each(|(count, more)| *count += more);
     }
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
-use ottla_waiting::{Disk, Lock, Team, Usage, ranks};
+use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, ranks};
 
 use crate::agenda::Agenda;
 use crate::directory_health::DirectoryHealth;
@@ -58,6 +58,8 @@ pub struct Directory {
     pub(crate) replica_count: AtomicI64,
     /// The number of committed offsets that its replicas have discarded since startup.
     pub discarded_committed: AtomicU64,
+    /// The broker's timer of syncs, and its clock.
+    pub(crate) flush_timer: Option<(Arc<Timer>, Disks)>,
 }
 
 impl Directory {
@@ -86,6 +88,7 @@ impl Directory {
             used_percent: AtomicI8::new(-1),
             replica_count: AtomicI64::new(0),
             discarded_committed: AtomicU64::new(0),
+            flush_timer: None,
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             files: Lock::new(ranks::DIRECTORY, files),
         }

@@ -339,8 +339,8 @@ impl Session {
             let partition = position.partition.as_ref().and_then(|found| found.as_ref().ok());
             match partition {
                 Some(partition) if !has_error => replicas.on_sent(partition, self.follower, u64::from(read.length)),
-                Some(partition) => partition.counts.fetch_failed(),
-                None => replicas.other_counts.fetch_failed(),
+                Some(partition) => partition.counts.fetch_failed(read.code),
+                None => replicas.other_counts.fetch_failed(read.code),
             }
             answers.push(PartitionAnswer { place: position.asked.place.clone(), read, span });
         }

@@ -13,6 +13,7 @@ use ottla_wire::alter_partition_request::{BrokerState, PartitionData, TopicData}
 use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, ErrorCode};
 
 use crate::agenda::{Chore, visit};
+use crate::counts::BrokerCount;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 
@@ -60,6 +61,8 @@ impl Replicas {
         partitions: Vec<Arc<Partition>>,
         asked: Vec<InSync>,
     ) {
+        let changes: Vec<_> =
+            partitions.iter().zip(&asked).map(|(partition, asked)| partition.count_isr_change(asked)).collect();
         let own = self.view.identity.node_id;
         let (request, deciding) = (request(own, epoch, &asked), asked.clone());
         let decide = move |controller: &mut Controller, config: &_, _: &_, now| {
@@ -67,6 +70,15 @@ impl Replicas {
         };
         let altered = controller.call_active(request, decide, |answer| read(answer, &asked)).await;
         let altered = altered.unwrap_or_else(|code| vec![Err(code); partitions.len()]);
+        for ((removed, added), altered) in changes.into_iter().zip(&altered) {
+            if altered.is_ok() {
+                // Kafka removes all lagging replicas with one request, but adds one at a time.
+                self.counts.add(BrokerCount::IsrShrinks, removed.min(1));
+                self.counts.add(BrokerCount::IsrExpands, added);
+            } else {
+                self.counts.add(BrokerCount::FailedIsrUpdates, 1);
+            }
+        }
         let changed = altered.iter().filter(|altered| altered.is_ok()).count();
         tracing::info!(partitions = changed, refused = altered.len() - changed, "sent ISR changes to the controller");
         for ((partition, asked), altered) in partitions.iter().zip(&asked).zip(altered) {

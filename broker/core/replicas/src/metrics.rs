@@ -1,10 +1,10 @@
 //! The metrics of partitions and log directories as plain values.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
-use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
-use ottla_waiting::{BoxFuture, Work, all, before};
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+use ottla_waiting::{BoxFuture, Timings, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use crate::cleaner::CleanerMetrics;
@@ -52,10 +52,36 @@ pub struct PartitionMetrics {
     pub leader_epoch: LeaderEpoch,
     /// Whether it can no longer be written.
     pub has_failed: bool,
+    /// The number of its segments.
+    pub segments: u32,
+    /// Set if it follows a leader.
+    pub lag: Option<FollowerLag>,
+}
+
+/// How far a follower is behind its leader.
+#[derive(Clone, Copy, Debug)]
+pub struct FollowerLag {
+    /// The leader.
+    pub leader: NodeId,
+    /// The number of the connection to that leader.
+    pub fetcher: u32,
+    /// The offsets between the log end and the high watermark that the leader last reported.
+    pub offsets: i64,
+}
+
+/// The segments of a tiered topic's partitions that are led here, each as a number and a size.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RemoteSegments {
+    /// Those in the store.
+    pub stored: (u64, u64),
+    /// The closed ones that are not in the store yet.
+    pub to_copy: (u64, u64),
+    /// Those in the store that end before the log start.
+    pub to_delete: (u64, u64),
 }
 
 /// The use of tiered storage since startup.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct TieredMetrics {
     /// The bytes of chunks that were sent to the store.
     pub copied_bytes: u64,
@@ -63,6 +89,14 @@ pub struct TieredMetrics {
     pub fetched_bytes: u64,
     /// The number of failed steps.
     pub failures: u64,
+    /// The segments of each topic.
+    pub topics: BTreeMap<TopicName, RemoteSegments>,
+    /// The time that chunks have waited for the quota of copies.
+    pub copy_throttles: Timings,
+    /// The time that chunks have waited for the quota of fetches.
+    pub fetch_throttles: Timings,
+    /// The time that reads of chunks from the store have taken.
+    pub reads: Timings,
 }
 
 /// The contents and state of a log directory.
@@ -130,6 +164,15 @@ impl Replicas {
         let (status, seen) = self.get(topic, index).ok()?.read_and_mark();
         let knows_end = status.role.replicas == 1 || status.led_from().is_some_and(|led_from| led_from <= seen.mark);
         (status.phase == Phase::Open && knows_end).then_some((status.log_start, seen.mark))
+    }
+
+    /// Returns the number of logs that are still being opened in each of [`Replicas::directories`].
+    pub fn count_opening(&self) -> Vec<usize> {
+        let mut counts = vec![0; self.directories.len()];
+        for partition in self.all().iter().filter(|partition| partition.status().phase == Phase::Opening) {
+            counts[partition.directory().place] += 1;
+        }
+        counts
     }
 
     /// Returns the metrics of compaction.
@@ -219,6 +262,8 @@ fn measure_partition(partition: &Partition) -> Option<PartitionMetrics> {
         adding: role.adding,
         in_sync: role.in_sync,
         in_sync_min: partition.settings.load().in_sync_min.min(role.in_sync_cap),
+        segments: status.segments,
+        lag: partition.seat.lag(status.log_end),
         bytes: status.bytes,
         log_start: status.log_start,
         log_end: status.log_end,

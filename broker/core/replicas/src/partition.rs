@@ -148,6 +148,7 @@ pub(crate) struct PartitionStatus {
     /// The offset up to which the leader has appended records, and synced them if that is required.
     pub(crate) accepted: Offset,
     pub(crate) bytes: u64,
+    pub(crate) segments: u32,
     removals: Removals,
     /// See [`Log::unfinished_copy`].
     unfinished_copy: Option<LeaderEpoch>,
@@ -322,6 +323,7 @@ impl Partition {
             led_from: (LeaderEpoch::NONE, Offset::ZERO),
             accepted: Offset::ZERO,
             bytes: 0,
+            segments: 0,
             removals: Removals::default(),
             unfinished_copy: None,
             producers: 0,

@@ -282,7 +282,7 @@ impl Replicas {
             return Ok(appended);
         }
         if let Err(why) = self.read_schemas().await {
-            partition.count_rejected(&batch);
+            partition.counts.produce_failed(batch.len() as u64, ErrorCode::NotEnoughReplicas);
             let topic = &self.view.config().ottla.schemas.topic;
             let message = format!("Schema ids cannot be validated, because the topic {topic} cannot be read: {why}.");
             // Every client retries this code, without asking for metadata.
@@ -357,7 +357,7 @@ impl Replicas {
             return Ok(());
         }
         self.view.usage(Part::Decompression).count_refusal();
-        partition.count_rejected(batch);
+        partition.counts.produce_failed(batch.len() as u64, ErrorCode::MessageTooLarge);
         let message = format!(
             "{LIMIT}: processing a batch may take {bytes_max} bytes of memory (got {bytes}); send smaller batches, or \
              use a lower compression level"

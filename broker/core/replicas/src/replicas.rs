@@ -24,7 +24,7 @@ use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, WallClock, Work, all, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Timer, WallClock, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
@@ -32,7 +32,7 @@ use self::held::Held;
 use self::table::Table;
 use crate::assign::Assignments;
 use crate::cleaner::Schedule;
-use crate::counts::TrafficCounts;
+use crate::counts::{BrokerCounts, TrafficCounts};
 use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
 use crate::diskless::Courier;
 use crate::fetcher::Fetchers;
@@ -76,6 +76,10 @@ pub struct Replicas {
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
+    /// The counters that belong to no topic.
+    pub counts: BrokerCounts,
+    /// The time that syncs of logs take.
+    pub flushes: Arc<Timer>,
     pub(crate) refusals: RefusalLog,
     /// The first batches of producers that were refused, which their next batches must wait for.
     pub refused_openings: RefusedOpenings,
@@ -127,14 +131,16 @@ impl Replicas {
         let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
         let backlogs = Arc::clone(view.usage(Part::Backlog));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
-        let directories = directories
-            .into_iter()
-            .enumerate()
-            .map(|(place, found)| Arc::new(Directory::new(place, found, &backlogs, Arc::clone(&producers))));
+        let flushes = Arc::<Timer>::default();
+        let directories = directories.into_iter().enumerate().map(|(place, found)| {
+            let directory = Directory::new(place, found, &backlogs, Arc::clone(&producers));
+            Arc::new(Directory { flush_timer: Some((Arc::clone(&flushes), disks.clone())), ..directory })
+        });
         let throttles = Throttles::default();
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);
         let replicas = Replicas {
+            directories: directories.collect(),
             decompressors: Shelves::new(disks.runtime().processors()),
             files,
             volumes,
@@ -147,12 +153,13 @@ impl Replicas {
             new_leaderships: NewLeaderships::new(),
             assignments: Assignments::new(),
             entropy,
-            directories: directories.collect(),
             table: Table::new(),
             found: Lock::new(ranks::TABLE, Some(found)),
             held,
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
+            counts: BrokerCounts::default(),
+            flushes,
             refusals: RefusalLog::default(),
             refused_openings: RefusedOpenings::new(&producers.usage),
             waiting_produces: Arc::default(),

@@ -12,6 +12,7 @@ mod copy;
 mod follow;
 mod inherit;
 mod memory;
+mod metrics;
 mod offload;
 mod outcomes;
 mod read;
@@ -31,7 +32,7 @@ use ottla_peers::{ClusterView, PeerError};
 use ottla_store::{ObjectStore, StoreError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, Segment};
 use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
-use ottla_waiting::{Disk, Disks, Work, before};
+use ottla_waiting::{Disk, Disks, Timer, Work, before};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
@@ -39,7 +40,6 @@ use self::cache::Cache;
 pub(crate) use self::cache::{Miss, Notify};
 pub(crate) use self::read::Batches;
 use crate::diskless::Courier;
-use crate::metrics::TieredMetrics;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 use crate::throttle::Throttle;
@@ -67,6 +67,9 @@ pub(crate) struct Tier {
     copying: Throttle,
     fetching: Throttle,
     failures: AtomicU64,
+    copy_throttles: Timer,
+    fetch_throttles: Timer,
+    reads: Timer,
     /// One entry for each job that has exceeded [`DISK_WAIT_MAX`] and has not finished.
     overdue: Mutex<Vec<(Disk, Work)>>,
 }
@@ -95,6 +98,8 @@ pub(crate) struct Remote {
     failed_at: Mutex<Offset>,
     /// The log end with which copying has kept pace, whatever backlog there was before.
     paced_end: Mutex<Option<Offset>>,
+    /// The number and the size of the closed segments that the store lacked at the last turn.
+    copy_lag: Mutex<(u64, u64)>,
     /// The partition is queued for a turn, or is taking one.
     has_turn: AtomicBool,
     is_skipping: AtomicBool,
@@ -137,6 +142,13 @@ enum Failure {
     Leader(#[from] PeerError),
 }
 
+impl Failure {
+    /// Returns false if the work has only become unnecessary.
+    fn is_fault(&self) -> bool {
+        !matches!(self, Failure::Outdated | Failure::Log(ReadError::OutOfRange { .. }))
+    }
+}
+
 impl Replicas {
     /// Sets the store for tiered storage and diskless topics. Call it before partitions are added.
     #[must_use]
@@ -156,21 +168,15 @@ impl Replicas {
                 copying: Throttle::default(),
                 fetching: Throttle::default(),
                 failures: AtomicU64::new(0),
+                copy_throttles: Timer::default(),
+                fetch_throttles: Timer::default(),
+                reads: Timer::default(),
                 overdue: Mutex::default(),
             })
         });
         self.courier =
             self.tier.as_ref().map(|tier| Arc::new(Courier::new(&self, Arc::clone(&tier.store), tier.root.clone())));
         self
-    }
-
-    /// Returns the counters of tiered storage.
-    pub fn tiered_metrics(&self) -> TieredMetrics {
-        self.tier.as_ref().map_or_else(TieredMetrics::default, |tier| TieredMetrics {
-            copied_bytes: tier.copying.bytes(),
-            fetched_bytes: tier.fetching.bytes(),
-            failures: tier.failures.load(Ordering::Relaxed),
-        })
     }
 }
 
@@ -226,14 +232,17 @@ impl Tier {
     }
 
     /// Waits until a throttle admits a transfer. The rate may change meanwhile.
-    async fn pace(&self, throttle: &Throttle, rate: fn(&TieredConfig) -> u64, bytes: u32) {
+    async fn pace(&self, throttle: &Throttle, waits: &Timer, rate: fn(&TieredConfig) -> u64, bytes: u32) {
+        let began = self.now().instant;
         loop {
             throttle.set_rate(self.config(rate));
             match throttle.pause(self.now().instant) {
                 Some(pause) => self.disks.sleep(pause.min(RETRY)).await,
-                None => return throttle.on_copied(bytes.into(), self.now().instant),
+                None => break,
             }
         }
+        throttle.on_copied(bytes.into(), self.now().instant);
+        waits.record(began, self.now().instant);
     }
 }
 
@@ -252,6 +261,7 @@ impl Remote {
             deleted_end: Mutex::new(Offset::ZERO),
             failed_at: Mutex::new(Offset::NONE),
             paced_end: Mutex::default(),
+            copy_lag: Mutex::default(),
             has_turn: AtomicBool::new(false),
             is_skipping: AtomicBool::new(false),
         })
@@ -345,7 +355,7 @@ impl Tiered {
     }
 
     fn report(&self, attempted: &str, failure: &Failure) {
-        if !matches!(failure, Failure::Outdated | Failure::Log(ReadError::OutOfRange { .. })) {
+        if failure.is_fault() {
             self.tier.failures.fetch_add(1, Ordering::Relaxed);
             tracing::warn!(partition = %self.partition.name, "{attempted} tiered storage: {failure}");
         }

@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`LogLimit`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`Timer`], [`LogLimit`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -36,6 +36,7 @@ pub mod runtime;
 mod shelves;
 pub mod simulation;
 mod team;
+mod timer;
 mod usage;
 mod vacancies;
 mod wall_clock;
@@ -51,6 +52,7 @@ pub use log_limit::{LogLimit, clipped};
 pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
 pub use shelves::Shelves;
 pub use team::Team;
+pub use timer::{Timer, Timings};
 pub use usage::{Charge, Usage};
 pub use wall_clock::WallClock;
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

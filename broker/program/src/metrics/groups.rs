@@ -1,10 +1,90 @@
-//! The metrics of the group coordinators: Kafka's `kafka.server:type=group-coordinator-metrics`.
+//! The metrics of the group and share coordinators.
+
+use std::collections::VecDeque;
 
 use ottla_groups::meters::{Event, Meters};
+use ottla_node::Node;
+use ottla_vocabulary::{Duration, Instant};
 
-use super::Page;
+use super::{Page, timings};
 
-pub(super) fn render(page: &mut Page, meters: &Meters) {
+const GROUPS: &str = "kafka_server_group_coordinator_metrics";
+const SHARES: &str = "kafka_server_share_coordinator_metrics";
+
+/// The events that have a count and a rate.
+const EVENTS: [(&str, Event); 7] = [
+    ("offset_commit", Event::OffsetCommit),
+    ("offset_expiration", Event::OffsetExpiration),
+    ("offset_deletion", Event::OffsetDeletion),
+    ("group_completed_rebalance", Event::ClassicRebalance),
+    ("consumer_group_rebalance", Event::ConsumerRebalance),
+    ("share_group_rebalance", Event::ShareRebalance),
+    ("streams_group_rebalance", Event::StreamsRebalance),
+];
+
+/// As in Kafka, a rate is never taken over less time, nor over more than twice as much.
+const WINDOW: Duration = Duration::from_secs(30);
+
+/// The coordinators' counters during the last minute.
+#[derive(Debug, Default)]
+pub(super) struct Rates(VecDeque<Sample>);
+
+#[derive(Debug)]
+struct Sample {
+    at: Instant,
+    events: [u64; EVENTS.len()],
+    share_writes: u64,
+}
+
+impl Sample {
+    fn take(node: &Node) -> Sample {
+        let events = EVENTS.map(|(_, event)| node.groups.meters().count(event));
+        Sample { at: node.runtime().now().instant, events, share_writes: node.share_states.metrics().writes }
+    }
+}
+
+impl Rates {
+    pub(super) fn sample(&mut self, node: &Node) {
+        let now = Sample::take(node);
+        self.0.retain(|sample| now.at.since(sample.at) < 2 * WINDOW);
+        self.0.push_back(now);
+    }
+
+    pub(super) fn render(&self, page: &mut Page, node: &Node) {
+        let now = Sample::take(node);
+        let then = self.0.front().unwrap_or(&now);
+        let seconds = now.at.since(then.at).max(WINDOW).as_secs_f64();
+        let rate = |count: u64, earlier: u64| count.saturating_sub(earlier) as f64 / seconds;
+        for (place, (name, _)) in EVENTS.into_iter().enumerate() {
+            page.add(&format!("{GROUPS}_{name}_count"), &[], now.events[place]);
+            page.add(&format!("{GROUPS}_{name}_rate"), &[], rate(now.events[place], then.events[place]));
+        }
+        page.add(&format!("{SHARES}_write_total"), &[], now.share_writes);
+        page.add(&format!("{SHARES}_write_rate"), &[], rate(now.share_writes, then.share_writes));
+    }
+}
+
+pub(super) fn render(page: &mut Page, node: &Node) {
+    group_counts(page, node.groups.meters());
+    page.add("ottla_share_coordinator_share_partitions", &[], node.share_states.metrics().share_partitions);
+    let now = node.runtime().now().instant;
+    let groups = node.groups.coordinator_metrics();
+    for (prefix, coordinators) in [(GROUPS, &groups), (SHARES, &node.share_states.coordinator_metrics())] {
+        for (state, count) in coordinators.partitions {
+            page.add(&format!("{prefix}_num_partitions"), &[state], count);
+        }
+        timings::mean_and_max(page, &format!("{prefix}_partition_load_time"), &coordinators.timers.loading.read(now));
+    }
+    page.add(&format!("{GROUPS}_event_queue_size"), &[], groups.queued);
+    let timers = &groups.timers;
+    for (phase, timer) in
+        [("queue", &timers.queueing), ("processing", &timers.processing), ("purgatory", &timers.committing)]
+    {
+        timings::percentiles(page, &format!("{GROUPS}_event_{phase}_time_ms"), &timer.read(now));
+    }
+}
+
+fn group_counts(page: &mut Page, meters: &Meters) {
     let classic = meters.classic_groups().map(|(state, count)| (state.as_str(), count));
     let consumer = meters.consumer_groups().map(|(state, count)| (state.as_str(), count));
     for (protocol, name, states) in [
@@ -18,15 +98,10 @@ pub(super) fn render(page: &mut Page, meters: &Meters) {
         states.iter().copied().for_each(|(state, count)| page.add(name, &[state], count));
     }
     page.add("kafka_server_group_coordinator_metrics_offset_count", &[], meters.offsets());
-    for (name, event) in [
-        ("kafka_server_group_coordinator_metrics_offset_commit_count", Event::OffsetCommit),
-        ("kafka_server_group_coordinator_metrics_offset_expiration_count", Event::OffsetExpiration),
-        ("kafka_server_group_coordinator_metrics_offset_deletion_count", Event::OffsetDeletion),
-        ("kafka_server_group_coordinator_metrics_group_completed_rebalance_count", Event::ClassicRebalance),
-        ("kafka_server_group_coordinator_metrics_consumer_group_rebalance_count", Event::ConsumerRebalance),
-        ("kafka_server_group_coordinator_metrics_share_group_rebalance_count", Event::ShareRebalance),
-        ("kafka_server_group_coordinator_metrics_streams_group_rebalance_count", Event::StreamsRebalance),
-    ] {
-        page.add(name, &[], meters.count(event));
+    page.add("kafka_coordinator_group_groupmetadatamanager_numoffsets", &[], meters.offsets());
+    let older = "kafka_coordinator_group_groupmetadatamanager_numgroups";
+    page.add(older, &[], classic.iter().map(|(_, count)| count).sum::<u64>());
+    for (state, count) in classic {
+        page.add(&format!("{older}{}", state.to_lowercase()), &[], count);
     }
 }

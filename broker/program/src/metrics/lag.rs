@@ -51,6 +51,10 @@ impl Lag {
 
     pub(super) fn render(&self, page: &mut Page, node: &Node) {
         let Some(config) = self.live.borrow().lag.clone() else { return };
+        // A node that is cut off from the controllers may have successors, whose series it would double.
+        if !node.view().is_current(node.runtime().now().instant) {
+            return;
+        }
         let is_controller = matches!(node.controller.active(), ActiveController::Here);
         if is_controller {
             brokers(page, node);

@@ -9,6 +9,8 @@ pub(super) fn render(page: &mut Page, moves: &MoveMetrics) {
     page.add("ottla_move_replicas", &["out"], moves.replicas_out);
     page.add("ottla_move_bytes_total", &["in"], moves.bytes_in);
     page.add("ottla_move_bytes_total", &["out"], moves.bytes_out);
+    page.add("kafka_server_brokertopicmetrics_reassignmentbytesin_total", &[], moves.bytes_in);
+    page.add("kafka_server_brokertopicmetrics_reassignmentbytesout_total", &[], moves.bytes_out);
     page.add("ottla_move_rate_limit_bytes", &[], moves.rate);
     page.add("ottla_move_backoffs_total", &["latency"], moves.latency_backoffs);
     page.add("ottla_move_backoffs_total", &["isr"], moves.isr_backoffs);

@@ -1,17 +1,45 @@
 //! The metrics of this broker's partitions: their replication, their logs and their traffic.
 
-use ottla_node::NodeMetrics;
-use ottla_replicas::counts::Traffic;
+use ottla_node::{Node, NodeMetrics};
+use ottla_replicas::counts::{BrokerCount, Traffic};
 use ottla_replicas::metrics::PartitionMetrics;
 
-use super::Page;
+use super::{Page, timings};
 
-pub(super) fn render(page: &mut Page, measures: &NodeMetrics) {
+pub(super) fn render(page: &mut Page, node: &Node, measures: &NodeMetrics) {
     partition_counts(page, &measures.partitions);
     page.add("kafka_log_logmanager_offlinelogdirectorycount", &[], measures.offline_directories);
     measures.partitions.iter().for_each(|partition| one_partition(page, partition));
     traffic(page, "", &measures.all);
     measures.topics.iter().for_each(|(topic, counts)| traffic(page, topic.as_str(), counts));
+    page.add("kafka_server_replicamanager_reassigningpartitions", &[], measures.reassigning);
+    let lags = measures.partitions.iter().filter_map(|partition| Some(partition.lag?.offsets));
+    page.add("kafka_server_replicafetchermanager_maxlag", &["Replica"], lags.max().unwrap_or(0));
+    for (name, count) in [
+        ("kafka_server_replicamanager_isrshrinks_total", BrokerCount::IsrShrinks),
+        ("kafka_server_replicamanager_isrexpands_total", BrokerCount::IsrExpands),
+        ("kafka_server_replicamanager_failedisrupdates_total", BrokerCount::FailedIsrUpdates),
+        ("kafka_server_brokertopicmetrics_replicationbytesin_total", BrokerCount::ReplicatedIn),
+        ("kafka_server_brokertopicmetrics_replicationbytesout_total", BrokerCount::ReplicatedOut),
+        ("kafka_server_brokertopicmetrics_nokeycompactedtopicrecords_total", BrokerCount::MissingKeys),
+        ("kafka_server_brokertopicmetrics_invalidmessagecrcrecords_total", BrokerCount::InvalidCrcs),
+        ("kafka_server_brokertopicmetrics_invalidoffsetorsequencerecords_total", BrokerCount::InvalidOffsets),
+    ] {
+        page.add(name, &[], node.replicas.counts.get(count));
+    }
+    logs(page, node);
+}
+
+fn logs(page: &mut Page, node: &Node) {
+    page.add("ottla_log_discarded_committed_offsets_total", &[], node.replicas.discarded_committed_offsets());
+    let flushes = node.replicas.flushes.read(node.runtime().now().instant);
+    timings::histogram(page, "kafka_log_logflushstats_logflushrateandtimems", &flushes);
+    let directories = node.replicas.directories().iter().zip(node.replicas.count_opening());
+    for (directory, opening) in directories.filter(|(directory, _)| directory.keeps_partitions) {
+        let path = directory.path.to_string_lossy();
+        page.add("kafka_log_logmanager_logdirectoryoffline", &[&path], directory.failure().is_some());
+        page.add("kafka_log_logmanager_remaininglogstorecover", &[&path], opening);
+    }
 }
 
 // As in Kafka, only the leader reports on a partition's replicas, because dashboards sum over all brokers.
@@ -43,6 +71,8 @@ fn partition_counts(page: &mut Page, partitions: &[PartitionMetrics]) {
 
 fn one_partition(page: &mut Page, one: &PartitionMetrics) {
     let labels = [one.topic.as_str(), &one.index.to_string()];
+    page.add("kafka_cluster_partition_underreplicated", &labels, is_under_replicated(one));
+    page.add("kafka_cluster_partition_insyncreplicascount", &labels, if one.is_leader { one.in_sync } else { 0 });
     page.add("kafka_cluster_partition_underminisr", &labels, is_under_min_isr(one));
     page.add("kafka_cluster_partition_atminisr", &labels, is_at_min_isr(one));
     page.add("kafka_cluster_partition_replicascount", &labels, if one.is_leader { one.replicas } else { 0 });
@@ -50,6 +80,11 @@ fn one_partition(page: &mut Page, one: &PartitionMetrics) {
     page.add("kafka_log_log_size", &labels, one.bytes);
     page.add("kafka_log_log_logstartoffset", &labels, one.log_start.0);
     page.add("kafka_log_log_logendoffset", &labels, one.log_end.0);
+    page.add("kafka_log_log_numlogsegments", &labels, one.segments);
+    if let Some(lag) = one.lag {
+        let fetcher = format!("ReplicaFetcherThread-{}-{}", lag.fetcher, lag.leader.0);
+        page.add("kafka_server_fetcherlagmetrics_consumerlag", &[&fetcher, labels[0], labels[1]], lag.offsets);
+    }
 }
 
 fn traffic(page: &mut Page, topic: &str, traffic: &Traffic) {
@@ -96,6 +131,8 @@ mod tests {
                 producers: 0,
                 leader_epoch: LeaderEpoch(0),
                 has_failed: false,
+                segments: 1,
+                lag: None,
             };
             assert_eq!(is_under_replicated(&partition), is_leader && in_sync == 1);
             let mut page = Page::new(Process::Node, Spelling::Default);

@@ -1,5 +1,7 @@
 //! Tests that a node serves the metrics of the table, in the spelling that its settings select.
 
+mod same_traffic;
+
 use ottla_metrics::table::{self, Process};
 use ottla_wire::CreateTopicsRequest;
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -7,7 +9,8 @@ use ottla_wire::create_topics_request::CreatableTopic;
 use super::*;
 
 /// The metrics that need a feature that this test does not use.
-const ELSEWHERE: [&str; 3] = ["strimzi_oauth_", "ottla_service_", "ottla_compaction_backlog"];
+const ELSEWHERE: [&str; 4] =
+    ["strimzi_oauth_", "ottla_service_", "ottla_compaction_backlog", "kafka_server_fetcherlagmetrics_"];
 
 pub(super) fn value(page: &str, series: &str) -> Option<f64> {
     page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
@@ -37,7 +40,7 @@ async fn a_node_with_a_topic_serves_the_metrics_of_the_table() {
     let page = page_with(&broker, "kafka_server_replicamanager_leadercount 1\n").await;
 
     let is_due = |metric: &&table::Metric| {
-        !["Quotas", "Topics and lag"].iter().any(|heading| metric.heading.starts_with(heading))
+        !["Quotas", "Topics and lag", "Tiered storage"].iter().any(|heading| metric.heading.starts_with(heading))
             && !ELSEWHERE.iter().any(|prefix| metric.name.starts_with(prefix))
     };
     let names = table::metrics(Process::Node).iter().filter(is_due).map(|metric| metric.name);
@@ -53,6 +56,9 @@ async fn a_node_with_a_topic_serves_the_metrics_of_the_table() {
         "kafka_network_requestmetrics_totaltimems{request=\"CreateTopics\",quantile=\"0.99\"}",
         "ottla_request_duration_seconds_sum{request=\"CreateTopics\"}",
         "process_resident_memory_bytes",
+        "process_start_time_seconds",
+        "kafka_server_raftmetrics_commit_latency_max",
+        "kafka_controller_controllereventmanager_eventqueueprocessingtimems{quantile=\"0.50\"}",
     ] {
         assert!(Some(0.0) < value(&page, series), "{series} in {page}");
     }

@@ -71,12 +71,12 @@ pub(crate) fn attributes<'a>(metric: &Metric, values: &[&'a str]) -> Vec<Attribu
     let mut keys: Vec<_> = bean.keys.iter().map(|(key, value)| (*key, Cow::Borrowed(*value))).collect();
     let labels =
         metric.labels.iter().zip(values).filter(|(label, value)| !value.is_empty() && !metric.is_in_bean(label));
-    keys.extend(labels.map(|(label, value)| (key(label), quoted(value))));
+    keys.extend(labels.map(|(label, value)| (if bean.is_yammer() { *label } else { key(label) }, quoted(value))));
     let text = (metric.kind == Kind::Text).then_some(last);
     names.into_iter().map(|name| Attribute { domain: bean.domain, keys: keys.clone(), name, text }).collect()
 }
 
-/// Returns the key of a bean that a label stands for.
+/// Returns the key of a bean that a label stands for. The keys of Yammer's beans equal their labels.
 pub(crate) fn key(label: &'static str) -> &'static str {
     if matches!(label, "clientid" | "clientId" | "client_id") { "client-id" } else { label }
 }

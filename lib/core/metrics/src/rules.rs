@@ -71,7 +71,7 @@ impl Rules {
     pub fn unmatched(&self, process: Process) -> Option<Vec<(usize, &str)>> {
         let metrics = table::metrics(process);
         let mut keys: Vec<&str> =
-            metrics.iter().flat_map(|metric| &metric.labels).map(|label| bean::key(label)).collect();
+            metrics.iter().flat_map(|metric| &metric.labels).flat_map(|label| [*label, bean::key(label)]).collect();
         keys.sort_unstable();
         keys.dedup();
         let mut attributes = Vec::new();

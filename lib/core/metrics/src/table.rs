@@ -83,7 +83,8 @@ impl Metric {
 
     /// Returns the names of the labels with `strimziMetricsReporter`.
     pub fn reporter_labels(&self) -> Vec<&'static str> {
-        let spell = |label: &&'static str| if self.bean.is_some() { reporter::label(label) } else { *label };
+        let is_respelled = self.bean.as_ref().is_some_and(|bean| !bean.is_yammer());
+        let spell = |label: &&'static str| if is_respelled { reporter::label(label) } else { *label };
         self.labels.iter().filter(|label| !self.is_in_bean(label)).map(spell).collect()
     }
 

@@ -192,6 +192,35 @@ async fn an_offloaded_marker_keeps_no_group_waiting() -> Result<()> {
 }
 
 #[test]
+fn kafkas_metrics_follow_a_segment_through_the_store() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let store = tempfile::tempdir()?;
+    let lines = format!("storage.backend.class=FileSystemStorage\nstorage.root={}", store.path().display());
+    let mut archive = Archive::start(folder.path(), &settings(&lines))?;
+    let read = |archive: &Archive, name: &str| {
+        archive.metric(&format!("kafka_server_brokertopicmetrics_{name}{{topic=\"{TOPIC}\"")).map(|value| value as u64)
+    };
+    let expect = |archive: &Archive, values: &[(&str, u64)]| {
+        values.iter().try_for_each(|(name, value)| until(name, || Ok((read(archive, name)? == *value).then_some(()))))
+    };
+    // Without its mark, the folder is refused as a store.
+    archive.write(0)?;
+    let bytes = read(&archive, "bytesin_total")?;
+    expect(&archive, &[("remotecopylagsegments", 1), ("remotecopylagbytes", bytes), ("remotelogsizebytes", 0)])?;
+    until("a copy fails", || Ok((0 < read(&archive, "remotecopyerrors_total")?).then_some(())))?;
+
+    std::fs::write(store.path().join("ottla-store"), "")?;
+    archive.wait_until_offloaded()?;
+    let copies = 1 + read(&archive, "remotecopyerrors_total")?;
+    expect(&archive, &[("remotecopyrequests_total", copies), ("remotecopybytes_total", bytes)])?;
+    expect(&archive, &[("remotecopylagbytes", 0), ("remotelogsizebytes", bytes), ("remotelogmetadatacount", 1)])?;
+    archive.read(0, 1)?;
+    expect(&archive, &[("remotefetchrequests_total", 1), ("remotefetchbytes_total", bytes)])?;
+    archive.delete_before(1)?;
+    expect(&archive, &[("remotedeleterequests_total", 1), ("remotedeletelagbytes", 0), ("remotelogsizebytes", 0)])
+}
+
+#[test]
 fn a_broker_serves_although_its_credentials_are_missing() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let lines = "storage.backend.class=GcsStorage\nstorage.gcs.bucket.name=old\nstorage.gcs.credentials.path=/no/such/file\n\

@@ -58,7 +58,8 @@ impl Transactions {
     /// Asks the local or remote coordinator, and returns a code for each partition, translated for a producer.
     pub(super) async fn enlist(&self, enlistment: Enlistment) -> Vec<ErrorCode> {
         let (config, disks) = (self.shared.view.config(), &self.shared.disks);
-        let until = disks.runtime().now().instant + config.transactions.add_wait_max;
+        let began = disks.runtime().now().instant;
+        let until = began + config.transactions.add_wait_max;
         let mut codes = self.enlist_once(enlistment.clone()).await;
         // Our coordinators wait for the previous transaction themselves. Those of Apache Kafka answer at once.
         while enlistment.adds.is_some()
@@ -68,6 +69,7 @@ impl Transactions {
             disks.sleep(config.transactions.add_backoff).await;
             codes = self.enlist_once(enlistment.clone()).await;
         }
+        self.shared.gauges.verifications.record(began, disks.runtime().now().instant);
         let failures = codes.iter().filter(|code| **code != ErrorCode::None).count();
         self.shared.gauges.verification_failures.fetch_add(failures as u64, Ordering::Relaxed);
         let for_producer = |code| match code {

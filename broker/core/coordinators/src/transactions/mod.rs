@@ -24,7 +24,7 @@ use ottla_replicas::partition::Partition;
 use ottla_transactions::table::Table;
 use ottla_transactions::{Reply, Request, Transaction, TransactionalId};
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex, Principal};
-use ottla_waiting::{BoxFuture, Disks, LogLimit, all};
+use ottla_waiting::{BoxFuture, Disks, LogLimit, Timer, all};
 use ottla_wire::ErrorCode;
 
 use self::batching::Batcher;
@@ -33,6 +33,7 @@ use self::markers::MarkerRequest;
 use self::shard::{Context, HostedShard, Step};
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Limits};
+use crate::metrics::CoordinatorMetrics;
 use crate::{GroupCoordinators, Pool, ProducerIds};
 
 /// The topic in which the state of transactions is kept.
@@ -68,6 +69,7 @@ struct Gauges {
     prepared: AtomicUsize,
     bytes: AtomicUsize,
     verification_failures: AtomicU64,
+    verifications: Timer,
 }
 
 /// The metrics of the transactions that this node coordinates.
@@ -199,11 +201,21 @@ impl Transactions {
 
     /// Returns the current metrics.
     pub fn metrics(&self) -> TransactionMetrics {
-        let Gauges { ids, ongoing, prepared, bytes, verification_failures } = self.shared.gauges.as_ref();
+        let Gauges { ids, ongoing, prepared, bytes, verification_failures, .. } = self.shared.gauges.as_ref();
         let [ids, ongoing, prepared, bytes] =
             [ids, ongoing, prepared, bytes].map(|gauge| gauge.load(Ordering::Relaxed));
         let verification_failures = verification_failures.load(Ordering::Relaxed);
         TransactionMetrics { ids, ongoing, prepared, bytes, verification_failures }
+    }
+
+    /// Returns the states and the timers of the coordinators.
+    pub fn coordinator_metrics(&self) -> CoordinatorMetrics {
+        self.shared.coordinators.metrics()
+    }
+
+    /// Returns the timer of the requests that ask a coordinator to confirm a write.
+    pub fn verifications(&self) -> &Timer {
+        &self.shared.gauges.verifications
     }
 
     fn coordinator(&self, id: &TransactionalId) -> Result<Arc<Coordinator<HostedShard>>, ErrorCode> {

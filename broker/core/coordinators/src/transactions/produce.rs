@@ -123,10 +123,7 @@ impl Transactions {
                 let options = ProduceOptions { admission, timeout, ..options.clone() };
                 self.shared.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now)
             }
-            Err(refused) => {
-                held.partition.count_rejected(&held.bytes);
-                Produced::now(Err(refused))
-            }
+            Err(refused) => Produced::now(Err(refused)),
         }
     }
 }

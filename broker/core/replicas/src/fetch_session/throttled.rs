@@ -4,6 +4,7 @@
 
 use ottla_vocabulary::{Duration, Offset};
 
+use crate::counts::BrokerCount;
 use crate::partition::{Follower, Partition};
 use crate::replicas::Replicas;
 
@@ -52,6 +53,7 @@ impl Replicas {
         }
         partition.on_fetched(bytes_out);
         let Some(Follower { node, .. }) = follower else { return };
+        self.counts.add(BrokerCount::ReplicatedOut, bytes);
         let now = || self.disks.runtime().now().instant;
         if partition.settings.load().throttled_to_followers.contains(partition.index()) {
             self.throttles.leader.on_copied(bytes, now());

@@ -8,6 +8,7 @@ use ottla_waiting::MaybeReady;
 use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{ErrorCode, Records};
 
+use crate::counts::BrokerCount;
 use crate::partition::{Copied, Partition, Wanted};
 use crate::replicas::Replicas;
 
@@ -43,6 +44,8 @@ impl Replicas {
             Some(Records::Bytes(records)) => records,
             _ => &[],
         };
+        self.counts.add(BrokerCount::ReplicatedIn, records.len() as u64);
+        partition.seat.on_response(Offset(received.high_watermark));
         let diverging = (LeaderEpoch(received.diverging_epoch.epoch), Offset(received.diverging_epoch.end_offset));
         if partition.settings.load().throttled_from_leader.contains(partition.index()) {
             self.throttles.follower.on_copied(records.len() as u64, self.disks.runtime().now().instant);

@@ -4,10 +4,11 @@
 //! replica's position. A lane can add a partition only between two fetches, and may be in a long one. So the old lane
 //! keeps fetching until the new one has asked for the partition, and from then on the new one keeps its fetches short.
 
-use ottla_vocabulary::LeaderEpoch;
+use ottla_vocabulary::{LeaderEpoch, Offset};
 use parking_lot::Mutex;
 
 use super::lanes::Lane;
+use crate::metrics::FollowerLag;
 
 /// The place of a partition in the lanes. It is empty unless another broker leads.
 #[derive(Debug, Default)]
@@ -19,6 +20,8 @@ struct Taken {
     owner: Lane,
     target: Lane,
     is_requested: bool,
+    /// The high watermark in the leader's last response.
+    leader_mark: Offset,
 }
 
 /// A lane's right to a partition.
@@ -45,9 +48,23 @@ impl Seat {
         *seat = wanted.map(|(target, epoch)| {
             // A new epoch needs no handover, because the leader ignores the fetches of earlier ones.
             let owner = before.filter(|taken| taken.epoch == epoch).map_or(target, |taken| taken.owner);
-            Taken { epoch, owner, target, is_requested: false }
+            let leader_mark = before.map_or(Offset::ZERO, |taken| taken.leader_mark);
+            Taken { epoch, owner, target, is_requested: false, leader_mark }
         });
         before.into_iter().chain(*seat).flat_map(|taken| [taken.owner, taken.target]).collect()
+    }
+
+    /// Remembers the leader's high watermark, if a response has one.
+    pub(super) fn on_response(&self, high_watermark: Offset) {
+        if let Some(taken) = self.0.lock().as_mut().filter(|_| Offset::ZERO <= high_watermark) {
+            taken.leader_mark = high_watermark;
+        }
+    }
+
+    /// Returns the lag of a log with this end, if it follows a leader.
+    pub(crate) fn lag(&self, log_end: Offset) -> Option<FollowerLag> {
+        let Taken { owner, leader_mark, .. } = (*self.0.lock())?;
+        Some(FollowerLag { leader: owner.leader, fetcher: owner.number, offsets: (leader_mark.0 - log_end.0).max(0) })
     }
 
     /// Advances the handover. Call it between two fetches of the lane.

@@ -315,6 +315,12 @@ impl Followers {
         start
     }
 
+    /// Returns how many replicas a proposal removes from the ISR, and how many it adds.
+    pub(crate) fn count_change(&self, asked: &InSync) -> (u64, u64) {
+        let kept = asked.isr.iter().filter(|(node, _)| self.described.isr.contains(node)).count();
+        (self.described.isr.len().saturating_sub(kept) as u64, (asked.isr.len() - kept) as u64)
+    }
+
     /// Returns whether a replica is in the maximal ISR.
     pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
         let is_asked = self.asked.iter().flatten().any(|(asked, _)| *asked == node);

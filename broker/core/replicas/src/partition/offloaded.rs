@@ -17,6 +17,7 @@ use super::{
     Fetched, Isolation, OffsetSpec, Outline, Partition, PartitionRequest, PartitionStatus, Phase, Read, Scope, Wanted,
     outline_batches,
 };
+use crate::counts::RemoteCount;
 use crate::tiered::{Batches, Miss, Notify, Tiered};
 
 impl Partition {
@@ -94,7 +95,14 @@ impl Partition {
         if offset < self.status().log_start {
             return Err(Miss::Failed(ErrorCode::OffsetOutOfRange));
         }
-        Tiered::of(self).ok_or(Miss::UNAVAILABLE)?.read(offset, isolation, limits, notify)
+        let read = Tiered::of(self).ok_or(Miss::UNAVAILABLE)?.read(offset, isolation, limits, notify);
+        match &read {
+            Ok(None) | Err(Miss::Loading) => return read,
+            Ok(Some(found)) => self.counts.add_remote(RemoteCount::FetchedBytes, found.span.length.into()),
+            Err(Miss::Failed(_)) => self.counts.add_remote(RemoteCount::FailedFetches, 1),
+        }
+        self.counts.add_remote(RemoteCount::Fetches, 1);
+        read
     }
 
     /// Returns whether the partition may have objects in tiered storage.

@@ -250,6 +250,11 @@ impl Partition {
         if leads { self.followers.with(|followers| followers.nearest(near, asked.offset)) } else { None }
     }
 
+    /// Returns how many replicas a proposal removes from the ISR, and how many it adds.
+    pub(crate) fn count_isr_change(&self, asked: &InSync) -> (u64, u64) {
+        self.followers.with(|followers| followers.count_change(asked))
+    }
+
     /// Returns whether a replica is in sync, or about to be.
     pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
         self.followers.with(|followers| followers.has_in_sync(node))

@@ -76,7 +76,15 @@ impl Partition {
             state.rolled = false;
             (begin(&mut state.log), state.unsynced_since.take())
         });
-        self.finish_flush(begun.map(|work| work.map(FlushWork::run)), since)
+        self.finish_flush(begun.map(|work| work.map(|work| self.run_flush(work))), since)
+    }
+
+    fn run_flush(&self, work: FlushWork) -> FlushOutcome {
+        let Some((timer, disks)) = self.directory().flush_timer.clone() else { return work.run() };
+        let began = disks.runtime().now().instant;
+        let outcome = work.run();
+        timer.record(began, disks.runtime().now().instant);
+        outcome
     }
 
     /// Applies the outcome of a flush. Returns whether another sync is already due.

@@ -245,7 +245,8 @@ impl Partition {
         let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
         let admission = if marker.version.bumps_epoch() { Admission::BumpedMarker } else { Admission::Unchecked };
         let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since, admission, client: None };
-        let (appended, _) = self.append(disks, batch, appender, now).map_err(|refused| refused.code)?;
+        let appended =
+            self.count_append(bytes.len(), self.append(disks, batch, appender, now)).map_err(|refused| refused.code)?;
         self.offer_marker(appended.last_offset);
         Ok(appended)
     }

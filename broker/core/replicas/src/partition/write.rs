@@ -153,7 +153,7 @@ impl Partition {
         let rules = ProduceRules { produce_version: options.version, ..settings.rules };
         let follows = BatchHeader::parse(bytes).ok().and_then(|header| ottla_records::import::follows(&header));
         if follows.is_some() != settings.imports {
-            self.count_rejected(bytes);
+            self.counts.produce_failed(bytes.len() as u64, ErrorCode::InvalidRecord);
             let role = self.status().role;
             return Err(if role.is_leader {
                 import::mismatch(&self.name.topic, settings.imports)
@@ -197,6 +197,7 @@ impl Partition {
                 Err(NotWritten { message, records: rejected.records, log_start, ..ErrorCode::InvalidRecord.into() })
             }
             (Err(refusal), _) => {
+                replicas.counts.on_invalid(&refusal);
                 let log_start = reports_log_start(&refusal).then(|| self.status().log_start);
                 Err(NotWritten { log_start, ..refused(&refusal, &self.name, &replicas.refusals, now) })
             }
@@ -204,11 +205,7 @@ impl Partition {
         if appended.is_ok() {
             self.directory().health.backlog.on_progress();
         }
-        match &appended {
-            Ok((_, records)) => self.counts.produced(bytes.len() as u64, *records),
-            Err(_) => self.counts.produce_failed(bytes.len() as u64),
-        }
-        appended.map(|(appended, _)| Some(appended))
+        self.count_append(bytes.len(), appended).map(Some)
     }
 
     /// Copies a batch that must wait before it is appended. Returns `None` if too many bytes wait for the disk already.
@@ -216,9 +213,16 @@ impl Partition {
         self.directory().health.backlog.hold_batch(batch, acks != Acks::None, now)
     }
 
-    /// Counts a batch that was rejected before it reached the log.
-    pub fn count_rejected(&self, batch: &[u8]) {
-        self.counts.produce_failed(batch.len() as u64);
+    /// Counts the outcome of an append. As in Kafka, that includes duplicates, markers and the coordinators' records.
+    pub(super) fn count_append(
+        &self,
+        bytes: usize,
+        outcome: Result<(Appended, u64), NotWritten>,
+    ) -> Result<Appended, NotWritten> {
+        let (appended, records) =
+            outcome.inspect_err(|refused| self.counts.produce_failed(bytes as u64, refused.code))?;
+        self.counts.produced(bytes as u64, records);
+        Ok(appended)
     }
 
     /// Appends a batch of a local coordinator, if this node has led without interruption since `led_since`.
@@ -240,11 +244,11 @@ impl Partition {
             admission,
             client: None,
         };
-        let appended = self.append(disks, batch, appender, now);
-        appended.map(|(appended, _)| appended).map_err(|refused| refused.code)
+        self.count_append(HEADER_BYTES + batch.records.len(), self.append(disks, batch, appender, now))
+            .map_err(|refused| refused.code)
     }
 
-    /// Appends a batch. Returns its position and the number of new records.
+    /// Appends a batch. Returns its position and its number of records.
     pub(super) fn append(
         self: &Arc<Self>,
         disks: &Disks,
@@ -295,10 +299,10 @@ impl Partition {
             };
             let written = Written { base_offset: appended.base_offset, append_time, log_start };
             // A duplicate batch is acknowledged like the original, which may not be committed yet.
-            let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
-            self.load.on_appended(if records == 0 { 0 } else { bytes });
-            if let Some(FromClient { relayed: Some(relayed), is_unchanged: true, .. }) = client.filter(|_| 0 < records)
-            {
+            let is_new = appended.duplicate_of.is_none() && batch.header.records_count != 0;
+            let records = batch.header.records_count as u64;
+            self.load.on_appended(if is_new { bytes } else { 0 });
+            if let Some(FromClient { relayed: Some(relayed), is_unchanged: true, .. }) = client.filter(|_| is_new) {
                 self.offer_relayed(&state.log, (batch, appended.base_offset, role.epoch), relayed, now.instant);
             }
             let (is_due, woken) = self.show(state);

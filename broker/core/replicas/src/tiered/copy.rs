@@ -14,6 +14,7 @@ use ottla_waiting::all;
 
 use super::upkeep::committed;
 use super::{Failure, Tiered};
+use crate::counts::RemoteCount;
 
 impl Tiered {
     /// Copies the next segment in a leader epoch, and returns whether there was one.
@@ -24,7 +25,7 @@ impl Tiered {
         if leads && matches!(copied, Err(Failure::DamagedLog(_) | Failure::Log(_))) {
             self.pass_damage(run.end, epoch).await?;
         }
-        copied?;
+        copied.inspect_err(|failure| self.count_failure(RemoteCount::FailedCopies, failure))?;
         self.on_copied(run);
         Ok(true)
     }
@@ -96,6 +97,7 @@ impl Tiered {
         epoch: LeaderEpoch,
     ) -> Result<Segment, Failure> {
         let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        self.count(RemoteCount::Copies, 1);
         mark().await?;
         let stamp = self.stamp_from(run.base).await?;
         let copied = async {
@@ -113,6 +115,7 @@ impl Tiered {
                 has_producers: !index.state.producers.is_empty(),
             };
             self.put_index(segment, &index).await?;
+            self.count(RemoteCount::CopiedBytes, bytes);
             tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
             Ok(segment)
         };
@@ -181,8 +184,13 @@ impl Tiered {
         while base < run.end {
             let (chunk, bytes) = self.on_disk(move |this| this.read_chunk(Run { base, ..run }, epoch)).await?;
             charges.push(tier.budget.usage.charge(chunk.bytes.into()));
-            tier.pace(&tier.copying, |config| config.copy_rate_max.min(config.store.upload_rate_max), chunk.bytes)
-                .await;
+            tier.pace(
+                &tier.copying,
+                &tier.copy_throttles,
+                |config| config.copy_rate_max.min(config.store.upload_rate_max),
+                chunk.bytes,
+            )
+            .await;
             puts.push(tier.store.put(&self.remote.folder.chunk(run, &chunk), bytes));
             chunks.push(chunk);
             base = chunk.end;

@@ -15,6 +15,7 @@ use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
 use super::{Failure, RETRY, Tiered};
+use crate::counts::RemoteCount;
 use crate::partition::{Partition, Wanted};
 use crate::replicas::Replicas;
 
@@ -30,7 +31,9 @@ impl Replicas {
         let Some(tiered) = tiered.filter(|one| !one.remote.is_skipping.swap(true, Ordering::AcqRel)) else { return };
         let this = Arc::clone(self);
         self.disks.runtime().spawn(Box::pin(async move {
+            tiered.count(RemoteCount::Skips, 1);
             if let Err(failure) = this.try_skip(&tiered, asked, start).await {
+                tiered.count_failure(RemoteCount::FailedSkips, &failure);
                 tiered.report("continue after the records in", &failure);
             }
             this.disks.sleep(RETRY).await;

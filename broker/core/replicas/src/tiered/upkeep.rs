@@ -8,6 +8,7 @@ use ottla_vocabulary::{LeaderEpoch, Timestamp};
 
 use super::offload::SEGMENTS_PER_TURN;
 use super::{Failure, Tiered};
+use crate::counts::RemoteCount;
 use crate::partition::Phase;
 
 impl Tiered {
@@ -37,14 +38,29 @@ impl Tiered {
         }
         succeeds(
             "apply retention to",
-            self.on_disk(move |this| this.with_log(|log| this.advance_start(log, wall, is_complete))).await,
+            self.on_disk(move |this| {
+                this.with_log(|log| {
+                    this.measure_copy_lag(log);
+                    this.advance_start(log, wall, is_complete)
+                })
+            })
+            .await,
         );
         if leads {
-            succeeds("delete from", self.delete_before_start().await);
+            let deleted = self.delete_before_start().await;
+            succeeds(
+                "delete from",
+                deleted.inspect_err(|failure| self.count_failure(RemoteCount::FailedDeletions, failure)),
+            );
             succeeds("save the state in", self.share_state(epoch).await);
         }
         if !tiering.is_enabled || tiering.is_copy_disabled {
             return has_more;
+        }
+        // A leader that cannot list the store does not get as far as a copy.
+        if status.role.is_leader && !leads && 0 < self.remote.copy_lag.lock().0 {
+            self.count(RemoteCount::Copies, 1);
+            self.count(RemoteCount::FailedCopies, 1);
         }
         if (leads || !status.role.is_leader) && !has_more {
             succeeds("copy to", self.copy_next(epoch, leads).await.map(|copied| has_more = copied));
@@ -125,6 +141,7 @@ impl Tiered {
         }
         for segment in catalog.segments() {
             if deletion.covers(segment.run) {
+                self.count(RemoteCount::Deletions, 1);
                 self.remote.delete_index(*segment).await?;
             }
         }

@@ -15,6 +15,8 @@ use ottla_metrics::{AllowList, Page, Rules, Spelling};
 
 const RULES: [&str; 2] = ["features.yaml", "empty.yaml"];
 const REPORTER: &str = "reporter";
+/// The beans that exist only in a worker, during recovery, or after a transfer to or from tiered storage.
+const NOT_IN_ORACLE: [&str; 3] = ["kafka.connect", "ToRecover", "RemoteLogManager remote-"];
 
 fn file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/metrics/apache_kafka").join(name)
@@ -24,7 +26,7 @@ fn file(name: &str) -> PathBuf {
 fn example(metric: &str, label: &str) -> &'static str {
     match label {
         // Kafka creates these for a topic only when something fails. Without a topic, the last one tests an exact object name.
-        "topic" if ["failed", "rejected", "bytesout"].iter().any(|word| metric.contains(word)) => "",
+        "topic" if ["failed", "rejected", "bytesout", "remote"].iter().any(|word| metric.contains(word)) => "",
         "topic" => "t",
         "partition" | "networkProcessor" => "0",
         "request" | "delayedOperation" => "Produce",
@@ -34,10 +36,13 @@ fn example(metric: &str, label: &str) -> &'static str {
         "listener" => "PLAINTEXT",
         "current_state" => "leader",
         "protocol" => "classic",
+        "state" if metric.ends_with("num_partitions") => "active",
         "state" => "Stable",
         "logDirectory" => "/data",
         "user" => "ANONYMOUS",
         "client_id" | "clientid" => "a->b",
+        "clientId" => "Replica",
+        "ackType" => "Accept",
         "ip" => "127.0.0.1",
         _ => panic!("{metric}: the label {label} has no example"),
     }
@@ -55,7 +60,7 @@ fn ours(spelling: &str) -> BTreeSet<String> {
             },
         );
         for metric in table::metrics(process) {
-            if metric.bean().is_some_and(|bean| !bean.starts_with("kafka.connect")) {
+            if metric.bean().is_some_and(|bean| !NOT_IN_ORACLE.iter().any(|part| bean.contains(part))) {
                 let labels: Vec<&str> = metric.labels.iter().map(|label| example(metric.name, label)).collect();
                 page.add(metric.name, &labels, 1);
             }
@@ -85,7 +90,16 @@ fn listing() -> String {
 /// Runs the oracle, and returns the directory with its pages.
 fn run(jars: Jars, rules: &[&str]) -> tempfile::TempDir {
     let (folder, [broker, controller]) = (tempfile::tempdir().unwrap(), ports::free().unwrap());
-    let properties = ["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"].map(str::to_owned);
+    let properties = [
+        "offsets.topic.num.partitions=1",
+        "group.initial.rebalance.delay.ms=0",
+        "remote.log.storage.system.enable=true",
+        "remote.log.storage.manager.class.name=MetricsOracle$UnusedStore",
+        "remote.log.metadata.manager.listener.name=PLAINTEXT",
+        "rlmm.config.remote.log.metadata.topic.replication.factor=1",
+        "rlmm.config.remote.log.metadata.topic.num.partitions=1",
+    ]
+    .map(str::to_owned);
     let setup = Setup { properties: properties.into(), ..Setup::default() };
     let properties = render_properties(broker, controller, &folder.path().join("data"), &setup);
     std::fs::write(folder.path().join("server.properties"), properties).unwrap();

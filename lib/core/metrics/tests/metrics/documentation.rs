@@ -44,6 +44,11 @@ fn page() -> String {
         let names: Vec<String> = rows.iter().map(|(prefix, _)| format!("`{prefix}`")).collect();
         text += &format!("| {} | {} |\n", names.join(", "), rows[0].1);
     }
+    text += "\nOf the metrics of brokers and controllers in the monitoring guide of Kafka 4.2, these are absent:\n\n";
+    text += "| bean | names | why |\n|---|---|---|\n";
+    for (bean, names, reason) in crate::guide::lines() {
+        text.extend(reason.map(|reason| format!("| `{bean}` | `{}` | {reason} |\n", names.replace(' ', "`, `"))));
+    }
     text
 }
 

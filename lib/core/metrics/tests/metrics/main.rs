@@ -4,5 +4,6 @@
 
 mod apache_kafka;
 mod documentation;
+mod guide;
 mod pages;
 mod queried;

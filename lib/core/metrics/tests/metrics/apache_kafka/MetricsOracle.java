@@ -1,22 +1,28 @@
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import java.io.File;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Properties;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.quota.ClientQuotaAlteration;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.Time;
+import org.apache.kafka.server.log.remote.storage.LogSegmentData;
+import org.apache.kafka.server.log.remote.storage.RemoteLogSegmentMetadata;
+import org.apache.kafka.server.log.remote.storage.RemoteStorageManager;
 
 /**
  * Starts a node, uses it with each kind of client, and writes the metrics of them all to the working directory: for each
@@ -46,6 +52,8 @@ public class MetricsOracle {
         new kafka.server.KafkaRaftServer(kafka.server.KafkaConfig.fromProps(node), Time.SYSTEM).startup();
         client.putAll(Map.of("bootstrap.servers", arguments[2], "client.id", "a->b"));
         use(client);
+        // A single node follows no leader.
+        new kafka.server.FetcherLagMetrics(new kafka.server.ClientIdTopicPartition("Replica", new TopicPartition("t", 0)));
 
         if (rules.isEmpty()) {
             write(PrometheusRegistry.defaultRegistry, "reporter");
@@ -79,6 +87,17 @@ public class MetricsOracle {
         var consumer = new KafkaConsumer<>(client, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of("t"));
         consumer.poll(Duration.ofSeconds(60));
+    }
+
+    /** Makes the node register the metrics of tiered storage. */
+    public static class UnusedStore implements RemoteStorageManager {
+        public void configure(Map<String, ?> settings) {}
+        public Optional<RemoteLogSegmentMetadata.CustomMetadata> copyLogSegmentData(RemoteLogSegmentMetadata segment, LogSegmentData data) { return Optional.empty(); }
+        public InputStream fetchLogSegment(RemoteLogSegmentMetadata segment, int start) { return null; }
+        public InputStream fetchLogSegment(RemoteLogSegmentMetadata segment, int start, int end) { return null; }
+        public InputStream fetchIndex(RemoteLogSegmentMetadata segment, IndexType type) { return null; }
+        public void deleteLogSegmentData(RemoteLogSegmentMetadata segment) {}
+        public void close() {}
     }
 
     static void write(PrometheusRegistry registry, String name) throws Exception {

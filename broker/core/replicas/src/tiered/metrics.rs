@@ -1,0 +1,60 @@
+//! Measures tiered storage. As in Kafka, only the leader reports on a partition's segments.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use ottla_commit_log::Log;
+
+use super::{Failure, Tiered};
+use crate::counts::RemoteCount;
+use crate::metrics::{RemoteSegments, TieredMetrics};
+use crate::replicas::Replicas;
+
+impl Replicas {
+    /// Returns the metrics of tiered storage, without waiting for a disk or the store.
+    pub fn tiered_metrics(&self) -> TieredMetrics {
+        let Some(tier) = &self.tier else { return TieredMetrics::default() };
+        let mut topics = BTreeMap::new();
+        for tiered in self.all().iter().filter(|partition| partition.is_leader()).filter_map(Tiered::of) {
+            tiered.add_segments(topics.entry(tiered.partition.name.topic.clone()).or_default());
+        }
+        let now = tier.now().instant;
+        TieredMetrics {
+            copied_bytes: tier.copying.bytes(),
+            fetched_bytes: tier.fetching.bytes(),
+            failures: tier.failures.load(Ordering::Relaxed),
+            topics,
+            copy_throttles: tier.copy_throttles.read(now),
+            fetch_throttles: tier.fetch_throttles.read(now),
+            reads: tier.reads.read(now),
+        }
+    }
+}
+
+impl Tiered {
+    pub(super) fn count(&self, count: RemoteCount, more: u64) {
+        self.partition.counts.add_remote(count, more);
+    }
+
+    pub(super) fn count_failure(&self, count: RemoteCount, failure: &Failure) {
+        self.count(count, failure.is_fault().into());
+    }
+
+    pub(super) fn measure_copy_lag(&self, log: &Log) {
+        let copies = self.partition.is_leader() && !self.partition.settings.load().tiering.is_copy_disabled;
+        let from = copies.then(|| self.partition.first_unstored(log)).flatten();
+        *self.remote.copy_lag.lock() = from.map(|from| log.sealed_after(from)).unwrap_or_default();
+    }
+
+    fn add_segments(&self, topic: &mut RemoteSegments) {
+        let add = |sum: &mut (u64, u64), more: (u64, u64)| *sum = (sum.0 + more.0, sum.1.saturating_add(more.1));
+        let log_start = self.partition.status().log_start;
+        add(&mut topic.to_copy, *self.remote.copy_lag.lock());
+        for segment in self.remote.catalog().segments() {
+            add(&mut topic.stored, (1, segment.bytes));
+            if segment.run.end <= log_start {
+                add(&mut topic.to_delete, (1, segment.bytes));
+            }
+        }
+    }
+}
