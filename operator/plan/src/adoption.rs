@@ -6,6 +6,7 @@
 //!
 //! Strimzi overwrites the status of a paused resource, so the stage and the progress are annotations.
 
+mod cert_manager;
 mod custody;
 mod diskless;
 mod exchange;
@@ -14,6 +15,8 @@ mod members;
 mod nodes;
 mod obstacles;
 mod preview;
+mod restarts;
+mod tiered;
 
 use std::collections::BTreeMap;
 
@@ -26,12 +29,14 @@ use ottla_model::time::text_of;
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
+use serde_json::Value;
 
 pub use self::custody::Custody;
 pub(crate) use self::members::node_ids;
 pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::obstacles::unmaintained_policy;
 pub use self::preview::{Change, Preview, preview};
+pub use self::tiered::{ADOPT_TIERED, TieredStore};
 
 use self::members::Member;
 use crate::plan::{Action, Plan};
@@ -89,6 +94,7 @@ impl Report {
 struct Adoption<'a> {
     pass: Pass<'a>,
     members: Vec<Member<'a>>,
+    store: Option<TieredStore>,
 }
 
 /// Returns whether Strimzi writes the status of a resource with workers or servers.
@@ -110,11 +116,15 @@ pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
     if world.platform.machine().is_some() || (members.is_empty() && stage.is_none() && !is_recovered) {
         return None;
     }
-    let adoption = Adoption { pass: *pass, members };
+    let adoption = Adoption::new(*pass, members);
     if is_recovered {
         return Some(adoption.confirm());
     }
-    let mut plan = if stage == Some(CONFIRMED) { adoption.hand_over() } else { adoption.follow_request() };
+    let mut plan = if stage == Some(CONFIRMED) {
+        adoption.hand_over()
+    } else {
+        adoption.restart_requested(adoption.follow_request())
+    };
     // A pod that was evicted needs these to start, whatever else is going on.
     let handled: Vec<_> = plan.actions.iter().map(Action::target).collect();
     let facts = suspended::tell_pods(pass).actions.into_iter();
@@ -122,13 +132,29 @@ pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
     Some(plan)
 }
 
-impl Adoption<'_> {
+impl<'a> Adoption<'a> {
+    fn new(pass: Pass<'a>, mut members: Vec<Member<'a>>) -> Adoption<'a> {
+        let store = TieredStore::find(pass.kafka, &members, pass.world);
+        if store.is_some() {
+            // Only the controllers can return, so they go first.
+            members.sort_by_key(|member| member.entry.is_broker());
+        }
+        Adoption { pass, members, store }
+    }
+
     fn follow_request(&self) -> Plan {
         if self.members.is_empty() {
             return if self.is_confirming() { self.confirm() } else { self.blocked(obstacles::NO_POD_SETS) };
         }
         if self.has_stateful_sets() {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
+        }
+        if self.has_taken_store() {
+            if self.has_paused() {
+                return self.take(self.members.len());
+            }
+            return self
+                .blocked(&format!("Kafka can no longer read the tiered topics; set {} to true again", names::PAUSE));
         }
         let count = match self.pass.kafka.annotation(ADOPT) {
             None | Some("false") => Ok(0),
@@ -185,22 +211,38 @@ impl Adoption<'_> {
         if !changes.actions.is_empty() || !changes.waits.is_empty() {
             return self.moving("Adopting: writing the configuration and the certificates", changes.actions);
         }
-        let diskless = self.check_diskless_of_kafka();
-        if let Some(step) = self.exchange(&rendered.pods[..count]) {
-            if let (Some(_), Err(why)) = (&step.action, diskless) {
-                return self.blocked(&why);
-            }
-            return self.moving(&format!("Adopting, {}: {}", self.share(), step.text), Vec::from_iter(step.action));
+        if let Some(wait) = rendered.waits.first() {
+            return self.moving(&format!("Adopting, {}: {wait}", self.share()), Vec::new());
+        }
+        if let Some(store) = &self.store {
+            return self.take_tiered(store, rendered.pods, count);
+        }
+        if let Some(plan) = self.step_towards(&rendered.pods[..count]) {
+            return plan;
         }
         if self.is_confirming() {
             return self.confirm();
         }
-        let all = self.members.len();
-        let next = if count == all { "confirm to finish" } else { "true to go on" };
+        let next = if count == self.members.len() { "confirm to finish" } else { "true to go on" };
+        self.resting(count, &format!("set {ADOPT} to {next}"))
+    }
+
+    /// Plans the next exchange of a node. Returns `None` once the first members run `ours`, and all are ready.
+    fn step_towards(&self, ours: &[Value]) -> Option<Plan> {
+        let diskless = self.check_diskless_of_kafka();
+        let step = self.exchange(ours)?;
+        if let (Some(_), Err(why)) = (&step.action, diskless) {
+            return Some(self.blocked(&why));
+        }
+        Some(self.moving(&format!("Adopting, {}: {}", self.share(), step.text), Vec::from_iter(step.action)))
+    }
+
+    /// Reports that the next step is the user's. Polling continues, because Strimzi's pods may ask for a restart.
+    fn resting(&self, count: usize, next: &str) -> Plan {
         let expiry = self.expiry().map(|at| format!(", before Strimzi's certificates expire at {}", text_of(at)));
         let expiry = expiry.unwrap_or_default();
-        let text = format!("Adopted {count} of {all} nodes; set {ADOPT} to {next}, or to false to return{expiry}");
-        self.annotate([(PROGRESS, Some(text))])
+        let text = format!("Adopted {count} of {} nodes; {next}, or to false to return{expiry}", self.members.len());
+        Plan { again_at: Some(Timestamp(self.pass.now.0 + BLOCKED_MS)), ..self.annotate([(PROGRESS, Some(text))]) }
     }
 
     /// Returns all nodes to Strimzi, and then removes every trace. It does not read the spec, which may be invalid.

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::Adoption;
 use super::members::{Member, ORIGINAL, is_ottla};
+use super::tiered::is_placeholder;
 use crate::access;
 use crate::plan::{Action, Wait};
 use crate::question::ObservedPartition;
@@ -74,9 +75,13 @@ impl Adoption<'_> {
     /// One of Apache's nodes is replaced only in a perfectly healthy cluster, so that an Ottla node that does not
     /// replicate stops the adoption. One of Ottla's is replaced whenever that makes nothing worse.
     fn check_spare(&self, member: &Member<'_>) -> Result<(), String> {
-        let ours = member.pod.filter(|pod| is_ottla(*pod));
-        let is_failing = ours.is_some_and(|pod| !pod.is_ready());
-        if is_failing && ours.is_some_and(Pod::is_stuck) {
+        self.check_restart(member, !member.pod.is_some_and(is_ottla))
+    }
+
+    /// Checks that the cluster is perfectly healthy if `is_strict`, and otherwise that a restart makes nothing worse.
+    pub(super) fn check_restart(&self, member: &Member<'_>, is_strict: bool) -> Result<(), String> {
+        let is_failing = !is_strict && member.pod.is_some_and(|pod| !pod.is_ready());
+        if is_failing && member.pod.is_some_and(|pod| pod.is_stuck() || is_placeholder(pod)) {
             return Ok(());
         }
         if let Some(wait) = self.outage().filter(|_| !is_failing) {
@@ -92,16 +97,16 @@ impl Adoption<'_> {
             _ if is_failing => return Ok(()),
             (Err(why), _) | (_, Err(why)) => return Err(Wait::Brokers(pod, why.to_owned()).to_string()),
         };
-        let lagging = match ours {
-            Some(_) => quorum.awaited_before(member.id).filter(|_| member.is_controller()),
-            None => quorum.voters.iter().find(|(_, voter)| !voter.is_caught_up).map(|(id, _)| *id),
+        let lagging = match is_strict {
+            false => quorum.awaited_before(member.id).filter(|_| member.is_controller()),
+            true => quorum.voters.iter().find(|(_, voter)| !voter.is_caught_up).map(|(id, _)| *id),
         };
         if let Some(lagging) = lagging {
             return Err(Wait::Quorum(pod, lagging).to_string());
         }
         let is_safe = |partition: &ObservedPartition| {
             let is_whole = partition.replicas.iter().all(|id| partition.in_sync.contains(id));
-            is_whole || (ours.is_some() && partition.has_enough_without(member.id))
+            is_whole || (!is_strict && partition.has_enough_without(member.id))
         };
         if let Some(partition) = partitions.iter().find(|partition| !is_safe(partition)) {
             return Err(Wait::InSync(pod, partition.name.clone()).to_string());

@@ -76,12 +76,17 @@ impl Member<'_> {
 
     /// Returns the step that replaces this entry.
     pub(super) fn replace(&self, entry: &Value) -> Action {
-        let pods = self.set.body()["spec"]["pods"].as_array().into_iter().flatten();
-        let pods: Vec<&Value> =
-            pods.map(|old| if old["metadata"]["name"] == self.name { entry } else { old }).collect();
-        let key = ObjectKind::StrimziPodSet.named(self.set_name);
         let because =
             format!("pod {} will run {}", self.name, if is_ottla(Pod::of(entry)) { "Ottla" } else { "Apache Kafka" });
-        Action::Patch { key, patch: json!({"spec": {"pods": pods}}), because }
+        replace_entries(self, std::slice::from_ref(entry), because)
     }
+}
+
+/// Returns the step that replaces the entries of the same names in a member's StrimziPodSet.
+pub(super) fn replace_entries(member: &Member<'_>, entries: &[Value], because: String) -> Action {
+    let new = |old: &Value| entries.iter().find(|new| new["metadata"]["name"] == old["metadata"]["name"]);
+    let pods = member.set.body()["spec"]["pods"].as_array().into_iter().flatten();
+    let pods = Vec::from_iter(pods.map(|old| new(old).unwrap_or(old)));
+    let key = ObjectKind::StrimziPodSet.named(member.set_name);
+    Action::Patch { key, patch: json!({"spec": {"pods": pods}}), because }
 }

@@ -1,5 +1,5 @@
 //! Renders Ottla's nodes for a mixed cluster. They use Strimzi's Services, CAs and claims as they are, and everything that
-//! is written for them has a name that Strimzi does not use.
+//! is written for them has a name that Strimzi does not use, except for the Certificates of cert-manager.
 
 use ottla_model::finding::Findings;
 use ottla_model::view::{Claim, Meta, StatefulSet};
@@ -12,7 +12,7 @@ use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use super::obstacles::VERSION;
 use crate::model::{Cluster, ListenerType, Nodes, Pool, Spec};
-use crate::plan::Action;
+use crate::plan::{Action, Wait};
 use crate::rules::evictions::Budget;
 use crate::rules::{Pass, addresses, certificates, detached, founding};
 use crate::settings::Settings;
@@ -35,6 +35,8 @@ pub(super) struct Rendered {
     /// The entries for the StrimziPodSets, in the order of the members.
     pub(super) pods: Vec<Value>,
     pub(super) nodes: Nodes,
+    /// The certificates that cert-manager has yet to issue.
+    pub(super) waits: Vec<Wait>,
 }
 
 impl Adoption<'_> {
@@ -49,12 +51,13 @@ impl Adoption<'_> {
         let nodes = Nodes { pools: spec.draft.pools.clone(), ..Nodes::default() };
         let (listeners, exposing) = addresses::decide(pass, &spec, &nodes, &mut findings);
         let nodes = founding::hold_back(pass, nodes, &exposing);
-        let (cluster, certificates, ..) = running::assemble(pass, spec, nodes, listeners, &mut findings);
+        let (cluster, certificates, _, issuing) = running::assemble(pass, spec, nodes, listeners, &mut findings);
         let all = render::objects(pass, &cluster, &certificates, &Budget::default(), &render::Records::default());
         let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
         self.check(&cluster, &all, &mut findings);
         let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &cluster, &all)).collect();
-        (pods.map(|pods| Rendered { objects, pods, nodes: cluster.nodes }), findings)
+        let waits = issuing.waits.into_iter().filter(|wait| matches!(wait, Wait::Issued(..))).collect();
+        (pods.map(|pods| Rendered { objects, pods, nodes: cluster.nodes, waits }), findings)
     }
 
     /// Changes the spec so that its nodes get along with Strimzi's.
@@ -83,6 +86,7 @@ impl Adoption<'_> {
             ObjectKind::ConfigMap | ObjectKind::Secret if Meta::of(&object.body).label(names::POOL_NAME).is_some() => {
                 Some(object.clone())
             }
+            ObjectKind::Certificate => Some(object.clone()),
             // Policies add up, so this one lets the operator in. Without Strimzi's, it would lock Strimzi out.
             ObjectKind::NetworkPolicy if self.pass.world.get(&object.key).is_some() => {
                 let mut body = object.body.clone();
@@ -110,7 +114,9 @@ impl Adoption<'_> {
             let found = self.pass.inquiry.object(&secret);
             delete(secret, found).or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config.body())))
         });
-        of_pools.chain(delete(self.policy(), self.pass.world.get(&self.policy()))).collect()
+        let certificates = self.written_certificates();
+        let certificates = certificates.iter().filter_map(|key| delete(key.clone(), self.pass.inquiry.object(key)));
+        of_pools.chain(certificates).chain(delete(self.policy(), self.pass.world.get(&self.policy()))).collect()
     }
 
     /// Returns when the first of the certificates expires that nobody renews during the pause.

@@ -92,7 +92,7 @@ impl Adoption<'_> {
         let is_replaced = |key: &ObjectKey| matches!(key.kind, ObjectKind::Pod | ObjectKind::StrimziPodSet);
         let foreign = ownership::foreign(cluster, &cluster.nodes, objects, self.pass.inquiry)
             .into_iter()
-            .filter(|key| !is_replaced(key));
+            .filter(|key| !is_replaced(key) && !self.is_certificate_of_strimzi(key));
         let foreign = foreign.map(|key| format!("{key} is not Strimzi's, and Ottla needs its name; rename it"));
         let of_nodes = || self.members.iter().try_for_each(|member| self.check_node(cluster, member));
         for why in
@@ -112,12 +112,12 @@ impl Adoption<'_> {
         let policy = names::network_policy(&cluster.name);
         Err(if is_migrating || !self.members.iter().any(Member::is_controller) {
             format!("the cluster uses ZooKeeper; finish a migration to KRaft with Strimzi, or {MIRROR}")
-        } else if self.pass.kafka.spec.cluster().tiered_storage.is_some() {
-            format!("spec.kafka.tieredStorage is set, and Kafka and Ottla cannot share a tiered topic; {MIRROR}")
+        } else if let Err(why) = self.check_store(cluster) {
+            why
         } else if volumes.any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
             format!("a pool has ephemeral storage, which a new pod cannot take over; {MIRROR}")
-        } else if cluster.cluster_ca.cert_manager.is_some() || cluster.clients_ca.cert_manager.is_some() {
-            format!("cert-manager issues the certificates, which a mixed cluster does not support; {MIRROR}")
+        } else if let Err(why) = self.check_cert_manager(cluster) {
+            why
         } else if let Some(other) = self.unserved_namespace() {
             format!(
                 "spec.entityOperator watches namespace {other}, which nobody would serve; let Ottla's operator watch it, \

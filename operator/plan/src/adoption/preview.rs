@@ -6,7 +6,8 @@ use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
-use super::{Adoption, members};
+use super::obstacles::VERSION;
+use super::{Adoption, TieredStore, members};
 use crate::layout::Layout;
 use crate::question::{Inquiry, Question};
 use crate::rules::{Pass, detached};
@@ -22,6 +23,10 @@ pub struct Preview {
     pub changes: Vec<Change>,
     /// The obstacles, and the fields that would lose their effect.
     pub findings: Findings,
+    /// The release of Kafka that Strimzi runs.
+    pub version: Option<String>,
+    /// The store of tiered topics, whose segments the caller has to check.
+    pub store: Option<TieredStore>,
 }
 
 /// What happens to one object.
@@ -46,7 +51,7 @@ pub fn preview(
     let layout = Layout::decide(kafka, pools, world);
     let (inquiry, pools) = (Inquiry::new(world), layout.pools());
     let members = Some(members::of(kafka.name(), world)).filter(|members| !members.is_empty())?;
-    let adoption = Adoption { pass: Pass { kafka, pools: &pools, world, inquiry: &inquiry, settings, now }, members };
+    let adoption = Adoption::new(Pass { kafka, pools: &pools, world, inquiry: &inquiry, settings, now }, members);
     let (rendered, mut findings) = adoption.render();
     if !adoption.has_paused() {
         adoption.check_rest(&mut findings);
@@ -62,9 +67,20 @@ pub fn preview(
     let mut add =
         |is_final, object: &dyn ToString, what| changes.push(Change { is_final, object: object.to_string(), what });
     add(false, &format!("Kafka {}", kafka.name()), "paused for Strimzi");
-    rendered.iter().flat_map(|rendered| &rendered.objects).for_each(|object| add(false, &object.key, "created"));
+    for object in rendered.iter().flat_map(|rendered| &rendered.objects) {
+        add(
+            false,
+            &object.key,
+            if adoption.is_certificate_of_strimzi(&object.key) { "issued again" } else { "created" },
+        );
+    }
     for member in &adoption.members {
-        add(false, &ObjectKind::Pod.named(member.name), "restarted with Ottla, on the same volumes");
+        let pod = ObjectKind::Pod.named(member.name);
+        if adoption.store.is_some() && member.entry.is_broker() {
+            add(true, &pod, "stopped together with all brokers, and started with Ottla; the cluster is down meanwhile");
+        } else {
+            add(false, &pod, "restarted with Ottla, on the same volumes");
+        }
     }
     let superseded = adoption.superseded();
     superseded.iter().for_each(|(key, _)| add(true, key, "deleted"));
@@ -83,5 +99,7 @@ pub fn preview(
         add(true, &policy, "created; it admits everyone to listeners without networkPolicyPeers");
     }
     inquiry.withdraw_key_requests();
-    Some(Preview { questions: inquiry.questions(), changes, findings })
+    let version = adoption.members[0].original().and_then(|pod| Meta::of(&pod).annotation(VERSION).map(str::to_owned));
+    let store = adoption.store;
+    Some(Preview { questions: inquiry.questions(), changes, findings, version, store })
 }

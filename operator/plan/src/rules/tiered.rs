@@ -8,7 +8,7 @@ use crate::model::{Cluster, Spec};
 use crate::question::{Answer, Question};
 use crate::rules::Pass;
 
-const ENABLED: &str = "remote.log.storage.system.enable";
+pub(crate) const ENABLED: &str = "remote.log.storage.system.enable";
 /// The most topics that a message names.
 const NAMED_MAX: usize = 5;
 

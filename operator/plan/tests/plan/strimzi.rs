@@ -2,6 +2,8 @@
 
 mod gaps;
 mod releases;
+mod restarts;
+mod tiered;
 
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};

@@ -1,6 +1,8 @@
 //! Certificates signed by a cert-manager issuer. The tests act as cert-manager: they read Certificates and write
 //! Secrets.
 
+mod adoption;
+
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 

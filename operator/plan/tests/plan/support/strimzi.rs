@@ -18,6 +18,8 @@ pub struct Strimzi {
     pub is_running: bool,
     /// Whether Ottla's pods cannot start.
     pub is_ottla_broken: bool,
+    /// Whether several nodes may be down at once.
+    pub may_stop_brokers: bool,
 }
 
 impl Strimzi {
@@ -57,7 +59,8 @@ impl Strimzi {
         namespace.converge(&mut kafka, &mut pools);
         let ours = std::mem::take(&mut namespace.world);
         (namespace.applied, namespace.has_static_quorum) = (BTreeMap::new(), true);
-        let mut cluster = Strimzi { namespace, kafka, pools, is_running: true, is_ottla_broken: false };
+        let mut cluster =
+            Strimzi { namespace, kafka, pools, is_running: true, is_ottla_broken: false, may_stop_brokers: false };
         for (key, body) in ours.iter() {
             cluster.convert(key, body.clone(), &ours);
         }
@@ -129,6 +132,9 @@ impl Strimzi {
                     Some(pod) if self.is_ottla_broken && Meta::of(pod).has_our_labels("my-cluster") => {
                         json!({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]})
                     }
+                    Some(pod) if pod["spec"]["containers"][0]["args"][1] == "--hold" => {
+                        json!({"containerStatuses": [{"name": "kafka", "state": {"running": {}}}]})
+                    }
                     Some(_) => json!({"conditions": [{"type": "Ready", "status": "True"}]}),
                 };
                 self.namespace.set_status(key, status);
@@ -151,7 +157,7 @@ impl Strimzi {
             Some(action) => self.namespace.act(action),
             None => report(&mut self.kafka, &mut self.pools, &plan),
         }
-        if let Some(Action::RestartPod { .. }) = plan.actions.first() {
+        if let Some(Action::RestartPod { .. }) = plan.actions.first().filter(|_| !self.may_stop_brokers) {
             let ready = self.namespace.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| Pod::of(pod).is_ready());
             assert_eq!(ready.count(), 4, "only one node is down at a time");
         }

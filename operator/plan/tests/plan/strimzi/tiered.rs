@@ -1,0 +1,115 @@
+//! The adoption of a cluster with tiered storage.
+
+use ottla_config::broker::tiered::PLUGIN;
+
+use super::*;
+
+const BROKERS: [&str; 2] = ["my-cluster-b-3", "my-cluster-b-4"];
+const MANAGER: &str = "/kafka/tieredStorage/remoteStorageManager";
+
+fn tiered(class: &str) -> Strimzi {
+    let mut cluster = Strimzi::new();
+    let config = json!({"storage.backend.class": "FileSystemStorage", "storage.root": "/mnt/a"});
+    cluster.kafka.spec.json_mut()["kafka"]["tieredStorage"] =
+        json!({"type": "custom", "remoteStorageManager": {"className": class, "config": config}});
+    for pod in BROKERS {
+        cluster.namespace.edit(ObjectKind::ConfigMap.named(pod), |config| {
+            let text = &mut config["data"]["server.config"];
+            *text = json!(format!(
+                "{}\nremote.log.storage.system.enable=true\nremote.log.storage.manager.class.name={class}\n\
+                 rsm.config.storage.backend.class=FileSystemStorage\nrsm.config.storage.root=/mnt/a",
+                text.as_str().unwrap()
+            ));
+        });
+    }
+    cluster
+}
+
+fn consent(cluster: &mut Strimzi) {
+    let Strimzi { namespace, kafka, pools, .. } = &*cluster;
+    let preview = adoption::preview(kafka, pools, &namespace.world, &namespace.settings, NOW).unwrap();
+    assert_eq!(preview.findings.refusals, []);
+    cluster.annotate(adoption::ADOPT_TIERED, &preview.store.unwrap().consent);
+}
+
+/// Returns whether any broker runs Kafka or would after an eviction, and the same for Ottla.
+fn programs(cluster: &Strimzi) -> [bool; 2] {
+    let world = &cluster.namespace.world;
+    let entries = &world.named(ObjectKind::StrimziPodSet, "my-cluster-b").unwrap()["spec"]["pods"];
+    let pods = BROKERS.iter().filter_map(|pod| world.named(ObjectKind::Pod, pod)).chain(entries.as_array().unwrap());
+    let first_arguments = Vec::from_iter(pods.map(|pod| pod["spec"]["containers"][0]["args"][0].as_str()));
+    [None, Some("--config")].map(|argument| first_arguments.contains(&argument))
+}
+
+#[test]
+fn only_controllers_are_adopted_without_both_confirmations() {
+    let mut cluster = tiered(PLUGIN);
+    assert!(cluster.ask("confirm").starts_with("Adopted 3 of 5 nodes; brokers with tiered storage must all stop"));
+    cluster.annotate(adoption::ADOPT_TIERED, "true");
+    assert!(cluster.ask("confirm").contains("(got true)"));
+    consent(&mut cluster);
+    cluster.ask("true");
+    assert_eq!(cluster.adopted(), ["my-cluster-a-0", "my-cluster-a-1", "my-cluster-a-2"]);
+}
+
+#[test]
+fn kafka_and_ottla_never_share_the_store_and_a_return_works_until_ottla_may_have_started() {
+    let mut cluster = tiered(PLUGIN);
+    let before = shown(&cluster.namespace.world);
+    cluster.ask("true");
+    consent(&mut cluster);
+    cluster.may_stop_brokers = true;
+    cluster.annotate(adoption::ADOPT, "confirm");
+    while !programs(&cluster)[1] {
+        let mut back = cluster.clone();
+        assert_eq!(back.ask("false"), "");
+        assert_same(&shown(&back.namespace.world), &before, "after the return");
+        assert!(cluster.step());
+    }
+    cluster.annotate(adoption::ADOPT, "false");
+    cluster.annotate(adoption::ADOPT_TIERED, "withdrawn");
+    while cluster.kafka.annotation(adoption::STAGE) != Some(adoption::CONFIRMED) {
+        assert_eq!(programs(&cluster), [false, true]);
+        assert!(cluster.step());
+    }
+    cluster.may_stop_brokers = false;
+    cluster.finish();
+    assert_eq!(cluster.adopted().len(), 5);
+}
+
+#[test]
+fn brokers_stop_only_in_a_healthy_cluster_and_return_if_a_placeholder_cannot_start() {
+    let mut cluster = tiered(PLUGIN);
+    cluster.ask("true");
+    consent(&mut cluster);
+    cluster.namespace.lagging = [NodeId(2)].into();
+    assert!(cluster.ask("confirm").contains("controller 2"));
+    cluster.namespace.lagging.clear();
+    cluster.is_running = false;
+    assert!(cluster.ask("confirm").contains("it must be running"));
+    assert_eq!(cluster.adopted().len(), 3);
+
+    cluster.is_running = true;
+    cluster.may_stop_brokers = true;
+    while cluster.adopted().len() == 3 {
+        assert!(cluster.step());
+    }
+    cluster.is_ottla_broken = true;
+    assert!(cluster.ask("confirm").contains("my-cluster-b-3 to start (CrashLoopBackOff)"));
+    assert_eq!(cluster.ask("false"), "");
+    assert_eq!(programs(&cluster), [true, false]);
+}
+
+#[test]
+fn other_plug_ins_encryption_and_a_changed_store_are_obstacles() {
+    assert!(tiered("com.example.Manager").ask("true").contains("reads no other segments (got com.example.Manager)"));
+    let start = tiered(PLUGIN);
+    for (key, value, why) in
+        [("encryption.enabled", "true", "only false"), ("storage.root", "/b", "must stay \"/mnt/a\"")]
+    {
+        let mut cluster = start.clone();
+        cluster.kafka.spec.json_mut().pointer_mut(MANAGER).unwrap()["config"][key] = json!(value);
+        let progress = cluster.ask("true");
+        assert!(progress.starts_with("Blocked") && progress.contains(why), "{progress}");
+    }
+}
