@@ -2,7 +2,9 @@
 //! shares the definitions with Strimzi.
 
 mod definitions;
+mod differences;
 mod plain;
+mod segments;
 mod strimzi;
 
 use std::path::{Path, PathBuf};
@@ -44,6 +46,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]
+    store: segments::Options,
+    #[command(flatten)]
     target: Target,
     #[command(flatten)]
     output: Output,
@@ -52,8 +56,8 @@ pub(crate) struct Arguments {
 /// Runs the command.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     match (&arguments.config, arguments.kafka.as_deref().zip(arguments.namespace.as_deref())) {
-        (Some(config), _) => plain::run(state, config, &arguments.target, arguments.output),
-        (None, Some((kafka, namespace))) => strimzi::run(kafka, namespace, arguments.output),
+        (Some(config), _) => plain::run(state, config, &arguments.target, &arguments.store, arguments.output),
+        (None, Some((kafka, namespace))) => strimzi::run(kafka, namespace, &arguments.store, arguments.output),
         (None, None) if arguments.target.is_named() || arguments.target.is_explicit() => bail!(
             "--definitions and --rewrite use kubectl's current context, and cannot be combined with --cluster, --bootstrap-server, \
              --command-config or -X\nhint: OTTLA_BOOTSTRAP_SERVER and OTTLA_COMMAND_CONFIG set these options too"

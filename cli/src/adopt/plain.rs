@@ -9,6 +9,7 @@ use ottla_client::Admin;
 use ottla_config::{BrokerConfig, ConfigErrors, Properties, Warnings};
 use serde_json::json;
 
+use super::segments;
 use crate::clusters::{self, Target};
 use crate::output::{Output, Table, count};
 
@@ -39,8 +40,16 @@ impl Kind {
 }
 
 /// Prints the findings, and fails if one is an obstacle.
-pub(super) fn run(state: &Path, file: &Path, target: &Target, output: Output) -> Result<()> {
-    let (config, mut findings) = inspect_file(&ottla_server::settings::read_resolved(file)?);
+pub(super) fn run(state: &Path, file: &Path, target: &Target, store: &segments::Options, output: Output) -> Result<()> {
+    let properties = ottla_server::settings::read_resolved(file)?;
+    let (config, mut findings) = inspect_file(&properties);
+    if store.read_store {
+        findings.push(match store.check(&properties) {
+            Ok(found) => Kind::Change
+                .of("tiered storage", format!("{found}; all brokers must change at once, and cannot return")),
+            Err(error) => Kind::Obstacle.of("tiered storage", format!("{error:#}")),
+        });
+    }
     let has_cluster = target.is_explicit() || target.is_named();
     if has_cluster {
         let (addresses, settings) = target.connection(state, "")?;

@@ -8,23 +8,24 @@ use ottla_crds::Kind;
 use ottla_crds::raw::{Kafka, KafkaConnector, KafkaNodePool, WorkerResource};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
-use ottla_plan::adoption::{self, ADOPT, Change, Preview};
+use ottla_plan::adoption::{self, ADOPT, ADOPT_TIERED, Change, Preview};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::rules::metrics;
 use ottla_plan::{Answer, Question, Settings, World};
 use ottla_vocabulary::Timestamp;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::definitions::Installed;
+use super::{differences, segments};
 use crate::kubectl::Kubectl;
 use crate::output::{Output, Table, count};
 
 /// Prints the changes and the findings, and fails if one is an obstacle.
-pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
+pub(super) fn run(name: &str, namespace: &str, segments: &segments::Options, output: Output) -> Result<()> {
     ensure!(names::is_valid(name), "the cluster must be the name of a Kafka resource (got {name:?})");
     let kubectl = Kubectl { namespace };
     let settings = kubectl.operator_settings()?;
-    let Preview { mut changes, findings, .. } = preview(&kubectl, name, &settings)?;
+    let (kafka, Preview { mut changes, findings, version, store, .. }) = preview(&kubectl, name, &settings)?;
     let in_namespace = |_| {
         output.remark("workers and bridges of other namespaces may follow too, and cannot be listed");
         followers(&kubectl, name, false)
@@ -43,9 +44,22 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
         }
         Err(error) => output.remark(&format!("the stored version cannot be checked: {error:#}")),
     }
-    for follower in followers.unwrap_or_default() {
+    let mut consent = None;
+    if let Some(store) = store {
+        match segments.check(&store.properties) {
+            Ok(found) => {
+                let detail =
+                    format!("{found}; to stop all brokers, with no way back, set {ADOPT_TIERED}={}", store.consent);
+                consent = Some(json!(["confirm", "tiered storage", detail]));
+            }
+            Err(error) => obstacles.push(json!(["obstacle", "tiered storage", format!("{error:#}")])),
+        }
+    }
+    let followers = followers.unwrap_or_default();
+    let differences = list_differences(&kubectl, &kafka, &version.unwrap_or_default(), &followers);
+    for follower in followers.iter().filter(|follower| follower.annotation(ADOPT).is_none()) {
         let object = format!("{} {}/{}", follower.kind.name(), follower.namespace(), follower.name());
-        match obstacle(&follower) {
+        match obstacle(follower) {
             Ok(None) => {}
             Ok(Some(why)) => warnings.push(json!(["warning", object, format!("it would stay with Strimzi: {why}")])),
             Err(error) => output.remark(&format!("{object} cannot be checked: {error:#}")),
@@ -57,7 +71,8 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
     let changes =
         changes.iter().map(|one| json!([if one.is_final { "confirm" } else { "adopt" }, one.object, one.what]));
     let obstacle_count = obstacles.len();
-    output.table(&Table::new("kind subject detail", changes.chain(warnings).chain(obstacles)), "nothing would change");
+    let rows = changes.chain(consent).chain(differences).chain(warnings).chain(obstacles);
+    output.table(&Table::new("kind subject detail", rows), "nothing would change");
     ensure!(obstacle_count == 0, "the adoption is blocked by {}", count(obstacle_count, "obstacle"));
     let first = if settings.image.is_empty() { "install Ottla's operator, and " } else { "" };
     output.remark(&format!(
@@ -66,7 +81,24 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
     Ok(())
 }
 
-fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Preview> {
+/// Returns a row for each difference in behavior that applies to a cluster.
+fn list_differences(kubectl: &Kubectl<'_>, kafka: &Kafka, version: &str, followers: &[WorkerResource]) -> Vec<Value> {
+    let kind = Kind::KafkaAccess;
+    let is_foreign = |access: &Value| {
+        let target = &access["spec"]["kafka"];
+        target["name"] == kafka.name()
+            && target["namespace"] == kubectl.namespace
+            && access["metadata"]["namespace"] != kubectl.namespace
+    };
+    let is_absent = kubectl.run(&["api-versions"]).is_ok_and(|versions| !versions.contains(kind.group()));
+    let accesses = || kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group()), "--all-namespaces"]).ok();
+    let has_foreign_access = !is_absent && accesses().is_none_or(|accesses| accesses.iter().any(is_foreign));
+    let followers = followers.iter().map(|follower| follower.kind).collect();
+    let cluster = differences::Cluster { spec: &kafka.spec, version, followers, has_foreign_access };
+    differences::of(&cluster).map(|(subject, text)| json!(["difference", subject, text])).collect()
+}
+
+fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<(Kafka, Preview)> {
     let (namespace, selector) = (kubectl.namespace, format!("--selector={}={name}", names::CLUSTER));
     let kafka: Option<Kafka> = serde_json::from_value(kubectl.get(&["kafkas.kafka.strimzi.io", name])?)?;
     let kafka =
@@ -84,7 +116,7 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
         let preview = preview
             .with_context(|| format!("Strimzi does not run Kafka {namespace}/{name}: it has no StrimziPodSet"))?;
         if preview.questions.is_empty() {
-            return Ok(preview);
+            return Ok((kafka, preview));
         }
         for question in preview.questions {
             let answer = match &question {
@@ -100,7 +132,7 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
     bail!("the check still has questions after {ROUNDS_MAX} rounds; report this as a bug")
 }
 
-/// Lists the workers and bridges that would follow a Kafka.
+/// Lists the workers and bridges that connect to a Kafka.
 fn followers(kubectl: &Kubectl<'_>, kafka: &str, in_all_namespaces: bool) -> Result<Vec<WorkerResource>> {
     let (mut followers, followed) = (Vec::new(), Some((kubectl.namespace.to_owned(), kafka.to_owned())));
     let scope = format!("--all-namespaces={in_all_namespaces}");
@@ -108,7 +140,7 @@ fn followers(kubectl: &Kubectl<'_>, kafka: &str, in_all_namespaces: bool) -> Res
         for mut body in kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group()), &scope])? {
             let mut resource = WorkerResource::new(kind, "", "", body["spec"].take());
             resource.metadata = serde_json::from_value(body["metadata"].take())?;
-            if kafka_of(&resource) == followed && resource.annotation(ADOPT).is_none() {
+            if kafka_of(&resource) == followed {
                 followers.push(resource);
             }
         }

@@ -1,5 +1,7 @@
 //! `ottla adopt --check` outside Kubernetes.
 
+mod strimzi;
+
 use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape};
 
 use crate::shell::Shell;

@@ -95,7 +95,9 @@ async fn inspect_broker(admin: &mut Admin, config: &BrokerConfig) -> Result<Vec<
 fn inspect_topic(topic: &Topic, settings: &BTreeMap<String, String>) -> Option<Finding> {
     let subject = format!("topic {}", topic.name);
     if settings.get(TIERED).is_some_and(|is_tiered| is_tiered == "true") {
-        let detail = format!("Kafka and Ottla cannot share a tiered topic ({TIERED}=true); mirror the cluster");
+        let detail = format!(
+            "Kafka and Ottla cannot share a tiered topic ({TIERED}=true); replace all brokers at once, or mirror the cluster"
+        );
         return Some(Kind::Obstacle.of(subject, detail));
     }
     // KIP-1150 keeps the only copy of such a topic in an object store, in a format that Ottla does not read.

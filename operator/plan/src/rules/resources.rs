@@ -43,7 +43,7 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object]) -> 
         let Some(set) = roll::stateful_set(cluster, pool, objects) else { continue };
         let template = StatefulSet::of(&set.body).template();
         let revision = template.annotation(names::REVISION).unwrap_or_default();
-        let base = is_set(pass, pool, IN_PLACE_RESIZING).then(|| base(cluster, pool, template));
+        let base = is_set(pass, pool, IN_PLACE_RESIZING).then(|| base(pass, cluster, pool, template));
         for node in pool.nodes.iter().take(pool.started) {
             let Some(pod) = pass.world.pod(&node.pod).filter(|pod| !pod.is_terminating()) else { continue };
             if pod.annotation(BASE).is_some() && has_failed(pod, is_set(pass, pool, WAIT_FOR_DEFERRED)) {
@@ -77,7 +77,7 @@ fn is_set(pass: &Pass<'_>, pool: &Pool, key: &str) -> bool {
 }
 
 /// Returns the value of [`BASE`].
-fn base(cluster: &Cluster, pool: &Pool, template: Pod<'_>) -> String {
+fn base(pass: &Pass<'_>, cluster: &Cluster, pool: &Pool, template: Pod<'_>) -> String {
     let resources = json!(pool.resources);
     let fixed = BOUNDS.map(|bound| {
         let all = resources[bound].as_object().into_iter().flatten();
@@ -87,7 +87,7 @@ fn base(cluster: &Cluster, pool: &Pool, template: Pod<'_>) -> String {
     for list in ["initContainers", "containers"] {
         template["spec"][list][0]["resources"] = json!([fixed, resources["claims"]]);
     }
-    render::template_fingerprint(cluster, pool, &template)
+    render::template_fingerprint(cluster, pool, &template, pass.settings)
 }
 
 /// Returns the wanted resources of a pod's node, if they take effect without a restart.

@@ -1,0 +1,140 @@
+//! The ways in which a cluster behaves differently under Ottla, and the clusters to which each applies.
+//!
+//! A test compares the list with the table in docs/migrate/from-strimzi.md#what-behaves-differently.
+
+use ottla_crds::Kind;
+use ottla_crds::kafka::KafkaSpec;
+
+/// The facts that decide which differences apply.
+pub(super) struct Cluster<'a> {
+    pub(super) spec: &'a KafkaSpec,
+    /// The release of Kafka that it runs.
+    pub(super) version: &'a str,
+    /// The kinds of the workers and bridges that connect to it.
+    pub(super) followers: Vec<Kind>,
+    /// Whether a KafkaAccess of another namespace refers to it, or that is unknown.
+    pub(super) has_foreign_access: bool,
+}
+
+/// A subject, the clusters that it concerns, and Ottla's behavior.
+type Difference = (&'static str, fn(&Cluster<'_>) -> bool, &'static str);
+
+const DIFFERENCES: &[Difference] = &[
+    (
+        "scripts",
+        |_| true,
+        "Nodes have no shell and none of Kafka's scripts, so kubectl exec and the commands of kfk that use it fail. \
+         Use kubectl debug.",
+    ),
+    (
+        "pods",
+        |_| true,
+        "StatefulSets run the pods, and the number in a new pod's name can differ from its node id, which confuses \
+         StreamsHub's console. Most labels and annotations change without a restart.",
+    ),
+    (
+        "metrics",
+        |_| true,
+        "Metrics are always served, without the JVM's and without moving averages. Alerts and agents that look for \
+         Strimzi's containers need a change.",
+    ),
+    ("logs", |_| true, "Log lines have other texts. Log levels apply, but Log4j's appenders and patterns do not."),
+    (
+        "scaling down",
+        |_| true,
+        "Removing a broker moves its replicas first, where Strimzi blocks the change. strimzi.io/remove-node-ids \
+         never falls back to other nodes.",
+    ),
+    (
+        "pools",
+        |_| true,
+        "Gaps in node ids and templatedVolumes need the chart's rbac.createPods, and resizing in place \
+         rbac.resizePods. Storage overrides give no new claim its class.",
+    ),
+    (
+        "version",
+        |cluster| !cluster.version.starts_with("4.4."),
+        "Brokers behave like Kafka 4.4 and have its defaults, whatever spec.kafka.version says.",
+    ),
+    (
+        "old clients",
+        |cluster| cluster.version.starts_with("3."),
+        "Unlike Kafka 3, brokers refuse requests from before Kafka 2.1, and by default timestamps more than an hour \
+         ahead.",
+    ),
+    (
+        "JMX",
+        |cluster| cluster.spec.cluster().jmx_options.is_some() || cluster.spec.jmx_trans.is_some(),
+        "There is no JMX port, so jmxOptions and jmxTrans have no effect. Agents must scrape port 9404.",
+    ),
+    (
+        "topics and users",
+        |cluster| cluster.spec.entity_operator.is_some(),
+        "The operator serves them, without an entity operator pod. A KafkaTopic has no finalizer: its topic is \
+         deleted a few seconds after it.",
+    ),
+    (
+        "Cruise Control",
+        |cluster| cluster.spec.cruise_control.is_some(),
+        "The operator rebalances. There is no Cruise Control pod, and no REST API.",
+    ),
+    (
+        "Kafka Exporter",
+        |cluster| cluster.spec.kafka_exporter.is_some(),
+        "The brokers serve its metrics. There is no exporter pod.",
+    ),
+    (
+        "tiered storage",
+        |cluster| cluster.spec.cluster().tiered_storage.is_some(),
+        "Kafka cannot read what Ottla has offloaded. The plug-in's compression has no effect, and its encryption is \
+         refused.",
+    ),
+    (
+        "cert-manager",
+        |cluster| cluster.spec.clients_ca.as_ref().is_some_and(|authority| authority.cert_manager.is_some()),
+        "The operator requests no certificates for KafkaUsers. They need the type tls-external, and a Certificate \
+         each.",
+    ),
+    (
+        "KafkaAccess",
+        |cluster| cluster.has_foreign_access,
+        "Access from another namespace needs the annotation ottla.io/allow-access-from on the Kafka and the \
+         KafkaUser.",
+    ),
+    (
+        "Connect",
+        |cluster| cluster.followers.contains(&Kind::KafkaConnect),
+        "Workers run Kafka Connect 4.3 unless you name an image, in group 1001, and can write only to /tmp and \
+         volumes. spec.build is built again. They have no templatedVolumes, and restart to resize.",
+    ),
+    (
+        "mirrors",
+        |cluster| cluster.followers.contains(&Kind::KafkaMirrorMaker2),
+        "A mirror runs without Java unless it needs it. A failed task makes the resource NotReady. Workers have no \
+         templatedVolumes, and restart to resize.",
+    ),
+];
+
+/// Returns the subject and the text of each difference that applies to a cluster.
+pub(super) fn of(cluster: &Cluster<'_>) -> impl Iterator<Item = (&'static str, &'static str)> {
+    DIFFERENCES.iter().filter(|(_, applies, _)| applies(cluster)).map(|(subject, _, text)| (*subject, *text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_guide_has_the_same_list() {
+        let (_, guide) = &ottla_harness::pages::files(&["docs/migrate/from-strimzi.md"]).unwrap()[0];
+        let section = guide.split_once("### What behaves differently").unwrap().1;
+        let table = section.lines().skip_while(|line| !line.starts_with("|--")).skip(1);
+        let rows = table.take_while(|line| !line.is_empty()).map(|line| {
+            let cells = Vec::from_iter(line.split('|').map(str::trim));
+            let subject = cells[1].trim_start_matches('[').split(']').next().unwrap();
+            (subject, cells[2].replace('`', ""))
+        });
+        let listed = DIFFERENCES.iter().map(|(subject, _, text)| (*subject, (*text).to_owned()));
+        assert_eq!(Vec::from_iter(rows), Vec::from_iter(listed));
+    }
+}
