@@ -196,6 +196,8 @@ fn hold_all(open: impl FnOnce(&std::path::Path, Exactly) -> World) {
     let mut wrong = hold(&mut world, &rights, ROWS);
     wrong.extend(hold(&mut world, &rights, transactions::ROWS));
     wrong.extend(hold(&mut world, &rights, share_groups::ROWS));
+    world.peer.listener = Arc::new(Listener { name: "CLIENTS".to_owned(), role: ListenerRole::Broker });
+    wrong.extend(hold(&mut world, &rights, transactions::AT_CLIENT_LISTENERS));
     let listener = Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller };
     world.peer.listener = Arc::new(listener);
     wrong.extend(hold(&mut world, &rights, AT_CONTROLLERS));

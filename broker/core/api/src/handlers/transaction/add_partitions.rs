@@ -1,7 +1,8 @@
 //! AddPartitionsToTxn: adds partitions to a transaction, or verifies that they are part of it.
 //!
 //! Up to version 3 it comes from a producer, which needs Write on the transactional id and on each topic. Later
-//! versions come from brokers, for many transactions at once, and need ClusterAction. A transaction gets all of its
+//! versions are meant for brokers, carry many transactions at once, and need ClusterAction. Some producers send them too,
+//! because they are advertised, so on client listeners the rights of a producer suffice. A transaction gets all of its
 //! partitions or none.
 
 use std::sync::Arc;
@@ -37,6 +38,11 @@ pub(crate) fn handle(
     request: &AddPartitionsToTxnRequest<'_>,
     budget: &mut Budget,
 ) -> Answered {
+    let is_broker = match (BETWEEN_BROKERS <= context.version(), context.is_between_nodes()) {
+        (false, _) => false,
+        (true, true) => context.allows(Operation::ClusterAction, Resource::Cluster),
+        (true, false) => context.allows_quietly(Operation::ClusterAction, Resource::Cluster),
+    };
     let mut read = Vec::new();
     if context.version() < BETWEEN_BROKERS {
         let transaction = AddPartitionsToTxnTransaction {
@@ -46,10 +52,10 @@ pub(crate) fn handle(
             verify_only: false,
             topics: request.v3_and_below_topics.clone(),
         };
-        read.push(check(context, &transaction, budget)?);
-    } else if context.allows(Operation::ClusterAction, Resource::Cluster) {
+        read.push(check(context, &transaction, is_broker, budget)?);
+    } else if is_broker || !context.is_between_nodes() {
         for transaction in &request.transactions {
-            read.push(check(context, &transaction, budget)?);
+            read.push(check(context, &transaction, is_broker, budget)?);
         }
     } else {
         let (throttle_time_ms, error_code) = (context.head.throttle(), ErrorCode::ClusterAuthorizationFailed.code());
@@ -80,19 +86,17 @@ impl Asked {
 fn check(
     context: &Context<'_>,
     transaction: &AddPartitionsToTxnTransaction<'_>,
+    is_broker: bool,
     budget: &mut Budget,
 ) -> Result<(Asked, Option<Enlistment>), WireError> {
     budget.charge::<(Asked, Enlistment)>(1)?;
-    let allowed = match context.version() < BETWEEN_BROKERS {
-        true => may(context, Operation::Write, &transaction.transactional_id),
-        false => Ok(()),
-    };
+    let allowed = if is_broker { Ok(()) } else { may(context, Operation::Write, &transaction.transactional_id) };
     let mut asked = Asked { id: TransactionalId::new(&transaction.transactional_id), topics: Vec::new() };
     let (mut partitions, mut is_refused) = (Vec::new(), allowed.is_err());
     for topic in &transaction.topics {
         budget.charge::<(String, Vec<()>)>(1)?;
         budget.charge::<(TopicPartition, i32, ErrorCode)>(topic.partitions.len())?;
-        let found = allowed.and_then(|()| find(context, &topic.name));
+        let found = allowed.and_then(|()| find(context, &topic.name, is_broker));
         let codes = topic.partitions.iter().map(|index| {
             let known = found.and_then(|found| topics::has_partition(found, PartitionIndex(index)).map(|()| found));
             partitions.extend(known.map(|found| TopicPartition::new(found.name.clone(), PartitionIndex(index))));
@@ -111,8 +115,8 @@ fn check(
     Ok((asked, enlistment))
 }
 
-fn find<'a>(context: &Context<'a>, name: &str) -> Found<'a> {
-    if BETWEEN_BROKERS <= context.version() {
+fn find<'a>(context: &Context<'a>, name: &str, is_broker: bool) -> Found<'a> {
+    if is_broker {
         return topics::find(context, name);
     }
     if TopicName::new(name).is_ok_and(|name| name.is_internal()) {

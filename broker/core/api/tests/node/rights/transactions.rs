@@ -1,6 +1,6 @@
 //! The rights of the transaction APIs.
 
-use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
+use ottla_wire::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use ottla_wire::*;
 
 use super::requests::codes_of;
@@ -11,6 +11,7 @@ use crate::world::{World, read};
 const NAMES: [&str; 2] = ["flights", "nowhere"];
 const ID: &str = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
 const IDS: &str = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
+const TOPIC: &str = "TOPIC_AUTHORIZATION_FAILED";
 const WRITE: &str = "Write TransactionalId";
 const DESCRIBE: &str = "Describe TransactionalId";
 /// The error for a producer that has all rights but is unknown to its coordinator.
@@ -32,6 +33,15 @@ pub(super) const ROWS: &[Row] = &[
     row("WriteTxnMarkers of an administrator", abort, &["Alter Cluster"], "NONE", &[CLUSTER]),
     row("DescribeTransactions", describe, &[DESCRIBE, "Describe Topic"], "NONE flights", &[ID, "NONE"]),
     row("ListTransactions", list, &[DESCRIBE], "open payments", &[""]),
+];
+
+/// The versions for brokers, where no broker connects.
+#[rustfmt::skip]
+pub(super) const AT_CLIENT_LISTENERS: &[Row] = &[
+    row("AddPartitionsToTxn 4", |world| add_batched(world, "flights", 4), &[WRITE, "Write Topic"], UNKNOWN, &[ID, TOPIC]),
+    row("AddPartitionsToTxn 5", |world| add_batched(world, "flights", 5), &[WRITE, "Write Topic"], UNKNOWN, &[ID, TOPIC]),
+    row("AddPartitionsToTxn 5 of an internal topic", |world| add_batched(world, "__consumer_offsets", 5), &[WRITE, "Write Topic"], TOPIC, &[ID, TOPIC]),
+    row("AddPartitionsToTxn 5 with a node's right", |world| add_batched(world, "flights", 5), &["ClusterAction Cluster"], ID, &[ID]),
 ];
 
 /// Begins the transaction that is described.
@@ -61,6 +71,14 @@ fn produce(world: &mut World) -> String {
 
 fn add(world: &mut World) -> String {
     codes_of!(world, stranger().add_request(&NAMES), AddPartitionsToTxnResponse, 3)
+}
+
+fn add_batched(world: &mut World, topic: &'static str, version: i16) -> String {
+    let topics = vec![AddPartitionsToTxnTopic { name: topic.into(), partitions: vec![0].into() }].into();
+    let transaction = AddPartitionsToTxnTransaction { transactional_id: "nobody".into(), topics, ..Default::default() };
+    let request = AddPartitionsToTxnRequest { transactions: vec![transaction].into(), ..Default::default() };
+    let codes = codes_of!(world, request, AddPartitionsToTxnResponse, version);
+    codes.trim_start_matches("NONE ").to_owned()
 }
 
 fn verify(world: &mut World) -> String {
