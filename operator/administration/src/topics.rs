@@ -27,6 +27,9 @@ use self::protections::Protections;
 /// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
 /// requeued.
 const ROUNDS_MAX: usize = 4;
+/// The pause after a round that repeated a topic's commands. The controller answers before the brokers learn of a change,
+/// so they may still describe the old state.
+const CATCH_UP: Duration = Duration::from_millis(500);
 /// The requeue delay for a topic that has not settled within [`ROUNDS_MAX`] rounds.
 const NEXT_TURN: Duration = Duration::from_secs(1);
 
@@ -142,13 +145,17 @@ pub async fn reconcile<R: TopicResource>(
     settled: &mut Vec<Verdict<R>>,
     now: impl Fn() -> Timestamp,
 ) -> Result<(), ClientError> {
-    let (mut before, mut last) = (BTreeMap::new(), BTreeMap::new());
+    let mut before: BTreeMap<String, Vec<TopicCommand>> = BTreeMap::new();
+    let mut last = before.clone();
     // The places in `settled` of the topics that need other replicas, with their replication factors.
     let mut resized = Vec::new();
     let mut caps = Caps::new(&controller.tenants, known);
     for _ in 0..ROUNDS_MAX {
         if open.is_empty() {
             break;
+        }
+        if last.iter().any(|(name, commands)| before.get(name) == Some(commands)) {
+            tokio::time::sleep(CATCH_UP).await;
         }
         let plans = plan_round(admin, controller, &mut caps, open, now()).await?;
         let mut commands = BTreeMap::new();

@@ -5,6 +5,8 @@ use std::io::ErrorKind;
 
 use ottla_client::{Admin, Answers, ClientError, ConfigChange, ConfigEntry, ConfigSource, NewTopic, Topic};
 use ottla_plan::topics::{ObservedTopic, TopicCommand};
+use ottla_vocabulary::TopicName;
+use ottla_wire::ErrorCode;
 
 /// The most partitions created by one request. The controller writes a request's records as one batch, which Kafka
 /// limits to 10,000 records, and responds only once all partitions have leaders.
@@ -58,7 +60,8 @@ fn observed(topic: &Topic, config: BTreeMap<String, ConfigEntry>) -> ObservedTop
     }
 }
 
-/// Carries out the commands for each topic. Returns the topics for which a command was rejected.
+/// Carries out the commands for each topic. Returns the topics for which a command was rejected, unless the reason is
+/// an outdated description: those topics must be described again.
 ///
 /// # Errors
 /// When the brokers do not respond.
@@ -95,7 +98,20 @@ pub(super) async fn execute(
         let changed: Vec<_> = changed.iter().map(|(name, changes)| (*name, changes)).collect();
         answers.extend(admin.alter_topic_configs(&changed).await?);
     }
-    Ok(answers.into_iter().filter_map(|(name, answer)| Some((name, answer.err()?))).collect())
+    let errors = answers.into_iter().filter_map(|(name, answer)| Some((name, answer.err()?)));
+    Ok(errors.filter(|(name, error)| !is_outdated(name, error)).collect())
+}
+
+/// Returns whether an error means that the topic was created, grown or deleted, and the broker did not know yet.
+fn is_outdated(name: &str, error: &ClientError) -> bool {
+    match error {
+        ClientError::Refused { code: ErrorCode::TopicAlreadyExists | ErrorCode::UnknownTopicOrPartition, .. } => true,
+        // Internal topics get this code because they must never grow.
+        ClientError::Refused { request: "CreatePartitions", code: ErrorCode::InvalidPartitions, .. } => {
+            TopicName::new(name).is_ok_and(|name| !name.is_internal())
+        }
+        _ => false,
+    }
 }
 
 /// Splits topics into chunks of at most [`NEW_PARTITIONS_MAX`] partitions. A larger topic gets a chunk of its own.
@@ -121,6 +137,21 @@ fn is_too_large(error: &ClientError) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_errors_that_another_look_resolves_are_outdated() {
+        for (name, request, code, expected) in [
+            ("orders", "CreateTopics", ErrorCode::TopicAlreadyExists, true),
+            ("orders", "CreatePartitions", ErrorCode::InvalidPartitions, true),
+            ("orders", "IncrementalAlterConfigs", ErrorCode::UnknownTopicOrPartition, true),
+            ("orders", "CreateTopics", ErrorCode::InvalidPartitions, false),
+            ("orders", "CreatePartitions", ErrorCode::PolicyViolation, false),
+            ("__consumer_offsets", "CreatePartitions", ErrorCode::InvalidPartitions, false),
+        ] {
+            let error = ClientError::Refused { request, code, message: String::new() };
+            assert_eq!(is_outdated(name, &error), expected, "{name}: {error}");
+        }
+    }
 
     #[test]
     fn topics_are_created_together_up_to_a_number_of_partitions() {

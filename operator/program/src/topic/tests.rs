@@ -96,6 +96,16 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
 }
 
 #[tokio::test]
+async fn a_new_topic_reports_no_error_while_the_broker_has_not_learned_of_it() {
+    let server = Server::start().await;
+    let broker = Broker::start().await;
+    broker.state().outdated_responses = 3;
+    server.state().apply("orders", &json!({"spec": {}}));
+    operate(&server, &broker.address, server.until(|state| is_ready(state, "orders"))).await;
+    assert_eq!(server.state().requests["PATCH kafkatopics/status"], 1);
+}
+
+#[tokio::test]
 async fn a_deleted_resource_takes_its_topic_along_and_one_that_is_created_again_keeps_it() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     ["deleted", "replaced", "unmanaged"].iter().for_each(|name| server.state().apply(name, &json!({"spec": {}})));

@@ -42,6 +42,8 @@ pub(super) struct State {
     pub(super) ignores_config_changes: bool,
     /// The topic that is being reassigned before and after the next Metadata response.
     pub(super) moving: [Option<&'static str>; 2],
+    /// The number of further Metadata responses that know no topic, as from a broker that lags behind the controller.
+    pub(super) outdated_responses: usize,
     created: u8,
 }
 
@@ -144,7 +146,9 @@ impl State {
             Some(topics) => topics.iter().map(|topic| topic.name.unwrap().into_owned()).collect(),
             None => self.topics.keys().cloned().collect(),
         };
-        MetadataResponse { topics: names.into_iter().map(|name| self.describe(name)).collect(), ..Default::default() }
+        let topics = names.into_iter().map(|name| self.describe(name)).collect();
+        self.outdated_responses = self.outdated_responses.saturating_sub(1);
+        MetadataResponse { topics, ..Default::default() }
     }
 
     fn reassignments(&self) -> ListPartitionReassignmentsResponse<'static> {
@@ -156,7 +160,7 @@ impl State {
     }
 
     fn describe(&self, name: String) -> MetadataResponseTopic<'static> {
-        let Some(topic) = self.topics.get(&name) else {
+        let Some(topic) = self.topics.get(&name).filter(|_| self.outdated_responses == 0) else {
             let error_code = ErrorCode::UnknownTopicOrPartition.into();
             return MetadataResponseTopic { name: Some(name.into()), error_code, ..Default::default() };
         };
