@@ -9,12 +9,12 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use ottla_config::Properties;
 use ottla_config::broker::tls::{CIPHER_SUITES, ClientAuth};
-use ottla_keystores::{STORE_KEYS, StoreSettings, TrustRule, store};
+use ottla_keystores::{STORE_KEYS, StoreSettings, TrustRule, TrustedClients, store};
 use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::CertificateDer;
-use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::server::NoServerSessionStorage;
 use rustls::{ClientConfig, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
@@ -86,8 +86,10 @@ impl TlsSettings {
         let identity = self.stores.identity(&contents[0])?.context("there is no key store")?;
         // Replicas verify each other by this certificate.
         ensure!(!store::is_version_1(&identity.chain[0]), "the certificate of the key store {}", store::VERSION_1);
-        let authorities = self.stores.trusted(&contents[1])?.map(store::authorities).transpose();
-        let authorities = authorities.context("the trust store cannot be used")?.map(Arc::new);
+        let trusted = self.stores.trusted(&contents[1])?;
+        let authorities = trusted.clone().map(store::authorities).transpose();
+        let authorities = authorities.context("the trust store cannot be used")?;
+        let authorities = authorities.filter(|roots| !roots.is_empty()).map(Arc::new);
         let provider = || Arc::clone(&self.provider);
         let unusable = |error| anyhow!("the private key or the certificate cannot be used: {error}");
 
@@ -95,10 +97,9 @@ impl TlsSettings {
         let builder = match self.client_auth {
             ClientAuth::None => builder.with_no_client_auth(),
             asked => {
-                let authorities = authorities.clone().context("there is no trust store")?;
-                let verifier = WebPkiClientVerifier::builder_with_provider(authorities, provider());
-                let verifier = if asked == ClientAuth::Requested { verifier.allow_unauthenticated() } else { verifier };
-                builder.with_client_cert_verifier(verifier.build()?)
+                let trusted = trusted.context("there is no trust store")?;
+                let verifier = TrustedClients::new(&trusted, &self.provider, asked != ClientAuth::Requested)?;
+                builder.with_client_cert_verifier(Arc::new(verifier))
             }
         };
         let mut server =

@@ -6,8 +6,9 @@
 //! Reading order: `properties` finds a store in a client's settings. [`store`] reads it in the format of `pem`, `pkcs12`
 //! or `jks`, using `der` and `encryption`. `name` formats a distinguished name as Kafka does. [`services`]
 //! turns a trust store into the TLS settings for calling a service. `trust` has the exceptions to the usual check of a
-//! server's certificate.
+//! server's certificate, and `clients` checks that of a client.
 
+mod clients;
 mod der;
 mod encryption;
 mod jks;
@@ -19,6 +20,7 @@ pub mod services;
 pub mod store;
 mod trust;
 
+pub use clients::TrustedClients;
 pub use name::{distinguished_name, subject};
 pub use properties::{STORE_KEYS, StoreSettings};
 pub use trust::TrustRule;

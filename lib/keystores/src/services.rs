@@ -68,7 +68,7 @@ pub fn for_service(config: &HttpConfig) -> Result<ClientConfig> {
     Ok(builder.with_no_client_auth())
 }
 
-/// Reads a service's trust store. Unlike a listener's, it may hold the service's own self-signed certificate.
+/// Reads a service's trust store. It may hold the service's own self-signed certificate.
 fn read(truststore: &Store) -> Result<Arc<RootCertStore>> {
     let mut authorities = RootCertStore::empty();
     for certificate in store::trusted(truststore, &store::bytes(truststore)?)? {

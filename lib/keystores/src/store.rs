@@ -12,7 +12,6 @@ use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::X509Version;
 
-use super::name::distinguished_name;
 use super::{jks, pem, pkcs12};
 
 /// The error for a store whose checksum does not match. Neither format can tell the two causes apart.
@@ -126,12 +125,14 @@ pub fn trusted(store: &Store, bytes: &[u8]) -> Result<Vec<CertificateDer<'static
     Ok(trusted)
 }
 
-/// Builds a root store, checking that every trusted certificate is a CA.
+/// Builds a root store of the CAs among trusted certificates. It may be empty.
 pub fn authorities(trusted: Vec<CertificateDer<'static>>) -> Result<RootCertStore> {
     let mut authorities = RootCertStore::empty();
     for (place, certificate) in (1..).zip(trusted) {
-        check_authority(&certificate, place)?;
-        authorities.add(certificate).with_context(|| format!("its certificate {place} cannot be read"))?;
+        let unreadable = || format!("its certificate {place} cannot be read");
+        if is_authority(&certificate).with_context(unreadable)? {
+            authorities.add(certificate).with_context(unreadable)?;
+        }
     }
     Ok(authorities)
 }
@@ -162,19 +163,12 @@ fn format<'a>(kind: &str, store: &'a Store, bytes: &[u8]) -> Result<Format<'a>> 
     }
 }
 
-/// Checks that a certificate is a CA. rustls does not, and would let any trusted certificate sign others. Version 1
-/// certificates have no such flag and are accepted, as in Java.
-fn check_authority(certificate: &CertificateDer<'_>, place: usize) -> Result<()> {
-    let read = || format!("its certificate {place} cannot be read");
-    let (_, certificate) = X509Certificate::from_der(certificate).with_context(read)?;
-    let may_sign = certificate.key_usage().with_context(read)?.is_none_or(|usage| usage.value.key_cert_sign());
-    ensure!(
-        certificate.version() != X509Version::V3 || (certificate.is_ca() && may_sign),
-        "its certificate {place}, of {}, is not a CA certificate, and trusting it would let its owner sign for others. \
-         Replace it with the certificate of the CA that issued it",
-        distinguished_name(certificate.subject())
-    );
-    Ok(())
+/// Returns whether a certificate is a CA. rustls does not check, and would let any trusted certificate sign others. Version 1
+/// certificates have no such flag and count as CAs, as in Java.
+pub(super) fn is_authority(certificate: &CertificateDer<'_>) -> Result<bool> {
+    let (_, certificate) = X509Certificate::from_der(certificate)?;
+    let may_sign = certificate.key_usage()?.is_none_or(|usage| usage.value.key_cert_sign());
+    Ok(certificate.version() != X509Version::V3 || (certificate.is_ca() && may_sign))
 }
 
 #[cfg(test)]

@@ -179,7 +179,12 @@ impl ActiveTls {
         let own = identity.iter().map(|identity| (KEYSTORE_FINGERPRINT, store::fingerprints(&identity.chain[..1])));
         let others = trusted.iter().map(|trusted| (TRUSTSTORE_FINGERPRINTS, store::fingerprints(trusted)));
         let fingerprints = own.chain(others).collect();
-        let authorities = trusted.map(store::authorities).transpose().with_context(|| truststore(tls))?;
+        let authorities = trusted.clone().map(store::authorities).transpose().with_context(|| truststore(tls))?;
+        ensure!(
+            !tls.reaches_nodes || !authorities.as_ref().is_some_and(RootCertStore::is_empty),
+            "{}: a listener between nodes needs a CA, and a node's own certificate is not a CA certificate; add that of its issuer",
+            truststore(tls)
+        );
         let authorities = authorities.map(Arc::new);
         if let (true, Some(identity), Some(authorities)) = (tls.mutual_trust, &identity, &authorities) {
             check_trust(identity, authorities, tls).with_context(|| {
@@ -198,7 +203,7 @@ impl ActiveTls {
         let certificate = identity.as_ref().and_then(|identity| identity.chain.first().cloned());
         let suite_mismatch = identity.as_ref().and_then(|identity| suite_mismatch(tls, &provider, identity));
         let server = match identity {
-            Some(identity) => Some(server(tls, &provider, &identity, authorities)?),
+            Some(identity) => Some(server(tls, &provider, &identity, trusted.as_deref())?),
             None => None,
         };
         Ok(ActiveTls {
@@ -300,7 +305,7 @@ fn server(
     tls: &TlsConfig,
     provider: &Arc<CryptoProvider>,
     identity: &Identity,
-    authorities: Option<Arc<RootCertStore>>,
+    trusted: Option<&[CertificateDer<'static>]>,
 ) -> Result<Arc<ServerConfig>> {
     let builder = ServerConfig::builder_with_provider(Arc::clone(provider));
     let builder = builder.with_protocol_versions(&versions(tls, TlsVersion::V1_3))?;
@@ -308,8 +313,8 @@ fn server(
         ClientAuth::None => builder.with_no_client_auth(),
         asked => {
             // The configuration was validated to have a trust store. If it is missing anyway, fail closed.
-            let authorities = authorities.context("clients are asked for certificates, and there is no trust store")?;
-            let verifier = ClientVerifier::new(&authorities, provider, asked != ClientAuth::Requested);
+            let trusted = trusted.context("clients are asked for certificates, and there is no trust store")?;
+            let verifier = ClientVerifier::new(trusted, provider, asked != ClientAuth::Requested);
             builder.with_client_cert_verifier(Arc::new(verifier.context("use the trust store for clients")?))
         }
     };

@@ -14,6 +14,8 @@ mod node_ids;
 mod store_tests;
 #[cfg(test)]
 pub(crate) mod tests;
+#[cfg(test)]
+mod trust_tests;
 mod turns;
 mod version_1;
 #[cfg(test)]

@@ -5,16 +5,16 @@
 //! against the original bytes. The copy lacks `basicConstraints`, so it can never act as a CA.
 
 use std::borrow::Cow;
-use std::sync::{Arc, LazyLock};
+use std::sync::LazyLock;
 
+use ottla_keystores::TrustedClients;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm, UnixTime,
 };
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use x509_parser::asn1_rs::{Any, FromDer};
 
 /// The field `version` of a certificate of version 3, in DER.
@@ -33,36 +33,36 @@ static ALGORITHMS: LazyLock<Vec<&dyn SignatureVerificationAlgorithm>> =
 /// Verifies clients' certificates of versions 1 and 3.
 #[derive(Debug)]
 pub(super) struct ClientVerifier {
-    of_version_3: Arc<dyn ClientCertVerifier>,
-    of_copies: Arc<dyn ClientCertVerifier>,
-    is_mandatory: bool,
+    of_version_3: TrustedClients,
+    of_copies: TrustedClients,
 }
 
 impl ClientVerifier {
     pub(super) fn new(
-        authorities: &Arc<RootCertStore>,
+        trusted: &[CertificateDer<'static>],
         provider: &CryptoProvider,
         is_mandatory: bool,
-    ) -> Result<ClientVerifier, VerifierBuilderError> {
-        let build = |provider| WebPkiClientVerifier::builder_with_provider(Arc::clone(authorities), provider).build();
+    ) -> anyhow::Result<ClientVerifier> {
         let mut for_copies = provider.clone();
         for_copies.signature_verification_algorithms.all = ALGORITHMS.as_slice();
-        let (of_version_3, of_copies) = (build(Arc::new(provider.clone()))?, build(Arc::new(for_copies))?);
-        Ok(ClientVerifier { of_version_3, of_copies, is_mandatory })
+        Ok(ClientVerifier {
+            of_version_3: TrustedClients::new(trusted, provider, is_mandatory)?,
+            of_copies: TrustedClients::new(trusted, &for_copies, is_mandatory)?,
+        })
     }
 
     /// Returns the verifier for a certificate, and the form in which that can read it.
-    fn choose<'a>(&self, own: &'a CertificateDer<'a>) -> (&dyn ClientCertVerifier, Cow<'a, CertificateDer<'a>>) {
+    fn choose<'a>(&self, own: &'a CertificateDer<'a>) -> (&TrustedClients, Cow<'a, CertificateDer<'a>>) {
         match with_version(own) {
-            Some(copy) => (self.of_copies.as_ref(), Cow::Owned(copy.into())),
-            None => (self.of_version_3.as_ref(), Cow::Borrowed(own)),
+            Some(copy) => (&self.of_copies, Cow::Owned(copy.into())),
+            None => (&self.of_version_3, Cow::Borrowed(own)),
         }
     }
 }
 
 impl ClientCertVerifier for ClientVerifier {
     fn client_auth_mandatory(&self) -> bool {
-        self.is_mandatory
+        self.of_version_3.client_auth_mandatory()
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
@@ -75,6 +75,9 @@ impl ClientCertVerifier for ClientVerifier {
         issuers: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
+        if self.of_version_3.holds(own) {
+            return self.of_version_3.verify_client_cert(own, issuers, now);
+        }
         let (verifier, own) = self.choose(own);
         verifier.verify_client_cert(&own, issuers, now)
     }

@@ -27,6 +27,18 @@ async fn get(peers: Peers, rig: &Rig) -> Option<Bytes> {
 
 #[tokio::test]
 #[ignore = "needs openssl"]
+async fn a_trust_store_without_a_ca_admits_only_its_own_certificates() {
+    let folder = tempfile::tempdir().unwrap();
+    let ours = Certificates::create(folder.path()).unwrap();
+    let tls = load(&ours.broker, &ours.client.with_extension("crt"), ClientAuth::Required);
+    let rig = Rig::start(Server { tls: Some(tls), ..Server::default() });
+    let client = |own: &Path| Peers::new(Some(load(own, &ours.authority, ClientAuth::Required)));
+    assert_eq!(get(client(&ours.client), &rig).await.unwrap(), "a()CN=client.");
+    assert_eq!(get(client(&ours.broker), &rig).await, None);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
 async fn certificates_are_verified_and_replaced() {
     let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [ours, theirs] = folders.each_ref().map(|folder| Certificates::create(folder.path()).unwrap());
