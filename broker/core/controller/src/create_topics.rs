@@ -6,6 +6,7 @@ use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::decide_create_topics;
+use ottla_metadata::decide::topic_policy::is_violation;
 use ottla_peers::PeerAnswer;
 use ottla_vocabulary::Now;
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -52,7 +53,8 @@ fn create(controller: &mut Controller, config: &BrokerConfig, topics: &[Creatabl
     let Some(decision) = decision else {
         return (Err(Refusal::of(ErrorCode::NotController)), Err(ErrorCode::NotController));
     };
-    controller.count_memory_refusal(decision.reply.iter().flatten().map(|topic| topic.error_code));
+    let within_policy = decision.reply.iter().flatten().filter(|topic| !is_violation(topic.error_message.as_deref()));
+    controller.count_memory_refusal(within_policy.map(|topic| topic.error_code));
     log_failures(decision.reply.into_iter().flatten());
     (Ok(()), controller.append(&decision.records, now))
 }

@@ -25,6 +25,10 @@ impl ConfigError {
             // The message for a boolean already lists the allowed values.
             Kind::Boolean => None,
             Kind::Class => Some(match crate::value::known_classes(key).join(", ").as_str() {
+                "" if key.name.ends_with(".policy.class.name") => format!(
+                    "no value, because Java classes cannot be loaded; {}* has rules for the replicas, partitions and names of topics",
+                    crate::topic_policy::PREFIX
+                ),
                 "" => "no value, because Java classes cannot be loaded".to_owned(),
                 known => format!("only {known}, because Java classes cannot be loaded"),
             }),

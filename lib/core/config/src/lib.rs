@@ -60,6 +60,7 @@ pub mod providers;
 pub mod removed;
 pub mod schema_validation;
 pub mod topic;
+pub mod topic_policy;
 pub mod traces;
 mod unlisted;
 pub mod value;

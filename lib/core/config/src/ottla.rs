@@ -14,6 +14,7 @@ use crate::log_levels::LogLevels;
 use crate::memory;
 use crate::properties::Properties;
 use crate::schema_validation::{self, SchemaConfig};
+use crate::topic_policy::{self, TopicPolicy};
 use crate::traces::{self, TraceConfig};
 
 /// The settings that Kafka has no key for.
@@ -51,6 +52,8 @@ pub struct OttlaConfig {
     pub client_zones: ClientZones,
     /// The settings of schema validation.
     pub schemas: SchemaConfig,
+    /// `ottla.topic.policy.*`: the rules for topics.
+    pub topic_policy: TopicPolicy,
     /// `ottla.accept.metadata.loss`: whether a node gives up committed metadata that the controllers have lost.
     pub accepts_metadata_loss: bool,
 }
@@ -227,6 +230,22 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "The schema registry's topic, which the broker reads for schema validation.",
     ),
     (
+        topic_policy::EXEMPT_REGEX,
+        "a regular expression",
+        "empty",
+        "The topics to which no [rule for topics](../../features/topic-policy.md) applies. It must match the whole name.",
+    ),
+    (
+        topic_policy::NAME_REGEX,
+        "a regular expression",
+        "all names",
+        "The allowed names of new topics. It must match the whole name.",
+    ),
+    (topic_policy::PARTITIONS_MAX, "1 or more", "no limit", "The most partitions that a topic may get."),
+    (topic_policy::PARTITIONS_MIN, "1 or more", "1", "The fewest partitions of a new topic."),
+    (topic_policy::REPLICAS_MAX, "1 or more", "no limit", "The highest replication factor that a topic may get."),
+    (topic_policy::REPLICAS_MIN, "1 or more", "1", "The lowest replication factor that a topic may get."),
+    (
         traces::CLIENTS,
         "prefixes, separated by commas",
         "empty",
@@ -266,6 +285,7 @@ impl OttlaConfig {
         let mut config = OttlaConfig { lag: LagConfig::read(properties, problems), ..OttlaConfig::default() };
         config.diskless = DisklessConfig::read(properties, problems);
         config.client_zones = ClientZones::read(file, problems);
+        config.topic_policy = TopicPolicy::read(file, problems);
         let mut refuse = |key: &str, value: &str| {
             let allowed = KEYS.iter().find(|(name, ..)| *name == key).map(|(_, allowed, ..)| (*allowed).to_owned());
             let message = format!("Invalid value {value} for configuration {key}");

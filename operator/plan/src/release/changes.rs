@@ -17,7 +17,7 @@ use crate::rules::Pass;
 const OLDEST: Series = (0, 1);
 
 /// The keys that older brokers accept and ignore, each with the first series that acts on it.
-const NEWER_KEYS: [(&str, Series); 15] = [
+const NEWER_KEYS: [(&str, Series); 21] = [
     (ottla_config::broker::shared_quotas::CLASS, (1, 0)),
     ("num.recovery.threads.per.data.dir", (1, 0)),
     ("num.replica.fetchers", (1, 0)),
@@ -30,6 +30,12 @@ const NEWER_KEYS: [(&str, Series); 15] = [
     (ottla_config::diskless::WINDOW_MS, (1, 0)),
     (ottla_config::memory::LIMIT, (1, 0)),
     (ottla_config::broker::shared_quotas::ENABLE, (1, 0)),
+    (ottla_config::topic_policy::EXEMPT_REGEX, (1, 0)),
+    (ottla_config::topic_policy::NAME_REGEX, (1, 0)),
+    (ottla_config::topic_policy::PARTITIONS_MAX, (1, 0)),
+    (ottla_config::topic_policy::PARTITIONS_MIN, (1, 0)),
+    (ottla_config::topic_policy::REPLICAS_MAX, (1, 0)),
+    (ottla_config::topic_policy::REPLICAS_MIN, (1, 0)),
     ("rsm.config.storage.aws.checksum.check.enabled", (1, 0)),
     ("socket.connection.setup.timeout.max.ms", (1, 0)),
     ("socket.connection.setup.timeout.ms", (1, 0)),

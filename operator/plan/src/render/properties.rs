@@ -69,6 +69,8 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     let has_quotas = release.has(Change::SharedQuotas) && cluster.config.contains_key(shared_quotas::ENABLE);
     let is_read = |key: &str| match reconfigure::is_without_restart(key) {
         true if OWN_STARTUP_KEYS.contains(&key) => release.has(Change::OwnStartupKeys),
+        // Only controllers apply these rules.
+        true if key.starts_with(ottla_config::topic_policy::PREFIX) => pool.is_controller && !release.ignores(key),
         true => has_quotas && shared_quotas::is_known(key),
         false => !(release.ignores(key) && catalogue::broker_key(key).is_some()),
     };

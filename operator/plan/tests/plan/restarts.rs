@@ -80,6 +80,16 @@ fn the_settings_of_diskless_topics_are_set_changed_and_removed_without_a_restart
 }
 
 #[test]
+fn a_rule_for_topics_restarts_only_the_controllers() {
+    let mut pools = [pool("a", 2, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    for config in [json!({"ottla.topic.policy.replicas.min": 2}), json!({})] {
+        kafka = with(&kafka, "/kafka/config", config);
+        assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 1);
+    }
+}
+
+#[test]
 fn a_value_that_was_set_for_one_broker_does_not_hide_a_changed_setting() {
     let (mut namespace, mut kafka) = built(&smallest());
     namespace.dynamic.insert((Some(NodeId(0)), "log.retention.ms".to_owned()), "1000".to_owned());

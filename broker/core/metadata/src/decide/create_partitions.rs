@@ -10,7 +10,7 @@ use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use super::create_topics::{check_assignment, duplicate, new_partition, nobody_active};
 use super::memory::Estimates;
 use super::place::{Random, place, placer};
-use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
+use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome, topic_policy};
 
 /// Adds partitions, or only validates the request. The reply has one result per topic, in order.
 pub fn decide_create_partitions(
@@ -87,6 +87,7 @@ fn create_partitions(
         );
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
     }
+    topic_policy::check_growth(context, topic, request.count as usize)?;
     admit(added)?;
     let factor = topic.partitions.values().next().map_or(0, |first| first.target_factor());
     let replicas: Vec<Vec<NodeId>> = match &request.assignments {

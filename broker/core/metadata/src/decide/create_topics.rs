@@ -15,7 +15,7 @@ use super::diskless::check_diskless;
 use super::effective::effective;
 use super::memory::Estimates;
 use super::place::{Random, place, placer};
-use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
+use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome, topic_policy};
 use crate::METADATA_TOPIC;
 use crate::image::{Partition, Resource, Settings};
 
@@ -103,6 +103,7 @@ fn create_topic(
         if topic.assignments.is_empty() { placed(context, topic, placer, random)? } else { assigned(context, topic)? };
     // After the placement, so that a cluster that is still starting reports its missing brokers, which clients retry.
     check_diskless(context, name.as_str(), &Properties::new(), &settings.iter().collect())?;
+    topic_policy::check_new(context, &name, &partitions)?;
     admit(&name, &partitions, &config_records)?;
     let id = draw_id(random, |id| context.image.topics.get(TopicId(id)).is_none() && ids.insert(id));
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));

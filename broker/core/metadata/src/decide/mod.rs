@@ -31,6 +31,7 @@ pub mod scram;
 mod subscription;
 mod tiered;
 pub mod tokens;
+pub mod topic_policy;
 pub mod unregister;
 
 use std::borrow::Cow;

@@ -65,6 +65,7 @@ fn reassign(
         None => cancel(context, topic, index, partition),
         Some(target) => {
             check_assignment(context, target, None)?;
+            super::topic_policy::check_replicas(context, topic, partition, target.len())?;
             if !allows_factor_change {
                 check_factor(partition, target.len())?;
             }

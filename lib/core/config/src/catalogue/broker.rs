@@ -33,10 +33,9 @@ pub(super) const BROKER: &[Key] = &[
         .cluster_wide()
         .by("placeholders in the file, when a node starts")
         .doc("Names of providers that replace placeholders such as ${env:NAME} in other values."),
-    unset("create.topic.policy.class.name", Kind::Class)
-        .low()
-        .no_effect(NO_CLASS)
-        .doc("A Java class that may reject the creation of a topic."),
+    unset("create.topic.policy.class.name", Kind::Class).low().no_effect(NO_CLASS).doc(
+        "A Java class that may reject the creation of a topic. The keys `ottla.topic.policy.*` are built-in rules.",
+    ),
     int("default.replication.factor", "1")
         .by("topic creation")
         .doc("The replication factor of a topic that is created without one."),

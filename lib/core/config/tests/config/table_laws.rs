@@ -152,6 +152,20 @@ fn settings_that_would_leave_a_node_unprotected_are_rejected() {
     }
 }
 
+#[test]
+fn invalid_rules_for_topics_are_rejected_and_policy_classes_point_to_the_rules() {
+    for (more, expected) in [
+        ("create.topic.policy.class.name=com.example.Policy", "ottla.topic.policy.*"),
+        ("alter.config.policy.class.name=com.example.Policy", "ottla.topic.policy.*"),
+        ("ottla.topic.policy.name.regex=a)|(b", "a regular expression"),
+        ("ottla.topic.policy.partitions.max=0", "Invalid value 0"),
+        ("ottla.topic.policy.replicas.min=3\nottla.topic.policy.replicas.max=2", "which is 3 (got 2)"),
+    ] {
+        let refusal = format!("{:?}", load(more).map(drop));
+        assert!(refusal.contains(expected), "{refusal}");
+    }
+}
+
 /// The setting that enables authorization.
 const STANDARD: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 

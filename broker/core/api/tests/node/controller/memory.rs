@@ -37,10 +37,8 @@ fn add_broker(world: &mut World, broker_id: i32, memory_limit: i64) {
     world.ask(&BrokerHeartbeatRequest { broker_id, broker_epoch, memory_limit, ..Default::default() }, 1);
 }
 
-#[test]
-fn every_way_to_create_partitions_stops_at_two_fifths_of_the_limit() {
-    let folder = tempfile::tempdir().unwrap();
-    let world = &mut World::new(folder.path(), SMALL);
+/// Checks that 2,000 partitions are refused by every way to create them, and two are accepted.
+fn assert_large_topics_are_refused(world: &mut World) {
     assert_eq!(world.create("a", 2000), ErrorCode::PolicyViolation.code());
     assert_eq!(world.create("a", 2), 0);
 
@@ -53,6 +51,23 @@ fn every_way_to_create_partitions_stops_at_two_fifths_of_the_limit() {
     world.ask(&MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() }, 12);
     world.pass(100);
     assert_eq!(world.node.image().topics.partition_count(), 2);
+}
+
+#[test]
+fn a_rule_for_topics_binds_every_way_and_is_not_counted_as_a_lack_of_memory() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut World::new(folder.path(), &format!("{SMALL}\nottla.topic.policy.partitions.max=2"));
+    assert_large_topics_are_refused(world);
+    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true }, 4);
+    let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
+    assert_eq!(response.memory_parts.iter().find(|part| part.name == "partitions").unwrap().refusals, 0);
+}
+
+#[test]
+fn every_way_to_create_partitions_stops_at_two_fifths_of_the_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut World::new(folder.path(), SMALL);
+    assert_large_topics_are_refused(world);
 
     let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
