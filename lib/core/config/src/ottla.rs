@@ -298,10 +298,7 @@ impl OttlaConfig {
             }
         }
         if let Some(text) = properties.get(MOVE_RATE_MIN) {
-            match text.trim().parse() {
-                Ok(rate) => config.move_rate_min = Some(rate),
-                Err(_) => refuse(MOVE_RATE_MIN, text),
-            }
+            config.move_rate_min = text.trim().parse().inspect_err(|_| refuse(MOVE_RATE_MIN, text)).ok();
         }
         if let Some(text) = file.get(memory::LIMIT) {
             match text.trim().parse() {

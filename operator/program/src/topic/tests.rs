@@ -2,6 +2,7 @@
 //! requests.
 
 mod broker;
+mod lag;
 mod takeover;
 
 use std::sync::atomic::AtomicBool;
@@ -93,16 +94,6 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
     .await;
     let requests = &server.state().requests;
     assert_eq!(requests.values().sum::<usize>(), 1, "{requests:?} for one changed topic");
-}
-
-#[tokio::test]
-async fn a_new_topic_reports_no_error_while_the_broker_has_not_learned_of_it() {
-    let server = Server::start().await;
-    let broker = Broker::start().await;
-    broker.state().outdated_responses = 3;
-    server.state().apply("orders", &json!({"spec": {}}));
-    operate(&server, &broker.address, server.until(|state| is_ready(state, "orders"))).await;
-    assert_eq!(server.state().requests["PATCH kafkatopics/status"], 1);
 }
 
 #[tokio::test]
