@@ -51,6 +51,8 @@ pub struct ApacheKafka {
     pub data: PathBuf,
     /// The process.
     pub process: Process,
+    /// The process of the controller, if it is [separate](crate::separate).
+    pub controller_process: Option<Process>,
 }
 
 impl ApacheKafka {
@@ -95,6 +97,7 @@ impl ApacheKafka {
             controller: format!("127.0.0.1:{controller}"),
             data,
             process,
+            controller_process: None,
         })
     }
 
@@ -139,7 +142,7 @@ pub fn render_properties(broker: u16, controller: u16, data: &Path, setup: &Setu
     lines.join("\n") + "\n"
 }
 
-fn server(setup: &Setup) -> Result<Command> {
+pub(crate) fn server(setup: &Setup) -> Result<Command> {
     if !setup.measured {
         let mut command = java::java(setup.jars)?;
         command.args(setup.heap.iter().map(|heap| format!("-Xmx{heap}")));

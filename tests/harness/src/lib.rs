@@ -24,6 +24,7 @@ pub mod ports;
 pub mod process;
 pub mod quick_start;
 pub mod s3;
+pub mod separate;
 pub mod small_disk;
 pub mod volume;
 

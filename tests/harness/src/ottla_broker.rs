@@ -22,6 +22,8 @@ pub struct OttlaBroker {
     pub data: PathBuf,
     /// The process.
     pub process: Process,
+    /// The process of the controller, if it is [separate](crate::separate).
+    pub controller_process: Option<Process>,
 }
 
 impl OttlaBroker {
@@ -85,7 +87,13 @@ impl OttlaBroker {
             http: format!("127.0.0.1:{http}"),
             data,
             process,
+            controller_process: None,
         })
+    }
+
+    /// Returns the log so far, after that of a separate controller.
+    pub fn logs(&self) -> String {
+        self.controller_process.iter().chain([&self.process]).map(Process::output).collect()
     }
 
     /// Resident memory now, in bytes (`VmRSS` of `/proc/<pid>/status`).

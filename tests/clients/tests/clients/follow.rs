@@ -34,7 +34,7 @@ fn read(seen: &[Seen]) -> usize {
 #[test]
 fn two_libraries_share_a_group_and_the_one_that_stays_takes_over() {
     let folder = tempfile::tempdir().unwrap();
-    let broker = Broker::start_configured(folder.path(), &["num.partitions=4".to_owned()]).unwrap();
+    let broker = Broker::start_separate(folder.path(), &["num.partitions=4".to_owned()]).unwrap();
     Client::Librdkafka.produce(broker.bootstrap(), "shared", "none", &records(0)).unwrap();
     let start = |who: Client| {
         Follower::start(&format!("{who:?}"), who.follower().unwrap(), broker.bootstrap(), &["shared"], "together")

@@ -1,11 +1,11 @@
 //! Every client library produces with every codec it has, and every library reads all of it back, in groups. The Java client's own
 //! metrics reach the metrics page.
 
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use ottla_harness::OttlaBroker;
-use ottla_test_clients::{Broker, Client, Peer, Record, client};
+use ottla_test_clients::{Broker, Client, Peer, Record, client, install};
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
@@ -36,7 +36,7 @@ fn contents(records: &[Record]) -> Vec<Content<'_>> {
 
 fn every_codec_of(who: Client) {
     let folder = tempfile::tempdir().unwrap();
-    let broker = Broker::start(folder.path()).unwrap();
+    let broker = Broker::start_separate(folder.path(), &[]).unwrap();
     let mut sent = Vec::new();
     for codec in who.codecs() {
         let records = records(who, codec);
@@ -69,7 +69,7 @@ every_codec! {
 #[test]
 fn what_java_wrote_every_library_reads() {
     let folder = tempfile::tempdir().unwrap();
-    let broker = Broker::start(folder.path()).unwrap();
+    let broker = Broker::start_separate(folder.path(), &[]).unwrap();
     let mut sent = Vec::new();
     for codec in ["none", "gzip", "snappy", "zstd"] {
         let records = records(Client::Java, codec);
@@ -83,6 +83,20 @@ fn what_java_wrote_every_library_reads() {
         let read = who.consume(broker.bootstrap(), "from-java", &format!("{who:?}"), sent.len()).unwrap();
         assert_eq!(contents(&read), contents(&sent), "{who:?}");
     }
+}
+
+#[test]
+fn platformatic_commits_and_aborts_with_the_versions_that_are_meant_for_brokers() {
+    let folder = tempfile::tempdir().unwrap();
+    let broker = Broker::start_separate(folder.path(), &["transaction.state.log.num.partitions=1".to_owned()]).unwrap();
+    let before = Record { value: Some("before".to_owned()), ..Record::default() };
+    Client::Franz.produce(broker.bootstrap(), "payments", "none", &[before]).unwrap();
+    let mut node = Command::new("node");
+    node.arg(install::sources().join("javascript/platformatic.js")).args([broker.bootstrap(), "payments"]);
+    let output = node.env("NODE_PATH", install::javascript().unwrap().join("node_modules")).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let read = Client::Franz.consume(broker.bootstrap(), "payments", "readers", 3).unwrap();
+    assert_eq!(read.into_iter().filter_map(|record| record.value).collect::<Vec<_>>(), ["before", "first", "second"]);
 }
 
 #[test]

@@ -57,7 +57,7 @@ impl Stage {
         let mut properties: Vec<String> = PROPERTIES.lines().map(str::to_owned).collect();
         properties.push(format!("listener.security.protocol.map=PLAINTEXT:{protocol},CONTROLLER:PLAINTEXT"));
         properties.extend(stores(folder.path()));
-        let broker = Broker::start_configured(&folder.path().join("broker"), &properties).unwrap();
+        let broker = Broker::start_separate(&folder.path().join("broker"), &properties).unwrap();
 
         let settings = folder.path().join("admin.properties");
         let mut lines = vec![

@@ -8,7 +8,6 @@ use ottla_test_clients::{Broker, Record, client};
 
 /// There are no ACLs, so a client can do something only if its principal is the subject of its certificate.
 const PROPERTIES: &str = "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL
-inter.broker.listener.name=PLAINTEXT
 ssl.client.auth=required
 group.initial.rebalance.delay.ms=0
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -23,7 +22,7 @@ fn every_library_writes_and_reads_over_tls_and_only_with_a_certificate() {
     let certificates = Certificates::create(folder.path()).unwrap();
     let mut properties = certificates.broker_properties();
     properties.extend(PROPERTIES.lines().map(str::to_owned));
-    let broker = Broker::start_configured(&folder.path().join("broker-data"), &properties).unwrap();
+    let broker = Broker::start_separate(&folder.path().join("broker-data"), &properties).unwrap();
 
     // Many TLS records for each request and answer, and still less than the largest batch.
     let records: Vec<Record> = (0..40)

@@ -222,8 +222,10 @@ fn check_with(name: &str, properties: &[&str]) {
     let first_two = r#"{"partitions": [{"topic": "orders", "partition": 0, "offset": 2}], "version": 1}"#;
     std::fs::write(&records_to_delete, first_two).unwrap();
     let properties: Vec<String> = properties.iter().copied().chain(["num.partitions=1"]).map(str::to_owned).collect();
+    // That transcript prints the roles and settings of a combined node.
+    let start = if name == "cluster" { Broker::start_configured } else { Broker::start_separate };
     let mut stage = Stage {
-        broker: Broker::start_configured(folder.path(), &properties).unwrap(),
+        broker: start(folder.path(), &properties).unwrap(),
         tools: Tools::start().unwrap(),
         beside: Vec::new(),
         folder: folder.path().to_owned(),
@@ -233,6 +235,7 @@ fn check_with(name: &str, properties: &[&str]) {
     let (mut written, mut wrong) = (Vec::new(), Vec::new());
     for case in cases {
         let deadline = Instant::now() + TIMEOUT;
+        stage.broker.await_metadata().unwrap();
         let mut printed = stage.run(&case);
         if is_transcribed {
             // Nothing is expected yet, so there is no answer to wait for.

@@ -1,6 +1,6 @@
 //! Every client library logs in with an access token.
 
-use ottla_harness::OttlaBroker;
+use ottla_harness::separate;
 use ottla_test_clients::{Record, client};
 use ottla_test_provider::{ISSUER, Provider};
 
@@ -11,12 +11,12 @@ fn every_library_logs_in_by_oauthbearer() {
     properties.push(format!(
         "{}\nlistener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT\nsasl.enabled.mechanisms=PLAIN,OAUTHBEARER
          sasl.oauthbearer.jwks.endpoint.url={}\nsasl.oauthbearer.expected.issuer={ISSUER}\nsasl.oauthbearer.expected.audience=kafka
-         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:olivia
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:olivia;User:ANONYMOUS
          group.initial.rebalance.delay.ms=0",
         super::PROPERTIES,
         provider.url("/keys"),
     ));
-    let broker = OttlaBroker::start_configured(folder.path(), &properties).unwrap();
+    let broker = separate::ottla(folder.path(), &properties).unwrap();
     for who in client::ALL {
         let command = || {
             let mut command = who.command().unwrap();
