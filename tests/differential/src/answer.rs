@@ -242,6 +242,7 @@ impl Normalizer<'_> {
             Value::Bytes(bytes) => format!("b\"{}\"", self.text(&bytes.escape_ascii().to_string())),
             Value::Uuid(_) if self.scope.variables.get("directory") == Some(value) => "$directory".to_owned(),
             Value::Uuid(id) if *id == [0; 16] => "0".to_owned(),
+            Value::Uuid(_) if self.scope.variables.get("observer") == Some(value) => "$observer".to_owned(),
             Value::Uuid(id) => self.symbols.topics.get(id).cloned().unwrap_or_else(|| to_hex(id)),
             Value::Bool(flag) => flag.to_string(),
             Value::Float(float) => format!("{float:?}"),
@@ -285,8 +286,10 @@ impl Normalizer<'_> {
             }
         }
         if text.contains("127.0.0.1:") {
-            let Ports { plain, sasl, controller } = self.ports;
-            for (port, name) in [(plain, "<plain>"), (sasl, "<sasl>"), (controller, "<controller>")] {
+            let Ports { plain, sasl, controller, replication } = self.ports;
+            for (port, name) in
+                [(plain, "<plain>"), (sasl, "<sasl>"), (controller, "<controller>"), (replication, "<replication>")]
+            {
                 text = text.replace(&format!("127.0.0.1:{port}"), name);
             }
         }

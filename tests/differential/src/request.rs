@@ -132,6 +132,7 @@ impl Builder<'_> {
             (Type::String | Type::Bytes | Type::Uuid, Term::Word(word)) if word.starts_with('$') => {
                 match (ty, scope.variables.get(&word[1..]).with_context(|| format!("{word} is not set"))?) {
                     (Type::Uuid, Value::Null) => Value::Uuid([0; 16]),
+                    (Type::String, Value::Number(number)) => Value::Text(number.to_string()),
                     (_, value) => value.clone(),
                 }
             }

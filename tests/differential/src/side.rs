@@ -8,8 +8,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_harness::apache_kafka::Setup;
-use ottla_harness::{ApacheKafka, OttlaBroker, ports};
+use ottla_harness::{ApacheKafka, OttlaBroker, ports, separate};
+use ottla_vocabulary::Uuid;
 use ottla_wire::ApiKey;
 use ottla_wire_oracle::value::Value;
 
@@ -24,7 +24,7 @@ const BARRIER: &str = "zz00000000-barrier";
 /// # Errors
 /// When it does not start.
 pub fn start_kafka(folder: &Path) -> Result<ApacheKafka> {
-    ApacheKafka::start(folder, &Setup { properties: properties()?, ..Setup::default() })
+    separate::apache_kafka(folder, &properties()?)
 }
 
 /// Starts our broker in a folder, with the same settings.
@@ -32,7 +32,7 @@ pub fn start_kafka(folder: &Path) -> Result<ApacheKafka> {
 /// # Errors
 /// When it does not start.
 pub fn start_ottla(folder: &Path) -> Result<OttlaBroker> {
-    OttlaBroker::start_configured(folder, &properties()?)
+    separate::ottla(folder, &properties()?)
 }
 
 fn properties() -> Result<Vec<String>> {
@@ -50,6 +50,8 @@ pub struct Ports {
     pub sasl: u16,
     /// The controller's.
     pub controller: u16,
+    /// The one between brokers, which gets no requests.
+    pub replication: u16,
 }
 
 /// A running broker whose coordinators are ready.
@@ -57,7 +59,7 @@ pub struct Ports {
 pub struct Side {
     /// Its ports.
     pub ports: Ports,
-    /// `$cluster`, `$log_dir`, `$directory` and `$quorum_epoch`.
+    /// `$cluster`, `$controller`, `$log_dir`, the directory ids `$directory` (controller) and `$observer` (broker), and `$quorum_epoch`.
     pub variables: BTreeMap<String, Value>,
     broker: Connection,
     controller: Connection,
@@ -76,16 +78,25 @@ impl Side {
             let (_, rest) = properties.split_once(&format!("{name}://127.0.0.1:")).context("find a listener")?;
             Ok(rest.split([',', '\n']).next().unwrap_or_default().parse()?)
         };
-        let ports = Ports { plain: port("PLAINTEXT")?, sasl: port("SASL")?, controller: port("CONTROLLER")? };
+        let ports = Ports {
+            plain: port("PLAINTEXT")?,
+            sasl: port("SASL")?,
+            controller: port("CONTROLLER")?,
+            replication: port("REPLICATION")?,
+        };
         wait_for("the SASL listener", || Ok(Connection::open(ports.sasl).is_ok()))?;
         let (broker, controller) = (Connection::open(ports.plain)?, Connection::open(ports.controller)?);
         let mut side = Side { ports, variables: BTreeMap::new(), broker, controller, settled_at: 0 };
         side.wait_until_ready()?;
         let mut quorum = side.describe_quorum()?;
+        let identity = std::fs::read_to_string(folder.join("data/meta.properties"))?;
+        let observer = identity.lines().find_map(|line| line.strip_prefix("directory.id=")?.parse::<Uuid>().ok());
         let variables = [
             ("cluster", side.broker.ask(ApiKey::Metadata, 12, "")?.first("ClusterId")),
             ("log_dir", Some(Value::Text(folder.join("data").display().to_string()))),
+            ("controller", quorum.first("LeaderId")),
             ("directory", quorum.first("ReplicaDirectoryId")),
+            ("observer", observer.map(|id| Value::Uuid(id.0))),
             ("quorum_epoch", quorum.first("LeaderEpoch")),
         ];
         for (name, value) in variables {
@@ -130,6 +141,12 @@ impl Side {
         let errors = self.controller.ask(ApiKey::IncrementalAlterConfigs, 1, &change)?.errors();
         ensure!(errors.is_empty(), "change the topic {BARRIER}: {errors:?}");
         self.settled_at = self.committed_end()?;
+        // Kafka's controller looks up tokens and ACLs in an image of its own, which lags too.
+        let barrier = format!("ResourceType=2 ResourceName={BARRIER} ConfigurationKeys=retention.bytes");
+        wait_for("the controller's metadata", || {
+            Ok(self.controller.ask(ApiKey::DescribeConfigs, 4, &barrier)?.first("Value")
+                == Some(Value::Text(end.to_string())))
+        })?;
         self.wait_for_image(self.settled_at)
     }
 

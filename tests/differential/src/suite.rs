@@ -116,10 +116,10 @@ impl Plan<'_> {
         let folder = tempfile::tempdir()?;
         let broker = start_ottla(folder.path())?;
         let transcripts = self.play(folder.path()).with_context(|| {
-            let log = broker.process.output();
+            let log = broker.logs();
             format!("its log ends with: {:#?}", log.lines().rev().take(5).collect::<Vec<_>>())
         })?;
-        Ok((transcripts, broker.process.output()))
+        Ok((transcripts, broker.logs()))
     }
 
     fn play(self, folder: &Path) -> Result<Vec<Transcript>> {

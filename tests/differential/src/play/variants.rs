@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
+use ottla_harness::separate::CONTROLLER_ID;
 use ottla_wire_oracle::draw::{Fill, draw};
 use ottla_wire_oracle::random::Random;
 use ottla_wire_oracle::value::Value;
@@ -53,6 +54,8 @@ impl<'r> Round<'r> {
     /// # Errors
     /// When a step is wrong, or the broker hangs.
     pub fn play(self, player: &mut Player<'_>) -> Result<()> {
+        let node = if self.role == Role::Controller { CONTROLLER_ID } else { 1 };
+        player.scope.variables.insert("node".to_owned(), Value::Number(node.into()));
         for line in &self.conversation.lines {
             self.play_line(player, line).with_context(|| self.place(line))?;
         }
