@@ -6,6 +6,10 @@ use ottla_waiting::Timings;
 
 use super::Page;
 
+/// Kafka's quantiles, as Strimzi's rules write them.
+pub(super) const QUANTILES: [(&str, f64); 6] =
+    [("0.50", 0.5), ("0.75", 0.75), ("0.95", 0.95), ("0.98", 0.98), ("0.99", 0.99), ("0.999", 0.999)];
+
 pub(super) fn millis(time: Duration) -> f64 {
     time.as_micros() as f64 / 1e3
 }
@@ -18,8 +22,8 @@ pub(super) fn mean_and_max(page: &mut Page, name: &str, timings: &Timings) {
 
 /// Adds the quantiles and the count of a histogram.
 pub(super) fn histogram(page: &mut Page, name: &str, timings: &Timings) {
-    for share in [0.5, 0.75, 0.95, 0.98, 0.99, 0.999] {
-        page.add(name, &[&format!("{share:0<4}")], timings.quantile(share).map_or(0.0, millis));
+    for (label, share) in QUANTILES {
+        page.add(name, &[label], timings.quantile(share).map_or(0.0, millis));
     }
     page.add(&format!("{name}_count_total"), &[], timings.count);
 }

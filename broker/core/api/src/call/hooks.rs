@@ -46,7 +46,7 @@ impl Default for Hooks {
     }
 }
 
-/// State of the shell that administrators can read: the loaded certificates, and failures of external services.
+/// State of the shell that administrators can read: the loaded certificates, slow requests, and failures of external services.
 pub trait Reports: Send + Sync {
     /// Returns the state as read-only configuration entries: names and values.
     fn entries(&self) -> Vec<(String, String)>;

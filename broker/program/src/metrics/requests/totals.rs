@@ -6,6 +6,7 @@ use ottla_wire::ApiKey;
 
 use super::histogram::Histogram;
 use super::{Answered, Sending};
+use crate::metrics::timings::QUANTILES;
 
 /// The phases that add up to a request's total time, as Kafka's metrics name them.
 pub(super) const PHASES: [&str; 5] = ["requestqueue", "local", "remote", "responsequeue", "responsesend"];
@@ -15,9 +16,6 @@ const REMOTE: usize = 2;
 const SLOW_MICROS_MIN: u64 = 500_000;
 /// More than any API has. Clients choose the version, so larger ones are not counted separately.
 const VERSIONS: usize = 32;
-/// Kafka's quantiles, as Strimzi's rules write them.
-const QUANTILES: [(&str, f64); 6] =
-    [("0.50", 0.5), ("0.75", 0.75), ("0.95", 0.95), ("0.98", 0.98), ("0.99", 0.99), ("0.999", 0.999)];
 
 /// The counters of each API: first those of clients' requests, then those of internal ones. The first request creates them.
 #[derive(Clone, Debug, Default)]

@@ -201,7 +201,7 @@ fn of_reports(context: &Context<'_>) -> impl Iterator<Item = describe::Described
         synonyms: Vec::new(),
         kind: Some(Kind::String),
         documentation: Some(
-            "State of the running node: fingerprints of loaded certificates, or the error of an external service.",
+            "State of the running node: fingerprints of loaded certificates, slow requests, or the error of an external service.",
         ),
     })
 }
