@@ -131,7 +131,7 @@ async fn requests(
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let bytes = frames.bytes(&frame);
         let mut timing = Timing::start(bytes, queue_time());
-        let Handled { answer, may_overlap, weight } =
+        let Handled { answer, may_overlap, weight, .. } =
             out.admit(stream, bytes, || traced(shell, peer, bytes, &mut timing)).await?;
         let may_wait = is_early || matches!(answer, MaybeReady::Later(_));
         out.outlives_peer = may_wait && expects_no_response(frames.bytes(&frame));
@@ -232,7 +232,7 @@ fn traced(shell: &Shell, peer: &Peer, frame: &[u8], timing: &mut Timing) -> Resu
     let now = shell.clocks.at(if is_produce(frame) { timing.read_at } else { timing.on_admitted() });
     let traced = shell.tracer.begin(peer, frame, timing.read_at);
     let handled = guarded(shell, now, peer, frame)?;
-    timing.on_handled();
+    timing.on_handled(handled.is_internal);
     let Some(traced) = traced else { return Ok(handled) };
     Ok(Handled { answer: traced.until(handled.answer), ..handled })
 }

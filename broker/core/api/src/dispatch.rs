@@ -13,7 +13,6 @@ mod hand_over;
 
 mod forward_configs;
 
-pub(crate) mod class;
 pub(crate) mod cost;
 mod forward;
 

@@ -32,7 +32,6 @@ pub use call::{
     Answer, Apis, Close, ErrorCounts, FixedLoggers, Handled, Hooks, Listener, ListenerRole, Loggers, Peer, Preflight,
     Proof, Reply, Reports, Splice, Summary, WEIGHT_MAX, WEIGHT_USUAL, gssapi, served, trace_parent, zones,
 };
-pub use dispatch::class::RequestClass;
 pub use dispatch::cost::{Cost, REPORTS, has_node_client_id};
 pub use handlers::produce::{expects_no_response, is_produce};
 pub use handlers::sasl::{self, PendingLogin, Session, Step};

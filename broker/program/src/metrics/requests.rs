@@ -9,13 +9,24 @@ mod totals;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use ottla_api::{ErrorCounts, RequestClass};
+use ottla_api::ErrorCounts;
+use ottla_wire::{ApiKey, Reader, RequestHeader};
 use parking_lot::Mutex;
 
 pub(super) use self::totals::Totals;
 
 /// Each shard takes about 3.5 KiB for each API in use.
 const SHARDS: usize = 8;
+
+/// The properties of a request that metrics record.
+#[derive(Clone, Copy, Debug)]
+struct RequestClass {
+    api: ApiKey,
+    version: i16,
+    /// Known once the request is handled, so that its body is decoded only once.
+    is_internal: bool,
+    body_bytes: u32,
+}
 
 /// The times of a request until its handler returns.
 #[derive(Clone, Copy, Debug)]
@@ -77,6 +88,16 @@ pub(crate) struct QueueSize(AtomicUsize);
 /// Counts in a [`QueueSize`] until it is dropped.
 pub(crate) struct Waiting<'a>(&'a QueueSize);
 
+impl RequestClass {
+    /// Returns `None` if the header is malformed.
+    fn of(frame: &[u8]) -> Option<RequestClass> {
+        let mut reader = Reader::new(frame);
+        let (api, header) = RequestHeader::read_frame(&mut reader).ok()?;
+        let body_bytes = reader.remaining() as u32;
+        Some(RequestClass { api, version: header.request_api_version, is_internal: false, body_bytes })
+    }
+}
+
 impl Timing {
     /// Starts timing the request in a frame, whose connection was `queued` for a processor.
     pub(crate) fn start(frame: &[u8], queued: Duration) -> Timing {
@@ -97,7 +118,10 @@ impl Timing {
         now
     }
 
-    pub(crate) fn on_handled(&mut self) {
+    pub(crate) fn on_handled(&mut self, is_internal: bool) {
+        if let Some(class) = &mut self.class {
+            class.is_internal = is_internal;
+        }
         self.handled_micros = micros(self.read_at.elapsed());
     }
 

@@ -182,7 +182,7 @@ impl<T> Connection<T> {
             let weight: usize = self.owed.iter().map(|(.., weight)| weight).sum();
             self.owed.is_empty() || (self.may_overlap && is_produce(frame) && weight < WEIGHT_MAX)
         }) {
-            let Handled { answer, may_overlap, weight } =
+            let Handled { answer, may_overlap, weight, .. } =
                 apis.handle_pipelined(Runtime::now(&member.runtime), &self.peer, &frame);
             let answer = member.runtime.start(answer.get());
             self.owed.push_back((label, Sent { place: self.place, process: Arc::downgrade(apis), answer }, weight));

@@ -108,6 +108,9 @@ pub struct Handled {
     pub may_overlap: bool,
     /// Its share of [`WEIGHT_MAX`] while it overlaps.
     pub weight: usize,
+    /// True for a follower's fetch, and for an AddPartitionsToTxn that only verifies. Kafka's metrics count these
+    /// separately. The request only claims it, so it grants nothing.
+    pub is_internal: bool,
 }
 
 /// The weight of the answers that a connection may owe, which bounds their memory. One unit is about one batch.
@@ -119,7 +122,7 @@ pub const WEIGHT_USUAL: usize = 1000;
 impl From<MaybeReady<Answer>> for Handled {
     /// Wraps an answer that must be sent before the next request is handled.
     fn from(answer: MaybeReady<Answer>) -> Handled {
-        Handled { answer, may_overlap: false, weight: WEIGHT_USUAL }
+        Handled { answer, may_overlap: false, weight: WEIGHT_USUAL, is_internal: false }
     }
 }
 

@@ -27,17 +27,17 @@ pub(super) fn until_ruled(
 ) -> Handled {
     let inquiry = Arc::new(Inquiry::new(Arc::clone(policy)));
     let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
-    let Handled { mut answer, may_overlap, weight } = handle(apis, &context, Body::new(body.frame, begin));
+    let Handled { mut answer, may_overlap, weight, is_internal } = handle(apis, &context, Body::new(body.frame, begin));
     // A produce checks no rights after it has waited, so its records need not be copied.
     let may_defer = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
     if !may_defer && !inquiry.has_open_questions() {
-        return Handled { answer, may_overlap, weight };
+        return Handled { answer, may_overlap, weight, is_internal };
     }
     let Some(frame) = apis.undecided.hold_request(body.frame) else {
         return MaybeReady::Now(Answer::Close(Close::Undecided)).into();
     };
     let (this, late) = (Arc::clone(apis), OwnedContext::of(&context));
-    MaybeReady::Later(Box::pin(async move {
+    let ruled: MaybeReady<Answer> = MaybeReady::Later(Box::pin(async move {
         for _ in 0..ROUNDS_MAX {
             if !inquiry.has_open_questions() {
                 let answer = answer.get().await;
@@ -52,6 +52,6 @@ pub(super) fn until_ruled(
             answer = handle(&this, &context, Body::new(&frame, begin)).answer;
         }
         Answer::Close(Close::Undecided)
-    }))
-    .into()
+    }));
+    Handled { is_internal, ..Handled::from(ruled) }
 }

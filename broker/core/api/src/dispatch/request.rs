@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
-use ottla_wire::ApiKey;
+use ottla_wire::{AddPartitionsToTxnRequest, ApiKey, FetchRequest};
 
 use super::hand_over::hand_over;
 use super::{policy, preflight, throttle};
@@ -54,8 +54,8 @@ fn answer<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Handle
         .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
 }
 
-/// Dispatches the APIs that are answered from the context alone, and Produce, which alone may overlap with the next
-/// request. Passes all others to [`dispatch_to_node`].
+/// Dispatches the APIs that are answered from the context alone, and those that set more of [`Handled`] than its
+/// answer. Passes all others to [`dispatch_to_node`].
 fn dispatch<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Result<Handled, Failure> {
     if let Some(refusal) = delegation_tokens::refusal(context) {
         return refusal.map(now).map(Handled::from);
@@ -76,9 +76,34 @@ fn dispatch<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> 
         ApiKey::SaslHandshake => sasl::refuse_handshake(context, &read(context, reader)?),
         ApiKey::SaslAuthenticate => sasl::refuse_authenticate(context, &read(context, reader)?),
         ApiKey::Produce => return produce::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::Fetch => {
+            let request: FetchRequest<'_> = read(context, reader)?;
+            let is_internal = 0 <= fetch::replica_id(context.version(), &request);
+            let answer = if context.is_at_controller() {
+                fetch::handle_metadata(apis, context, &request, budget)
+            } else if deliver::is_delivery(&request) {
+                deliver::handle(apis, context, &request)
+            } else {
+                fetch::handle(apis, context, &request, budget)
+            };
+            return Ok(classified(context, answer, is_internal));
+        }
+        ApiKey::AddPartitionsToTxn => {
+            let request: AddPartitionsToTxnRequest<'_> = read(context, reader)?;
+            let is_internal =
+                !request.transactions.is_empty() && request.transactions.iter().all(|one| one.verify_only);
+            let answer = transaction::add_partitions::handle(apis, context, &request, budget);
+            return Ok(classified(context, answer, is_internal));
+        }
         _ => return dispatch_to_node(apis, context, body).map(Handled::from),
     };
     encoded.map(now).map(Handled::from)
+}
+
+/// Sets [`Handled::is_internal`], also after a failure, because a request that the policy has yet to rule on is repeated.
+fn classified(context: &Context<'_>, answer: Answered, is_internal: bool) -> Handled {
+    let answer = answer.unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))));
+    Handled { is_internal, ..Handled::from(answer) }
 }
 
 /// Dispatches the APIs that call the node, and hands all others to the controller.
@@ -103,13 +128,6 @@ fn dispatch_to_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<
         ApiKey::ListGroups => group::list::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DeleteGroups => group::delete::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::OffsetDelete => group::offset_delete::handle(apis, context, &read(context, reader)?, budget),
-        ApiKey::Fetch if context.is_at_controller() => {
-            fetch::handle_metadata(apis, context, &read(context, reader)?, budget)
-        }
-        ApiKey::Fetch => match read(context, reader)? {
-            request if deliver::is_delivery(&request) => deliver::handle(apis, context, &request),
-            request => fetch::handle(apis, context, &request, budget),
-        },
         ApiKey::ShareFetch => queue::fetch::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ShareAcknowledge => queue::acknowledge::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::GetTelemetrySubscriptions => telemetry::subscribe(apis, context, &read(context, reader)?),
@@ -122,9 +140,6 @@ fn dispatch_to_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<
         ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DescribeLogDirs => describe_log_dirs::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::InitProducerId => transaction::init_producer_id::handle(apis, context, &read(context, reader)?),
-        ApiKey::AddPartitionsToTxn => {
-            transaction::add_partitions::handle(apis, context, &read(context, reader)?, budget)
-        }
         ApiKey::AddOffsetsToTxn => transaction::add_offsets::handle(apis, context, &read(context, reader)?),
         ApiKey::EndTxn => transaction::end::handle(apis, context, &read(context, reader)?),
         ApiKey::WriteTxnMarkers => transaction::write_markers::handle(apis, context, &read(context, reader)?, budget),

@@ -121,7 +121,7 @@ pub(crate) fn handle<'a>(
             })
         }
     };
-    Ok(Handled { answer, may_overlap: overlap.is_some(), weight: overlap.unwrap_or(WEIGHT_USUAL) })
+    Ok(Handled { answer, may_overlap: overlap.is_some(), weight: overlap.unwrap_or(WEIGHT_USUAL), is_internal: false })
 }
 
 /// Appends the batches of a request without transactions. Also returns its weight, if the next request may overlap with it.

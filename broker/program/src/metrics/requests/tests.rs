@@ -2,7 +2,6 @@
 
 use ottla_metrics::table::Process;
 use ottla_metrics::{Page, Spelling};
-use ottla_wire::ApiKey;
 
 use super::*;
 
@@ -60,6 +59,22 @@ fn quantiles_cover_recent_requests_and_counters_cover_all() {
     ] {
         assert!(text.lines().any(|line| line.ends_with(sample)), "{sample} is missing in {text}");
     }
+}
+
+#[test]
+fn a_header_with_any_key_version_or_length_is_counted_or_skipped() {
+    let times = RequestTimes::default();
+    for key in (-1..128).chain([i16::MIN, i16::MAX]) {
+        for version in [i16::MIN, -1, 0, 32, i16::MAX] {
+            let frame = [&key.to_be_bytes()[..], &version.to_be_bytes()[..], &[0; 7][..]].concat();
+            (0..=frame.len()).for_each(|end| record(&times, Timing::start(&frame[..end], Duration::ZERO), 0));
+        }
+    }
+    let mut page = Page::new(Process::Node, Spelling::Default);
+    times.totals().render(&mut page, &Totals::default());
+    let text = page.finish();
+    let series: Vec<&str> = text.lines().filter(|line| line.contains(r#"_requests_total{request="Produce""#)).collect();
+    assert_eq!(series, [r#"kafka_network_requestmetrics_requests_total{request="Produce",version="0"} 2"#]);
 }
 
 #[test]
