@@ -121,8 +121,8 @@ impl Cluster<'_> {
                 self.kubectl(&["delete", key.kind.plural(), &key.name, "--cascade=orphan", "--timeout=60s"], "");
             }
             Action::RestartPod { pod, .. } => drop(self.kubectl(&["delete", "pod", pod, "--timeout=60s"], "")),
-            Action::Relabel { pod, labels, .. } => {
-                let patch = json!({"metadata": {"labels": labels}}).to_string();
+            Action::Relabel { pod, labels, annotations } => {
+                let patch = json!({"metadata": {"labels": labels, "annotations": annotations}}).to_string();
                 self.kubectl(&["patch", "pod", pod, "--type=merge", "--patch", &patch], "");
             }
             other => panic!("nothing asks for this: {other}"),
