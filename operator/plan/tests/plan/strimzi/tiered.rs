@@ -1,18 +1,22 @@
 //! The adoption of a cluster with tiered storage.
 
 use ottla_config::broker::tiered::PLUGIN;
+use ottla_model::view::Pod;
 
 use super::*;
 
-const BROKERS: [&str; 2] = ["my-cluster-b-3", "my-cluster-b-4"];
 const MANAGER: &str = "/kafka/tieredStorage/remoteStorageManager";
 
 fn tiered(class: &str) -> Strimzi {
-    let mut cluster = Strimzi::new();
+    with_store(Strimzi::new(), class)
+}
+
+fn with_store(mut cluster: Strimzi, class: &str) -> Strimzi {
     let config = json!({"storage.backend.class": "FileSystemStorage", "storage.root": "/mnt/a"});
     cluster.kafka.spec.json_mut()["kafka"]["tieredStorage"] =
         json!({"type": "custom", "remoteStorageManager": {"className": class, "config": config}});
-    for pod in BROKERS {
+    let world = cluster.namespace.world.clone();
+    for (pod, _) in world.of_kind(ObjectKind::Pod).filter(|(_, pod)| Pod::of(pod).is_broker()) {
         cluster.namespace.edit(ObjectKind::ConfigMap.named(pod), |config| {
             let text = &mut config["data"]["server.config"];
             *text = json!(format!(
@@ -35,8 +39,8 @@ fn consent(cluster: &mut Strimzi) {
 /// Returns whether any broker runs Kafka or would after an eviction, and the same for Ottla.
 fn programs(cluster: &Strimzi) -> [bool; 2] {
     let world = &cluster.namespace.world;
-    let entries = &world.named(ObjectKind::StrimziPodSet, "my-cluster-b").unwrap()["spec"]["pods"];
-    let pods = BROKERS.iter().filter_map(|pod| world.named(ObjectKind::Pod, pod)).chain(entries.as_array().unwrap());
+    let entries = world.of_kind(ObjectKind::StrimziPodSet).flat_map(|(_, set)| set["spec"]["pods"].as_array().unwrap());
+    let pods = world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).chain(entries).filter(|pod| Pod::of(pod).is_broker());
     let first_arguments = Vec::from_iter(pods.map(|pod| pod["spec"]["containers"][0]["args"][0].as_str()));
     [None, Some("--config")].map(|argument| first_arguments.contains(&argument))
 }
@@ -54,7 +58,18 @@ fn only_controllers_are_adopted_without_both_confirmations() {
 
 #[test]
 fn kafka_and_ottla_never_share_the_store_and_a_return_works_until_ottla_may_have_started() {
-    let mut cluster = tiered(PLUGIN);
+    adopt_and_return_from_each_step(tiered(PLUGIN));
+}
+
+#[test]
+fn combined_nodes_have_no_trial_and_start_or_return_without_a_quorum() {
+    let cluster = with_store(Strimzi::combined(), PLUGIN);
+    let progress = cluster.clone().ask("true");
+    assert!(progress.starts_with("Adopted 0 of 5 nodes; brokers with tiered storage"), "{progress}");
+    adopt_and_return_from_each_step(cluster);
+}
+
+fn adopt_and_return_from_each_step(mut cluster: Strimzi) {
     let before = shown(&cluster.namespace.world);
     cluster.ask("true");
     consent(&mut cluster);

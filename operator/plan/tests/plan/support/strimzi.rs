@@ -28,12 +28,17 @@ impl Strimzi {
     }
 
     pub fn with_listener(kind: &str) -> Strimzi {
-        Strimzi::build(kind, 2)
+        Strimzi::build(kind, 2, &["controller"])
+    }
+
+    /// Returns a cluster whose controllers are brokers too.
+    pub fn combined() -> Strimzi {
+        Strimzi::build("cluster-ip", 2, &["controller", "broker"])
     }
 
     /// Returns a cluster that had the brokers 3 to 5, of which Strimzi has removed one and kept its claim.
     pub fn without_broker(id: i32) -> Strimzi {
-        let (mut cluster, pod) = (Strimzi::build("cluster-ip", 3), format!("my-cluster-b-{id}"));
+        let (mut cluster, pod) = (Strimzi::build("cluster-ip", 3, &["controller"]), format!("my-cluster-b-{id}"));
         cluster.pools[1].spec.json_mut()["replicas"] = json!(2);
         let namespace = &mut cluster.namespace;
         namespace.edit(ObjectKind::StrimziPodSet.named("my-cluster-b"), |set| {
@@ -50,8 +55,8 @@ impl Strimzi {
     }
 
     /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
-    fn build(kind: &str, brokers: i64) -> Strimzi {
-        let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", brokers, &json!(["broker"]))];
+    fn build(kind: &str, brokers: i64, controller_roles: &[&str]) -> Strimzi {
+        let mut pools = [pool("a", 3, &json!(controller_roles)), pool("b", brokers, &json!(["broker"]))];
         let mut kafka = with(&pooled(), "/kafka/authorization", json!({"type": "simple"}));
         let outer = json!({"name": "outer", "port": 9095, "type": kind, "tls": true});
         kafka.spec.json_mut()["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
@@ -119,6 +124,9 @@ impl Strimzi {
             "conditions": [{"type": condition, "status": "True"}],
         })
         .into();
+        let is_placeholder = |pod: &Value| pod["spec"]["containers"][0]["args"][1] == "--hold";
+        let pods = self.namespace.world.of_kind(ObjectKind::Pod);
+        let stopped_voters = pods.filter(|(_, pod)| Pod::of(pod).is_controller() && is_placeholder(pod)).count();
         for (name, set) in self.namespace.world.clone().of_kind(ObjectKind::StrimziPodSet) {
             for entry in set["spec"]["pods"].as_array().unwrap() {
                 let key = ObjectKind::Pod.named(entry["metadata"]["name"].as_str().unwrap());
@@ -132,9 +140,11 @@ impl Strimzi {
                     Some(pod) if self.is_ottla_broken && Meta::of(pod).has_our_labels("my-cluster") => {
                         json!({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]})
                     }
-                    Some(pod) if pod["spec"]["containers"][0]["args"][1] == "--hold" => {
+                    Some(pod) if is_placeholder(pod) => {
                         json!({"containerStatuses": [{"name": "kafka", "state": {"running": {}}}]})
                     }
+                    // No node is ready without a quorum.
+                    Some(_) if stopped_voters > 1 => json!({"conditions": [{"type": "Ready", "status": "False"}]}),
                     Some(_) => json!({"conditions": [{"type": "Ready", "status": "True"}]}),
                 };
                 self.namespace.set_status(key, status);
