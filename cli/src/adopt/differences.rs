@@ -30,26 +30,27 @@ const DIFFERENCES: &[Difference] = &[
         "pods",
         |_| true,
         "StatefulSets run the pods, and the number in a new pod's name can differ from its node id, which confuses \
-         StreamsHub's console. Most labels and annotations change without a restart.",
+         StreamsHub's console. Most labels and annotations change without a restart. A new pod gets \
+         strimzi.io/pod-name only while the operator runs.",
     ),
     (
         "metrics",
         |_| true,
-        "Metrics are always served, without the JVM's and without moving averages. Alerts and agents that look for \
-         Strimzi's containers need a change.",
+        "Metrics are always served, but the JVM's, some of Kafka's and all moving averages are absent. Alerts and \
+         agents that look for Strimzi's containers need a change.",
     ),
     ("logs", |_| true, "Log lines have other texts. Log levels apply, but Log4j's appenders and patterns do not."),
     (
         "scaling down",
         |_| true,
-        "Removing a broker moves its replicas first, where Strimzi blocks the change. strimzi.io/remove-node-ids \
-         never falls back to other nodes.",
+        "Removing a broker or its role moves its replicas first, where Strimzi blocks the change. \
+         strimzi.io/remove-node-ids never falls back to other nodes.",
     ),
     (
         "pools",
         |_| true,
-        "Gaps in node ids and templatedVolumes need the chart's rbac.createPods, and resizing in place \
-         rbac.resizePods. Storage overrides give no new claim its class.",
+        "Each pod mounts the private keys of its whole pool. Gaps in node ids and templatedVolumes need the chart's \
+         rbac.createPods, and resizing in place rbac.resizePods. Storage overrides give no new claim its class.",
     ),
     (
         "version",
@@ -104,8 +105,9 @@ const DIFFERENCES: &[Difference] = &[
     (
         "Connect",
         |cluster| cluster.followers.contains(&Kind::KafkaConnect),
-        "Workers run Kafka Connect 4.3 unless you name an image, in group 1001, and can write only to /tmp and \
-         volumes. spec.build is built again. They have no templatedVolumes, and restart to resize.",
+        "The default image has Kafka Connect 4.3, and on arm64 may have only Java 17. Workers run in group 1001, \
+         write only to /tmp and volumes, have no templatedVolumes, and restart to resize. They need a Role from you \
+         for connectors' Secrets. spec.build is built again.",
     ),
     (
         "mirrors",
