@@ -32,6 +32,8 @@ pub struct Pass {
     stage: usize,
     /// The configuration that the workers have. `None` if the connector does not exist.
     config: Option<Value>,
+    /// The configuration that has replaced it during this pass.
+    written: Option<Value>,
     is_class_unknown: bool,
     /// Whether a call has changed the connector, so that the status read before is out of date.
     is_changed: bool,
@@ -117,6 +119,7 @@ impl Pass {
             context,
             stage: 0,
             config: None,
+            written: None,
             is_class_unknown: false,
             is_changed: false,
             report,
@@ -146,7 +149,8 @@ impl Pass {
 
     /// Takes the reply to the call that [`Pass::next_call`] has returned. An empty body is `null`.
     pub fn on_reply(&mut self, call: &Call, mut reply: Result<Value, RestError>, now: Timestamp) {
-        redaction::redact(&mut reply, call, self.config.as_ref(), &self.context);
+        let accepted = Vec::from_iter(self.config.iter().chain(&self.written));
+        redaction::redact(&mut reply, call, &accepted, &self.context);
         let stage = STAGES[self.stage];
         self.stage += 1;
         match reply {
@@ -333,6 +337,7 @@ impl Pass {
             Stage::Status | Stage::StatusAgain => report.status = Some(body),
             // Workers apply a configuration asynchronously, so the status may still describe the previous one.
             Stage::Configure => {
+                self.written = Some(json!(self.wanted.config));
                 report.problem = Some(diagnosis::configured(self.config.is_none()));
                 report.memory.deferred.refusal = None;
             }

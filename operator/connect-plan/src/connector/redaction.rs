@@ -2,6 +2,7 @@
 //!
 //! Only placeholders that the workers have resolved count. The operator can read more Secrets than they can, and a
 //! connector's author could otherwise test guesses of any of them, by watching which words disappear from an error.
+//! A grant may have been revoked since, so text that the configuration itself spells out is never hidden either.
 
 use std::cmp::Reverse;
 
@@ -16,8 +17,8 @@ const HIDDEN: &str = "[hidden]";
 /// The start of the error for a configuration that a worker has resolved, and then found invalid.
 const INVALID: &str = "Connector configuration is invalid";
 
-/// Redacts the reply to a call. `accepted` is the configuration that the workers have.
-pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: Option<&Value>, context: &Context) {
+/// Redacts the reply to a call. `accepted` lists the configurations that the workers have had during the pass.
+pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: &[&Value], context: &Context) {
     match reply {
         Ok(Value::Object(status)) if *call == Call::Status => {
             let instances = status.values_mut().flat_map(|field| match field {
@@ -26,28 +27,35 @@ pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted
             });
             for instance in instances {
                 if let Some(Value::String(trace)) = instance.get_mut("trace") {
-                    hide(trace, accepted, context);
+                    hide(trace, accepted, None, context);
                 }
             }
         }
         Err(RestError::Refused { message, .. }) => {
-            let resolved = match call {
-                Call::Create(body) if message.starts_with(INVALID) => body.get("config"),
-                Call::Update(config) if message.starts_with(INVALID) => Some(config),
-                _ => accepted,
+            let sent = match call {
+                Call::Create(body) => body.get("config"),
+                Call::Update(config) => Some(config),
+                _ => None,
             };
-            hide(message, resolved, context);
+            let resolved = if message.starts_with(INVALID) { sent.as_slice() } else { accepted };
+            hide(message, resolved, sent, context);
         }
         _ => {}
     }
 }
 
-fn hide(text: &mut String, config: Option<&Value>, context: &Context) {
-    let settings = config.and_then(Value::as_object).into_iter().flatten().filter_map(|(_, value)| value.as_str());
+fn settings_of(config: &Value) -> impl Iterator<Item = &str> {
+    config.as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str())
+}
+
+fn hide(text: &mut String, resolved: &[&Value], sent: Option<&Value>, context: &Context) {
+    let settings = resolved.iter().copied().flat_map(settings_of);
+    let public: Vec<&str> = resolved.iter().copied().chain(sent).flat_map(settings_of).collect();
     // As in Kafka, a placeholder reaches from the first opening to the next brace.
     let placeholders =
         settings.flat_map(|value| value.split_inclusive('}')).filter_map(|part| part.get(part.find("${")?..));
     let mut values: Vec<String> = placeholders.filter_map(|placeholder| value_of(placeholder, context)).collect();
+    values.retain(|value| !public.iter().any(|setting| setting.contains(value.trim())));
     values.sort_by_key(|value| Reverse(value.len()));
     for value in values.iter().map(|value| value.trim()).filter(|value| !value.is_empty()) {
         *text = without(text, value);

@@ -81,6 +81,10 @@ impl Sources {
     /// Returns the sources of the KafkaConnectors of a KafkaConnect, which also have [`names::SECRET_PROVIDER`].
     pub fn of_connectors(connect: &WorkerResource) -> Sources {
         let mut sources = Sources::of(connect);
+        // Workers ignore a class whose alias is not listed, and accept its placeholders without any grant.
+        let configs = Declarations::of(connect).configs;
+        let listed = configs.iter().find_map(|config| config.get("config.providers")?.as_str()).unwrap_or_default();
+        sources.providers.retain(|alias, _| listed.split(',').any(|one| one.trim() == alias));
         sources.providers.insert(names::SECRET_PROVIDER.to_owned(), ObjectKind::Secret);
         sources
     }

@@ -3,12 +3,20 @@
 use k8s_openapi::ByteString;
 
 use super::*;
+use crate::names::SECRET_PROVIDER_CLASS;
 
 const PASSWORD: &str = "${strimzisecrets:streams/db:password}";
 
 /// Returns a bench whose password is a word of [`TRACE`].
 fn bench(placeholder: &str) -> Bench {
-    let spec = json!({"externalConfiguration": {"volumes": [{"name": "db", "secret": {"secretName": "db"}}]}});
+    let spec = json!({
+        "config": {
+            "config.providers": "env, listed",
+            "config.providers.listed.class": SECRET_PROVIDER_CLASS,
+            "config.providers.unlisted.class": SECRET_PROVIDER_CLASS,
+        },
+        "externalConfiguration": {"volumes": [{"name": "db", "secret": {"secretName": "db"}}]},
+    });
     let data = json!({"password": ByteString("refused".into()), "all": ByteString("password=refused".into())});
     let mut bench = Bench::new(&json!({"config": {"url": format!("db?password={placeholder}")}}));
     bench.context.sources = Sources::of_connectors(&WorkerResource::new(Kind::KafkaConnect, "streams", "c", spec));
@@ -25,6 +33,8 @@ fn workers_get_the_placeholder_and_their_traces_lose_the_value() {
     ] {
         let mut bench = bench(placeholder);
         bench.worker.is_database_down = true;
+        let first = bench.pass().status.to_string();
+        assert!(!first.contains("refused"), "{first}");
         bench.run_until(1);
         assert_eq!(bench.worker.config.as_ref().unwrap()["url"], format!("db?password={placeholder}"));
         assert_has(&bench.conditions(), "IOException: [hidden]");
@@ -38,6 +48,8 @@ fn an_error_reveals_neither_a_value_nor_whether_a_guess_of_an_unresolved_one_is_
     for (placeholder, message, expected) in [
         (PASSWORD, invalid, "got [hidden]."),
         (PASSWORD, "Failed to retrieve Secret refused", "Secret refused"),
+        ("${listed:db:password}", invalid, "got [hidden]."),
+        ("${unlisted:db:password}", invalid, "got refused."),
         ("${a:${strimzisecrets:db:password}", invalid, "got refused."),
     ] {
         let mut bench = bench(placeholder);
@@ -45,6 +57,16 @@ fn an_error_reveals_neither_a_value_nor_whether_a_guess_of_an_unresolved_one_is_
         bench.pass();
         assert_has(&bench.conditions(), expected);
     }
+}
+
+#[test]
+fn a_guess_is_not_confirmed_after_the_grant_was_revoked() {
+    let mut bench = bench(PASSWORD);
+    bench.run_until(1);
+    bench.change(&json!({"config": {"url": PASSWORD, "guess": "${strimzisecrets:other/refused:key}"}}));
+    bench.worker.errors.insert("update the configuration", refused(400, "Failed to retrieve Secret refused"));
+    bench.pass();
+    assert_has(&bench.conditions(), "Secret refused");
 }
 
 #[test]
