@@ -133,8 +133,9 @@ pub(crate) fn add_to(plan: &mut Plan, pass: &Pass<'_>) {
             continue;
         }
         let labelling = detach(pass, set);
-        // The controller deletes a pod outside its range unless the pod has the label by then.
-        plan.actions.retain(|action| labelling.is_empty() || action.target() != set.key);
+        // The controller deletes a pod outside its range unless it has seen the pod's label by then.
+        let is_safe = labelling.is_empty() && are_released(pass, set);
+        plan.actions.retain(|action| is_safe || action.target() != set.key);
         actions.extend(labelling);
     }
     // The next plan sees these pods as they are then.
@@ -149,6 +150,17 @@ fn detach(pass: &Pass<'_>, set: &Object) -> Vec<Action> {
     let labels = BTreeMap::from([(LABEL.to_owned(), Some("true".to_owned()))]);
     let label = |pod| Action::Relabel { pod, labels: labels.clone(), annotations: BTreeMap::new() };
     pods.filter(|pod| pass.world.pod(pod).is_some_and(is_attached)).map(label).collect()
+}
+
+/// Returns whether the controller has given up the pods that a rendered StatefulSet leaves to the operator. A StatefulSet
+/// whose selector includes them is replaced, which releases them too.
+fn are_released(pass: &Pass<'_>, rendered: &Object) -> bool {
+    let name = &rendered.key.name;
+    let excludes = |set: &StatefulSet<'_>| set.body()["spec"]["selector"]["matchExpressions"].is_array();
+    let Some(observed) = pass.world.stateful_set(name).filter(excludes) else { return true };
+    let ordinals = ordinals(StatefulSet::of(&rendered.body));
+    let mut pods = ordinals.iter().filter_map(|ordinal| pass.world.pod(&format!("{name}-{ordinal}")));
+    pods.all(|pod| pod.is_terminating() || !pod.is_owned_by(observed.uid()))
 }
 
 /// Hands the detached pods within the range of a StatefulSet to its controller.

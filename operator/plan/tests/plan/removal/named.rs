@@ -44,6 +44,26 @@ fn gaps_open_move_and_close_without_a_restart_and_the_claims_remember_them() {
 }
 
 #[test]
+fn the_range_shrinks_only_when_the_controller_has_released_the_pods_after_a_new_gap() {
+    let (mut namespace, mut kafka, mut pools) = mixed(5);
+    namespace.may_create_pods = true;
+    shrink(&mut pools[0], 4, "[3]");
+    namespace.converge(&mut kafka, &mut pools);
+    let owners = namespace.world.pod("my-cluster-a-2").unwrap().body()["metadata"]["ownerReferences"].clone();
+    let replicas = |namespace: &Namespace| namespace.world.stateful_set("my-cluster-a").unwrap().replicas();
+    shrink(&mut pools[0], 3, "[1]");
+    for _ in 0..10 {
+        namespace.reconcile(&mut kafka, &mut pools);
+        namespace
+            .edit(ObjectKind::Pod.named("my-cluster-a-2"), |pod| pod["metadata"]["ownerReferences"] = owners.clone());
+    }
+    assert_eq!(replicas(&namespace), Some(3));
+    namespace.settle();
+    namespace.converge(&mut kafka, &mut pools);
+    assert_eq!(replicas(&namespace), Some(1));
+}
+
+#[test]
 fn no_other_node_leaves_if_the_named_ones_cannot() {
     let (before, kafka, pools) = mixed(4);
     for (named, ids, why) in [

@@ -30,6 +30,15 @@ impl Namespace {
                     !others.contains(pod) && ordinal.is_some_and(|ordinal| !(start..start + count).contains(&ordinal))
                 });
             }
+            for pod in &others {
+                if self
+                    .world
+                    .pod(pod)
+                    .is_some_and(|pod| pod.is_owned_by(set["metadata"]["uid"].as_str().unwrap_or_default()))
+                {
+                    self.edit(ObjectKind::Pod.named(pod), |body| body["metadata"]["ownerReferences"] = json!([]));
+                }
+            }
             self.world.insert(Object { key: ObjectKind::StatefulSet.named(name), body: set });
         }
         self.give_addresses();
