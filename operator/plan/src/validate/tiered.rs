@@ -8,6 +8,8 @@ use ottla_config::{Properties, Warning, Warnings};
 use ottla_model::document::{Place, plain_text};
 use ottla_model::finding::{Findings, Reason, Subject};
 
+const PARCELS_BUCKET: &str = "rsm.config.parcels.bucket.name";
+
 /// The settings with credentials, after `storage.`.
 const SECRETS: [&str; 6] = [
     "aws.secret.access.key",
@@ -43,7 +45,10 @@ pub(super) fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, fin
             None => findings.refuse(&Subject::Kafka, value.path(), "must be a plain value"),
         }
     }
-    let (all, mut warnings): (Properties, _) = (config.iter().collect(), Warnings::new());
+    let mut all: Properties = config.iter().collect();
+    // Brokers read this key apart from those of the store.
+    all.remove(PARCELS_BUCKET);
+    let mut warnings = Warnings::new();
     let field = |key: &str| settings.field(key.trim_start_matches(PREFIX));
     // Only a node can resolve a placeholder.
     let has_placeholder = |text| Providers::read(&all).unwrap_or_default().is_used_in(text);
@@ -95,6 +100,8 @@ mod tests {
         assert!(!config.keys().any(|key| is_without_restart(key)));
         assert!(findings.contains("compression.enabled") && !findings.contains("refused"), "{findings}");
         assert!(translate("storage.aws.secret.access.key").1.contains("is copied into a ConfigMap"));
+        let (config, findings) = translate("parcels.bucket.name");
+        assert!(config.contains_key(PARCELS_BUCKET) && !findings.contains("parcels"), "{findings}");
         let (_, findings) = translate("encryption.enabled");
         assert!(findings.contains("is refused by brokers: rsm.config.encryption.enabled"), "{findings}");
     }
