@@ -355,7 +355,7 @@ fn check_versions(kafka: &Kafka, part: &Place<'_>, world: &World, findings: &mut
              later libraries); test yours, and remove the field once Ottla runs the cluster",
             version.path()
         );
-        findings.warn(&Subject::Kafka, Reason::KafkaVersion, message);
+        findings.note(&Subject::Kafka, message);
     }
     metadata_version::check(kafka, &part.field("metadataVersion"), world, findings);
 }

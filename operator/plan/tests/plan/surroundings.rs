@@ -95,18 +95,25 @@ fn a_further_prefix_restarts_a_held_cluster_only_when_its_owner_changes_such_a_k
 }
 
 #[test]
-fn agents_and_clients_that_would_stop_working_get_a_warning() {
+fn agents_that_read_jmx_get_a_warning() {
     let warnings = |path, value| reasons(built(&with(&smallest(), path, value)).1.status.json(), "Warning").concat();
     for (path, value, expected) in [
         ("/kafka/jmxOptions", json!({}), "spec.kafka.jmxOptions has no effect: the brokers have no JMX"),
         ("/jmxTrans", json!({"outputDefinitions": [], "kafkaQueries": []}), "spec.jmxTrans has no effect"),
-        ("/kafka/version", json!("3.9.0"), "old clients"),
-        ("/kafka/version", json!("2.8"), "old clients"),
     ] {
         let said = warnings(path, value);
         assert!(said.contains(expected), "{said}");
     }
-    assert_eq!(warnings("/kafka/version", json!("4.0.0")), "");
+}
+
+#[test]
+fn a_version_that_served_old_clients_gets_a_note_and_no_warning() {
+    for (version, has_note) in [("2.8", true), ("3.9.0", true), ("4.0.0", false)] {
+        let (namespace, kafka) = &mut built(&with(&smallest(), "/kafka/version", json!(version)));
+        let plan = namespace.reconcile(kafka, &mut []);
+        assert_eq!(plan.notes.concat().contains("old clients"), has_note, "{plan}");
+        assert_eq!(reasons(kafka.status.json(), "Warning"), [""; 0]);
+    }
 }
 
 #[test]
