@@ -216,7 +216,7 @@ fn decide(
     let image = build.image.map(|image| (image, build.record)).or_else(|| interim::present_image(workers, world));
     let (image, build_record) = image.unwrap_or_default();
     let mut wanted = Wanted { workers, settings, policy, configuration, image, build_record, logins, jmx };
-    let template = render::pod_template(&wanted);
+    let template = render::pod_template(&wanted, world);
     let is_frozen = is_building && !interim::can_start(workers, &wanted.configuration.properties, &template, world);
     if is_frozen || (workers.kind.is_mirror() && !roll::is_complete(workers, &template, world)) {
         // Frozen workers name the files of the previous spec. So do connectors, which are updated after the workers.

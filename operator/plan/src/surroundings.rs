@@ -13,9 +13,10 @@ pub(crate) const ARCHITECTURE: &str = "kubernetes.io/arch";
 
 /// The prefixes of the labels and annotations by which webhooks give a pod a cloud identity or a sidecar. Webhooks see
 /// only new pods.
-const READ_ON_CREATION: [&str; 6] = [
+const READ_ON_CREATION: [&str; 7] = [
     "azure.workload.identity/",
     "eks.amazonaws.com/",
+    "sidecar.istio.io/",
     "istio.io/rev",
     "linkerd.io/inject",
     "vault.hashicorp.com/",
@@ -49,6 +50,14 @@ pub fn revision(parts: &[&Value], pod: &Metadata, account: &Metadata, settings: 
     let read = read.flat_map(|(place, keys)| keys.iter().map(move |(key, value)| (place, key, value)));
     let read = read.filter(|(_, key, _)| is_read_on_creation(key, settings));
     fingerprint::of_value(&parts.iter().map(|part| (*part).clone()).chain(read.map(|entry| json!(entry))).collect())
+}
+
+/// Returns the part of a pod's metadata that older operators put into its revision.
+pub fn formerly_read(mut pod: Metadata) -> Metadata {
+    for keys in [&mut pod.labels, &mut pod.annotations] {
+        keys.retain(|key, _| READ_ON_CREATION.iter().any(|prefix| key.starts_with(prefix)));
+    }
+    pod
 }
 
 fn is_read_on_creation(key: &str, settings: &Settings) -> bool {

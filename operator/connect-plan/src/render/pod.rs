@@ -5,7 +5,7 @@ use ottla_model::{fingerprint, names as shared};
 use ottla_plan::model::Metadata;
 use ottla_plan::parts::{container_port, mount};
 use ottla_plan::rules::relabel;
-use ottla_plan::surroundings;
+use ottla_plan::{World, surroundings};
 use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};
@@ -17,13 +17,12 @@ use crate::{names, rest_tls};
 const HEALTH: Health = Health { port: names::REST_PORT_NAME, liveness: "/health", readiness: "/health" };
 
 /// Renders the pod template, with the fingerprints by which outdated pods are recognized.
-pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
+pub(crate) fn template(wanted: &Wanted<'_>, world: &World) -> Value {
     let workers = wanted.workers;
     let (spec, configuration) = (json!(spec(wanted)), &wanted.configuration.fingerprint);
     let given = workers.given_metadata();
     let memory = relabel::memory(&given).map(|memory| (shared::GIVEN.to_owned(), memory));
-    let parts = [&spec, &json!(configuration)];
-    let revision = surroundings::revision(&parts, &given, &workers.templates.service_account, wanted.settings);
+    let revision = revision(wanted, &[&spec, &json!(configuration)], &given, world);
     let Metadata { mut labels, mut annotations } = given;
     labels.extend(workers.names().labels());
     annotations.extend(memory);
@@ -42,6 +41,21 @@ pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
     annotations
         .extend(marks.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (key.to_owned(), "true".to_owned())));
     json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": spec})
+}
+
+/// Returns the template's revision. One from an operator that counted fewer keys stays until the user changes something,
+/// because workers cannot be held, and an upgrade must not restart those that have their own image.
+fn revision(wanted: &Wanted<'_>, parts: &[&Value], given: &Metadata, world: &World) -> String {
+    let workers = wanted.workers;
+    let of = |pod: &Metadata| surroundings::revision(parts, pod, &workers.templates.service_account, wanted.settings);
+    let revision = of(given);
+    let kept = world.stateful_set(&workers.names().component()).and_then(|set| {
+        let before: Metadata = serde_json::from_str(set.template().annotation(shared::GIVEN)?).ok()?;
+        let is_unchanged = of(&before) == revision;
+        let former = of(&surroundings::formerly_read(before));
+        (is_unchanged && set.template().annotation(shared::REVISION) == Some(former.as_str())).then_some(former)
+    });
+    kept.unwrap_or(revision)
 }
 
 fn spec(wanted: &Wanted<'_>) -> PodSpec {

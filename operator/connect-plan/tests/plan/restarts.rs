@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_model::ObjectKind;
+use ottla_model::names::REVISION;
 use ottla_model::view::{Meta, Status};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -36,6 +37,28 @@ fn only_what_a_worker_reads_once_restarts_it() {
         let label = Meta::of(namespace.get(ObjectKind::Pod, ALL[2])).label("team");
         assert_eq!(label.is_some(), fields["template"].is_object());
     }
+}
+
+#[test]
+fn a_key_of_a_mesh_restarts_workers_when_it_changes_but_not_at_an_upgrade() {
+    let meshed =
+        |text: &str| json!({"template": {"pod": {"metadata": {"annotations": {"proxy.istio.io/config": text}}}}});
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    // Older operators left the key out of the revision.
+    let revision = Meta::of(namespace.get(ObjectKind::Pod, ALL[0])).annotation(REVISION).unwrap();
+    let older = json!({"metadata": {"annotations": {REVISION: revision}}});
+    change(&mut connect, &meshed("a"));
+    namespace.converge(&mut connect);
+    assert_eq!(std::mem::take(&mut namespace.restarted), ALL);
+    namespace.patch(&ObjectKind::StatefulSet.named("my-connect"), &json!({"spec": {"template": older}}));
+    for pod in ALL {
+        namespace.patch(&ObjectKind::Pod.named(pod), &older);
+    }
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, [""; 0]);
+    change(&mut connect, &meshed("b"));
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, ALL);
 }
 
 #[test]
