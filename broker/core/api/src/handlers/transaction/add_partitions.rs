@@ -106,11 +106,15 @@ fn check(
         let codes = codes.collect();
         asked.topics.push((topic.name.into_owned(), codes));
     }
+    // A producer that adds partitions itself may keep its epoch, whichever version it sends. Its retries must write a
+    // record, or a deposed coordinator could take its next transaction for the open one.
+    let bumps_epoch = is_broker && context.is_between_nodes();
+    let version = if bumps_epoch { TransactionVersion::EPOCH_BUMP } else { TransactionVersion::ORIGINAL };
     let enlistment = (!is_refused).then(|| Enlistment {
         id: asked.id.clone(),
         producer: Producer::new(transaction.producer_id, transaction.producer_epoch),
         partitions,
-        adds: (!transaction.verify_only).then(|| TransactionVersion::of_request(context.version(), BETWEEN_BROKERS)),
+        adds: (!transaction.verify_only).then_some(version),
     });
     Ok((asked, enlistment))
 }
