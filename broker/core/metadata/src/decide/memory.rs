@@ -46,11 +46,21 @@ pub fn partition_bytes(image: &Image, node: NodeId) -> u64 {
 impl Estimates<'_> {
     /// Returns the estimates for the brokers and this controller.
     pub(super) fn new(context: Context<'_>) -> Estimates<'_> {
+        Estimates::of(context, false)
+    }
+
+    /// Also covers the brokers that were down when this controller took over. They must not hold up other changes, but a move
+    /// concerns only its targets.
+    pub(super) fn for_moves(context: Context<'_>) -> Estimates<'_> {
+        Estimates::of(context, true)
+    }
+
+    fn of(context: Context<'_>, includes_absent: bool) -> Estimates<'_> {
         let own = context.config.ottla.memory_limit;
         let brokers = context.image.cluster.brokers.values();
         let limits = brokers.map(|broker| match context.memory_limits.get(&broker.id) {
             Some(reported) => (broker.id, *reported, false),
-            None => (broker.id, own.filter(|_| !broker.fenced), true),
+            None => (broker.id, own.filter(|_| includes_absent || !broker.fenced), true),
         });
         let estimate = |(node, limit, is_limit_assumed): (NodeId, Option<u64>, bool)| {
             Some((node, Estimate { limit: limit?, bytes: partition_bytes(context.image, node), is_limit_assumed }))

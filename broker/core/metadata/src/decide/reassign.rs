@@ -37,7 +37,7 @@ pub fn decide_reassign(
 ) -> Decision<Vec<Result<(), Refusal>>> {
     let (mut records, mut replies) = (Vec::new(), Vec::with_capacity(asked.len()));
     let mut named = BTreeSet::new();
-    let mut estimates = Estimates::new(context);
+    let mut estimates = Estimates::for_moves(context);
     for one in asked {
         // Two records would both be based on the same state, and together would produce neither assignment.
         let record = match named.insert((one.topic, one.index)) {

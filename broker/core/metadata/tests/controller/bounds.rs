@@ -181,4 +181,8 @@ fn reassignments_fill_a_broker_only_a_little_further_than_creations() {
     assert_eq!(reassign(&mut controller, 0..5, Some([2, 1])), [], "another order adds nothing");
     assert_eq!(reassign(&mut controller, 0..5, None), [], "a cancellation makes room");
     assert_eq!(reassign(&mut controller, 1990..2000, Some([1, 2])).len(), 5);
+
+    controller.perform("register 3");
+    let refusals = reassign(&mut controller, 0..2000, Some([1, 3]));
+    assert!(refusals[0].to_string().contains("Broker 3 has not reported its memory limit"), "{}", refusals[0]);
 }
