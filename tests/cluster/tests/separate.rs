@@ -8,7 +8,7 @@ use ottla_harness::http;
 use ottla_test_clients::Peer;
 use ottla_test_cluster::leader::Leader;
 use ottla_test_cluster::questions::{self, Acks};
-use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape, Trouble, Writers, ledger, until};
+use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape, Trouble, Writers, ledger, until, writers};
 use ottla_vocabulary::NodeId;
 use ottla_wire::ErrorCode;
 
@@ -55,7 +55,7 @@ async fn the_metrics_show_a_follower_that_falls_behind_and_catches_up() -> Resul
     admin.alter_topic_config(TOPIC, &set("replicas", "*")).await?;
 
     cluster.pause_node(follower)?;
-    let batch = ledger::stray()?;
+    let batch = writers::stray()?;
     let mut peer = Peer::connect(&address)?;
     for _ in 0..100 {
         assert_eq!(questions::produce(&mut peer, TOPIC, 0, Acks::Leader, &batch)?.0, ErrorCode::None);
