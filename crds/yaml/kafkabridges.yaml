@@ -1286,6 +1286,7 @@ spec:
                         items:
                           properties:
                             configMap:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -1306,8 +1307,10 @@ spec:
                                   type: boolean
                               type: object
                             name:
+                              description: the name that mounts refer to
                               type: string
                             persistentVolumeClaim:
+                              description: as in Kubernetes
                               properties:
                                 claimName:
                                   type: string
@@ -1315,6 +1318,7 @@ spec:
                                   type: boolean
                               type: object
                             secret:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer

@@ -1636,6 +1636,7 @@ spec:
                         items:
                           properties:
                             configMap:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -1656,8 +1657,10 @@ spec:
                                   type: boolean
                               type: object
                             name:
+                              description: the name that mounts refer to
                               type: string
                             persistentVolumeClaim:
+                              description: as in Kubernetes
                               properties:
                                 claimName:
                                   type: string
@@ -1665,6 +1668,7 @@ spec:
                                   type: boolean
                               type: object
                             secret:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -2638,6 +2642,7 @@ spec:
                         items:
                           properties:
                             configMap:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -2658,8 +2663,10 @@ spec:
                                   type: boolean
                               type: object
                             name:
+                              description: the name that mounts refer to
                               type: string
                             persistentVolumeClaim:
+                              description: as in Kubernetes
                               properties:
                                 claimName:
                                   type: string
@@ -2667,6 +2674,7 @@ spec:
                                   type: boolean
                               type: object
                             secret:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer

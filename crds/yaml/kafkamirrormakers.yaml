@@ -1603,6 +1603,7 @@ spec:
                         items:
                           properties:
                             configMap:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -1623,8 +1624,10 @@ spec:
                                   type: boolean
                               type: object
                             name:
+                              description: the name that mounts refer to
                               type: string
                             persistentVolumeClaim:
+                              description: as in Kubernetes
                               properties:
                                 claimName:
                                   type: string
@@ -1632,6 +1635,7 @@ spec:
                                   type: boolean
                               type: object
                             secret:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer

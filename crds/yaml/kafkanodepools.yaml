@@ -140,8 +140,10 @@ spec:
                     items:
                       properties:
                         broker:
+                          description: id of the node
                           type: integer
                         class:
+                          description: storage class of its claim
                           type: string
                       type: object
                     type: array
@@ -190,8 +192,10 @@ spec:
                           items:
                             properties:
                               broker:
+                                description: id of the node
                                 type: integer
                               class:
+                                description: storage class of its claim
                                 type: string
                             type: object
                           type: array
@@ -990,6 +994,7 @@ spec:
                         items:
                           properties:
                             configMap:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -1010,8 +1015,10 @@ spec:
                                   type: boolean
                               type: object
                             name:
+                              description: the name that mounts refer to
                               type: string
                             persistentVolumeClaim:
+                              description: as in Kubernetes
                               properties:
                                 claimName:
                                   type: string
@@ -1019,6 +1026,7 @@ spec:
                                   type: boolean
                               type: object
                             secret:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer

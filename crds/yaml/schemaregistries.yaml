@@ -992,6 +992,7 @@ spec:
                         items:
                           properties:
                             configMap:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer
@@ -1012,8 +1013,10 @@ spec:
                                   type: boolean
                               type: object
                             name:
+                              description: the name that mounts refer to
                               type: string
                             persistentVolumeClaim:
+                              description: as in Kubernetes
                               properties:
                                 claimName:
                                   type: string
@@ -1021,6 +1024,7 @@ spec:
                                   type: boolean
                               type: object
                             secret:
+                              description: as in Kubernetes
                               properties:
                                 defaultMode:
                                   type: integer

@@ -1743,8 +1743,10 @@ spec:
                         items:
                           properties:
                             broker:
+                              description: id of the node
                               type: integer
                             class:
+                              description: storage class of its claim
                               type: string
                           type: object
                         type: array
@@ -1793,8 +1795,10 @@ spec:
                               items:
                                 properties:
                                   broker:
+                                    description: id of the node
                                     type: integer
                                   class:
+                                    description: storage class of its claim
                                     type: string
                                 type: object
                               type: array
@@ -2757,6 +2761,7 @@ spec:
                             items:
                               properties:
                                 configMap:
+                                  description: as in Kubernetes
                                   properties:
                                     defaultMode:
                                       type: integer
@@ -2777,8 +2782,10 @@ spec:
                                       type: boolean
                                   type: object
                                 name:
+                                  description: the name that mounts refer to
                                   type: string
                                 persistentVolumeClaim:
+                                  description: as in Kubernetes
                                   properties:
                                     claimName:
                                       type: string
@@ -2786,6 +2793,7 @@ spec:
                                       type: boolean
                                   type: object
                                 secret:
+                                  description: as in Kubernetes
                                   properties:
                                     defaultMode:
                                       type: integer

@@ -54,7 +54,9 @@ pub enum StorageType {
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StorageOverride {
+    /// id of the node
     pub broker: Option<i64>,
+    /// storage class of its claim
     pub class: Option<String>,
 }
 

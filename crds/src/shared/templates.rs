@@ -212,9 +212,13 @@ pub struct DnsConfig {
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TemplatedVolume {
+    /// the name that mounts refer to
     pub name: Option<String>,
+    /// as in Kubernetes
     pub secret: Option<SecretVolume>,
+    /// as in Kubernetes
     pub config_map: Option<ConfigMapVolume>,
+    /// as in Kubernetes
     pub persistent_volume_claim: Option<ClaimVolume>,
 }
 
