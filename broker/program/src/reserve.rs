@@ -53,7 +53,7 @@ struct Who {
     /// The number of wake-ups that no thread has consumed yet.
     called: usize,
     parked: usize,
-    /// How long the threads that have been woken were parked. tokio counts this as busy time.
+    /// The time that threads spent parked, added when each is woken. tokio counts this as busy time.
     slept: Duration,
     /// The largest busy time of all threads that was measured.
     busy: Duration,

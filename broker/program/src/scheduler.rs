@@ -33,7 +33,7 @@ const TICK: Duration = Duration::from_millis(1);
 thread_local! {
     /// The caller of the running task, and the end of its turn.
     static TURN: Cell<Option<(Caller, Instant)>> = const { Cell::new(None) };
-    /// How long the running task waited in the queue.
+    /// The time that the running task waited in the queue.
     static QUEUED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
 }
 

@@ -12,7 +12,7 @@ pub(super) struct Cluster<'a> {
     pub(super) version: &'a str,
     /// The kinds of the workers and bridges that connect to it.
     pub(super) followers: Vec<Kind>,
-    /// Whether a KafkaAccess of another namespace refers to it, or that is unknown.
+    /// True if a KafkaAccess in another namespace refers to the cluster, or if the check could not find out.
     pub(super) has_foreign_access: bool,
 }
 

@@ -80,7 +80,7 @@ pub struct Api {
     pub url: String,
     /// The CAs of its certificate in PEM form, if it has TLS.
     pub authorities: Option<String>,
-    /// Whether a worker was started without [`names::SECRET_PROVIDER`].
+    /// True if any worker was started without [`names::SECRET_PROVIDER`].
     pub lacks_secret_provider: bool,
     /// The selector of the workers' pods.
     pub label_selector: String,

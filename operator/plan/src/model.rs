@@ -171,7 +171,7 @@ pub struct Pool {
     pub inherited_labels: Keys,
     /// Whether its nodes are brokers.
     pub is_broker: bool,
-    /// Whether its nodes are giving up the broker role, and may still be registered as brokers.
+    /// True while the pool's nodes give up the broker role. They may still be registered as brokers.
     pub drops_broker_role: bool,
     /// Whether its nodes are controllers.
     pub is_controller: bool,

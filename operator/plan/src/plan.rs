@@ -220,7 +220,7 @@ pub enum Action {
         node: NodeId,
         /// The ConfigMap that lists the node. It keeps doing so until this action has succeeded.
         config: ObjectKey,
-        /// Whether it stays registered as a controller.
+        /// True if the node stays registered as a controller.
         stays_controller: bool,
     },
     /// Delete one pod, so that its StatefulSet recreates it from the current template.

@@ -58,7 +58,7 @@ pub struct PartitionMetrics {
     pub lag: Option<FollowerLag>,
 }
 
-/// How far a follower is behind its leader.
+/// A follower's lag behind its leader.
 #[derive(Clone, Copy, Debug)]
 pub struct FollowerLag {
     /// The leader.
@@ -72,11 +72,11 @@ pub struct FollowerLag {
 /// The segments of a tiered topic's partitions that are led here, each as a number and a size.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RemoteSegments {
-    /// Those in the store.
+    /// The segments in the store.
     pub stored: (u64, u64),
     /// The closed ones that are not in the store yet.
     pub to_copy: (u64, u64),
-    /// Those in the store that end before the log start.
+    /// The stored segments that end before the log start.
     pub to_delete: (u64, u64),
 }
 

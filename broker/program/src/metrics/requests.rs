@@ -35,7 +35,7 @@ pub(crate) struct Timing {
     class: Option<RequestClass>,
     /// The request log and traces measure from this time too.
     pub(crate) read_at: Instant,
-    /// How long the connection waited for a processor before it could read the request.
+    /// The time that the connection waited for a processor before it could read the request.
     queued_micros: u32,
     /// When the handler was called, counted from `read_at`.
     begun_micros: u32,
@@ -58,9 +58,9 @@ pub(crate) struct Answered {
 pub(crate) struct Sending {
     /// When the connection took the answers from its queue.
     pub(crate) taken_at: Instant,
-    /// How long it waited for a processor before that.
+    /// The time that it waited for a processor before that.
     pub(crate) queued: Duration,
-    /// How long it waited for memory after that.
+    /// The time that it waited for memory after that.
     pub(crate) held: Duration,
     /// The time from `taken_at` until the last byte was written.
     pub(crate) elapsed: Duration,

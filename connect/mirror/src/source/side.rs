@@ -14,13 +14,13 @@ use tokio::time::Instant;
 use crate::Context;
 use crate::report::Failure;
 
-/// How long a follower is used before the leader is asked again, because it may have dropped out of sync.
+/// After this time the leader is asked again, because the follower may have dropped out of sync.
 const FOLLOWER_AGE_MAX: Duration = Duration::from_secs(60);
 /// The same while it returns no batches, as it does when it is cut off from its leader.
 const FOLLOWER_QUIET_MAX: Duration = Duration::from_secs(10);
-/// How long a follower may take to respond.
+/// The timeout for a follower's response.
 const FOLLOWER_SILENCE_MAX: Duration = Duration::from_secs(5);
-/// How long the rack is left out after a follower has failed. The leader would name the same one again.
+/// Fetches omit the rack for this time after a follower has failed. The leader would name the same one again.
 const RACK_PAUSE: Duration = Duration::from_secs(30);
 
 /// The replica that the leader has named.

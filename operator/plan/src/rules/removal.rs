@@ -140,7 +140,7 @@ struct Departure<'a> {
     members: &'a Members,
     access: &'a Access,
     world: &'a World,
-    /// Whether the nodes give up only the broker role.
+    /// True if the nodes give up the broker role and keep running as controllers.
     stay_controllers: bool,
 }
 

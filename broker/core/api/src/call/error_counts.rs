@@ -5,7 +5,7 @@
 
 use ottla_wire::{ApiKey, ErrorCode, Message, Reader, ResponseHeader};
 
-/// How often each error code occurs. It allocates nothing while all codes are NONE.
+/// A count for each error code. It allocates nothing while all codes are NONE.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ErrorCounts {
     successes: u64,

@@ -18,7 +18,7 @@ pub struct Strimzi {
     pub is_running: bool,
     /// Whether Ottla's pods cannot start.
     pub is_ottla_broken: bool,
-    /// Whether several nodes may be down at once.
+    /// Allows several nodes to be down at once.
     pub may_stop_brokers: bool,
 }
 
