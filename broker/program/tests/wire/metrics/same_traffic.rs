@@ -27,7 +27,8 @@ async fn the_values_equal_those_of_apache_kafka() {
     let beans = String::from_utf8(output.stdout).unwrap();
     let theirs: BTreeMap<&str, &str> = beans.lines().filter_map(|line| line.rsplit_once(' ')).collect();
 
-    let page = get(broker.http, "/metrics");
+    // A coordinator counts its offsets a moment after they change.
+    let page = page_with(&broker, "kafka_coordinator_group_groupmetadatamanager_numoffsets 1\n").await;
     let varying = std::fs::read_to_string(files.join("varying.txt")).unwrap();
     let varying: Vec<&str> =
         varying.lines().filter(|line| !line.starts_with('#')).flat_map(str::split_whitespace).collect();
