@@ -158,6 +158,7 @@ impl Partition {
 
     pub(super) fn begin_fetch(&mut self) -> (Route, Position) {
         let offset = self.copier().expect("only a partition that is copied wants records").fetch_offset();
+        self.source.fetch_offset = offset;
         (self.source.begin_request(), Position { offset, last_epoch: self.last_epoch })
     }
 

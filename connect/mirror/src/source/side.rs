@@ -2,13 +2,17 @@
 //!
 //! With `client.rack`, the source's leader may name a follower to fetch from. A follower is trusted only for batches: one
 //! that lags may call a valid position out of range or diverged, and acting on that would skip or repeat records.
+//!
+//! Batches with holes are fetched again from the leader. A follower that compacts first may lack a tombstone, and the
+//! audit would not notice that, because it still finds the key on the leader.
 
 use std::time::Duration;
 
 use ottla_client::ClientError;
 use ottla_client::relay::{Found, Relay, Route};
 use ottla_mirroring::PartitionName;
-use ottla_vocabulary::NodeId;
+use ottla_mirroring::audit::has_holes;
+use ottla_vocabulary::{NodeId, Offset};
 use tokio::time::Instant;
 
 use crate::Context;
@@ -38,6 +42,8 @@ pub(super) struct Side {
     pub(super) route: Option<Route>,
     /// The broker that has a request for the partition.
     pub(super) asked: Option<NodeId>,
+    /// The offset at which the latest fetch began.
+    pub(super) fetch_offset: Offset,
     /// Whether the partition waits for a lookup of leaders.
     pub(super) has_failed: bool,
     /// When the current series of failures began.
@@ -54,6 +60,7 @@ impl Side {
             attempt,
             route: None,
             asked: None,
+            fetch_offset: Offset::ZERO,
             has_failed: true,
             failing_since: None,
             follower: None,
@@ -85,7 +92,9 @@ impl Side {
                 self.follower.is_none()
             }
             (None, _) => true,
-            (Some(follower), Some(Found::Batches(fetched))) if fetched.preferred_replica.is_none() => {
+            (Some(follower), Some(Found::Batches(fetched)))
+                if fetched.preferred_replica.is_none() && !has_holes(fetched.batches(), self.fetch_offset) =>
+            {
                 if fetched.batches().next().is_some() {
                     follower.quiet_since = now;
                 }
@@ -172,7 +181,7 @@ impl Side {
 #[cfg(test)]
 mod tests {
     use ottla_client::relay::{Fetched, Position};
-    use ottla_vocabulary::{LeaderEpoch, Offset, TopicId};
+    use ottla_vocabulary::{LeaderEpoch, TopicId};
 
     use super::*;
 

@@ -1,8 +1,8 @@
-//! A mirror with `client.rack`, whose follower fails.
+//! A mirror with `client.rack`, whose follower fails or compacts before its leader.
 
 use ottla_client::Producer;
 use ottla_mirror::Kind;
-use ottla_test_cluster::Shape;
+use ottla_test_cluster::{LONG_SESSIONS, Shape};
 
 use crate::pair::{Cluster, Pair, until};
 use crate::records;
@@ -55,4 +55,50 @@ async fn records_come_from_the_follower_in_the_rack_and_arrive_once_when_it_hang
         copy_ten().await;
         task.stop().await;
     }
+}
+
+#[tokio::test]
+async fn a_record_that_only_the_follower_has_compacted_comes_from_the_leader() {
+    const LEADER: i32 = 2;
+    const NEAR: i32 = 3;
+    let properties = |id: i32| {
+        let text = format!(
+            "{SELECTOR} {LONG_SESSIONS} broker.rack=rack-{id} log.cleaner.enable={} log.cleanup.policy=compact \
+             log.roll.ms=1 log.cleaner.backoff.ms=50 log.cleaner.min.cleanable.ratio=0 log.initial.task.delay.ms=0",
+            id == NEAR
+        );
+        Vec::from_iter(text.split(' ').map(str::to_owned))
+    };
+    let shape = Shape::Separate { controllers: 1, brokers: 2 };
+    let mut source = ottla_test_cluster::Cluster::start_with(shape, properties).unwrap();
+    // Only a broker that is ready gets to lead a new partition.
+    source.create("ready", 1, 2, 2).unwrap();
+    source.create("orders", 2, 2, 2).unwrap();
+    let index = source.partitions("orders").unwrap().iter().position(|one| one.leader == LEADER).unwrap();
+    let bootstrap = [source.brokers()[&LEADER].clone()];
+    let mut producer = Producer::connect(&bootstrap, Default::default()).await.unwrap();
+    // The later time of the last record closes the segment with the repeated key.
+    for number in [3, 3, 6] {
+        producer.send("orders", &records(index as i32, number..number + 1, 100)).await.unwrap();
+    }
+    let size = |id| source.files_of(id, "orders", index).ok().map(|bytes| bytes.len());
+    until("the follower's compaction", async || (size(NEAR)? < size(LEADER)?).then_some(())).await;
+
+    let settings = format!(
+        "source.cluster.bootstrap.servers={}\nconsumer.client.rack=rack-{NEAR}\noffset-syncs.topic.location=target
+        topics=orders",
+        bootstrap[0]
+    );
+    let target = Cluster::ottla().await;
+    let pair = Pair::of(target.share().await, target, &settings);
+    let mut connector = pair.connector(Kind::Source);
+    let task = pair.task(Kind::Source, connector.first_task().await);
+    let copied = until("the last record", async || {
+        let copy = pair.target.read("a.orders", 2).await?.swap_remove(index);
+        let keys = Vec::from_iter(copy.into_iter().filter_map(|record| record.key)).concat();
+        keys.ends_with(b"6").then_some(keys)
+    })
+    .await;
+    assert_eq!(copied, b"336");
+    task.stop().await;
 }
