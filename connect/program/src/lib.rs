@@ -7,6 +7,7 @@ mod backup;
 pub mod distribution;
 mod launch;
 mod plugins;
+mod rack;
 mod stdin;
 mod training;
 
@@ -33,6 +34,15 @@ enum Command {
     /// Back up or restore a cluster for the operator
     #[command(hide = true)]
     Backup(backup::Arguments),
+    /// Wait until the operator has given this pod its rack
+    #[command(hide = true)]
+    AwaitRack {
+        /// The file that gets the rack
+        file: PathBuf,
+        /// Succeed without a rack after this time
+        #[arg(long)]
+        seconds: u32,
+    },
     /// Start the native worker, which runs MirrorMaker's connectors without Java
     Mirror {
         /// The worker's properties, with Apache's keys
@@ -84,6 +94,7 @@ fn execute(command: Command) -> Result<()> {
             termination::write(&message);
             println!("{message}");
         }
+        Command::AwaitRack { file, seconds } => rack::wait(&file, seconds, std::thread::sleep),
         Command::Mirror { file, stop_with_stdin } => {
             if stop_with_stdin {
                 stdin::stop_at_end()?;

@@ -122,11 +122,26 @@ async fn workers_with_different_certificates_of_one_ca_serve_the_operator_and_ea
         let config =
             serde_json::json!({"connector.class": "FileStreamSource", "file": root.path().join("in"), "topic": "t"});
         let api = RestApi::trusting(url, Some(&authorities));
-        let created = api.call(&number.to_string(), &Call::Update(config)).await;
+        let update = Call::Update(config);
+        let began = Instant::now();
+        // The rebalance after a join or a new connector can outlast the retries of one call.
+        let created = loop {
+            match api.call(&number.to_string(), &update).await {
+                Err(error) if error.is_transient() && began.elapsed() < PATIENCE => {}
+                settled => break settled,
+            }
+        };
         assert!(created.is_ok(), "{created:?}\n{}", worker.last_lines());
         assert!(RestApi::trusting(url, Some(&foreign)).names().await.is_err());
         assert!(RestApi::new(&url.replace("https", "http")).names().await.is_err());
     }
+}
+
+#[test]
+fn a_pod_whose_rack_never_arrives_starts_without_one() {
+    let empty = tempfile::NamedTempFile::new().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-connect"));
+    assert!(command.args(["await-rack", "--seconds=1"]).arg(empty.path()).status().unwrap().success());
 }
 
 #[test]

@@ -68,6 +68,8 @@ pub struct Extras {
     pub mounts: Vec<VolumeMount>,
     /// Containers that run before it.
     pub init_containers: Vec<Container>,
+    /// True if the pod runs the native mirror, whose own image can wait for the rack.
+    pub is_native_mirror: bool,
 }
 
 /// The HTTP endpoints at which a container is probed.
@@ -178,7 +180,7 @@ impl Workload {
         if let Some(Rack::Label(key)) = &self.rack {
             volumes.push(parts::pod_volume(vec![parts::label_file(names::RACK_FILE, key)]));
             mounts.push(mount(parts::POD_VOLUME, names::RACK_PATH, true));
-            init_containers.push(self.rack_container(settings));
+            init_containers.push(self.rack_container(extras.is_native_mirror, settings));
             parts::require_machine_label(key, spec.affinity.get_or_insert_default());
         }
         volumes.extend(laid.spec.volumes.iter().flatten().cloned());
@@ -194,18 +196,24 @@ impl Workload {
         ottla_plan::surroundings::adapt(spec, settings)
     }
 
-    /// Returns the init container that waits until the operator has copied the rack from the machine to the pod. It uses
-    /// the operator's Java image, which is known to have a shell.
-    fn rack_container(&self, settings: &Settings) -> Container {
+    /// Returns the init container that waits until the operator has copied the rack from the machine to the pod. Except
+    /// for the native mirror, it uses the operator's Java image, which is known to have a shell.
+    fn rack_container(&self, is_native_mirror: bool, settings: &Settings) -> Container {
         let file = format!("{}/{}", names::RACK_PATH, names::RACK_FILE);
-        // Kubernetes turns `$$` into `$`.
-        let script =
-            format!("i=0; while [ ! -s {file} ] && [ $$i -lt {RACK_SECONDS_MAX} ]; do sleep 1; i=$$((i+1)); done");
+        let (image, command) = if is_native_mirror {
+            let seconds = format!("--seconds={RACK_SECONDS_MAX}");
+            (&settings.mirror_image, vec![names::PROGRAM.to_owned(), "await-rack".to_owned(), seconds, file])
+        } else {
+            // Kubernetes turns `$$` into `$`.
+            let script =
+                format!("i=0; while [ ! -s {file} ] && [ $$i -lt {RACK_SECONDS_MAX} ]; do sleep 1; i=$$((i+1)); done");
+            (&settings.connect_image, vec!["/bin/sh".to_owned(), "-c".to_owned(), script])
+        };
         let template = &self.templates.init_container;
-        let mut container = base_container(names::RACK_CONTAINER, &settings.connect_image, template, settings);
+        let mut container = base_container(names::RACK_CONTAINER, image, template, settings);
         container.volume_mounts.get_or_insert_default().insert(0, mount(parts::POD_VOLUME, names::RACK_PATH, true));
         Container {
-            command: Some(vec!["/bin/sh".to_owned(), "-c".to_owned(), script]),
+            command: Some(command),
             // A namespace whose quota requires limits rejects containers without them.
             resources: self.resources.clone(),
             ..container

@@ -69,7 +69,8 @@ fn spec(wanted: &Wanted<'_>) -> PodSpec {
     }
     plugins::mount_images(workers, &mut volumes, &mut mounts);
     let init_containers = Vec::from_iter(plugins::download(wanted, &mut volumes, &mut mounts));
-    workers.pod_spec(container(wanted), Extras { volumes, mounts, init_containers }, wanted.settings)
+    let is_native_mirror = workers.runtime == Runtime::Native;
+    workers.pod_spec(container(wanted), Extras { volumes, mounts, init_containers, is_native_mirror }, wanted.settings)
 }
 
 fn container(wanted: &Wanted<'_>) -> Container {

@@ -115,6 +115,17 @@ fn pods_get_their_racks_even_while_the_resource_is_refused() {
     }
 }
 
+#[test]
+fn a_native_mirror_waits_for_its_rack_without_the_java_image() {
+    let mut with_rack = mirror();
+    change(&mut with_rack, &json!({"rack": {"topologyKey": "zone"}}));
+    let (namespace, _) = running(with_rack);
+    let set = namespace.get(ObjectKind::StatefulSet, "my-mirrormaker2");
+    let waiter = &set["spec"]["template"]["spec"]["initContainers"][0];
+    assert_eq!(waiter["image"], namespace.settings.mirror_image);
+    assert_eq!(waiter["command"], json!(["/ottla-connect", "await-rack", "--seconds=120", "/opt/kafka/init/rack.id"]));
+}
+
 fn plan_of_kafka(namespace: &Namespace) -> Plan {
     let listeners = json!([{"name": "plain", "port": 9092, "type": "internal", "tls": false}]);
     let spec = json!({"kafka": {"replicas": 1, "listeners": listeners, "storage": {"type": "ephemeral"}}});
