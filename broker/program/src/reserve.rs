@@ -21,6 +21,9 @@ pub(crate) const RESERVE: usize = 2;
 /// Spare threads are parked again after this many consecutive checks at which they were not needed.
 const IDLE_CHECKS: u32 = 100;
 
+/// The attempts to park a thread at one check. Each wakes another thread, so endless ones would occupy a processor.
+const PARK_ATTEMPTS_MAX: u32 = 10;
+
 /// The handle that wakes and parks the spare threads.
 #[derive(Debug)]
 pub(crate) struct Reserve {
@@ -53,6 +56,8 @@ struct Who {
     /// The number of wake-ups that no thread has consumed yet.
     called: usize,
     parked: usize,
+    /// The number of threads that could not be parked. They keep serving until the next check.
+    postponed: usize,
     /// The time that threads spent parked, added when each is woken. tokio counts this as busy time.
     slept: Duration,
     /// The largest busy time of all threads that was measured.
@@ -72,9 +77,9 @@ impl BusyTime {
 }
 
 impl Rest {
-    /// Blocks one of the runtime's workers until it is woken.
+    /// Blocks one of the runtime's workers until it is woken, or leaves that to the next check.
     async fn park_worker(self: Arc<Self>) {
-        loop {
+        for _ in 0..PARK_ATTEMPTS_MAX {
             // A tokio worker keeps its next task and its yielded tasks where other workers cannot steal them.
             // `block_in_place` makes it release them, but another thread may take the worker's place meanwhile.
             tokio::task::block_in_place(|| ());
@@ -83,6 +88,7 @@ impl Rest {
             }
             tokio::task::yield_now().await;
         }
+        self.who.lock().postponed += 1;
     }
 
     /// Blocks the thread until it is woken.
@@ -124,11 +130,13 @@ impl Reserve {
             self.serving = wanted;
         }
         self.idle_checks = if wanted < self.serving { self.idle_checks + 1 } else { 0 };
+        let mut surplus = std::mem::take(&mut self.rest.who.lock().postponed);
         if IDLE_CHECKS < self.idle_checks {
-            for _ in wanted..self.serving {
-                runtime.spawn(Arc::clone(&self.rest).park_worker());
-            }
+            surplus += self.serving - wanted;
             self.serving = wanted;
+        }
+        for _ in 0..surplus {
+            runtime.spawn(Arc::clone(&self.rest).park_worker());
         }
         let before = std::mem::replace(&mut self.parked, self.rest.who.lock().parked);
         before < self.parked
@@ -185,6 +193,22 @@ mod tests {
     async fn a_thread_that_has_handed_its_tasks_over_is_no_worker() {
         let answers = tokio::spawn(async { [is_worker(), tokio::task::block_in_place(is_worker)] });
         assert_eq!(answers.await.unwrap(), [true, false]);
+    }
+
+    #[test]
+    fn parking_that_keeps_failing_is_left_to_the_next_check() {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1 + RESERVE).build().unwrap();
+        let mut reserve = Reserve::new(runtime.handle());
+        // The test's thread is no worker, so all its attempts fail.
+        for _ in 0..std::mem::take(&mut reserve.serving) {
+            runtime.block_on(Arc::clone(&reserve.rest).park_worker());
+        }
+        assert_eq!(reserve.rest.who.lock().postponed, RESERVE);
+        while !reserve.is_parked() {
+            reserve.replace(0, runtime.handle());
+            std::thread::yield_now();
+        }
+        assert_eq!(reserve.rest.who.lock().postponed, 0);
     }
 
     #[test]
