@@ -38,9 +38,9 @@ impl ControllerThread {
 }
 
 impl Controller {
-    /// Counts a request for new partitions if one of its topics has the error code for a lack of memory.
-    pub fn count_memory_refusal(&self, mut codes: impl Iterator<Item = i16>) {
-        if codes.any(|code| code == ErrorCode::PolicyViolation.code()) {
+    /// Counts a request for new partitions if one of its error codes and messages stands for a lack of memory.
+    pub fn count_memory_refusal<'a>(&self, mut errors: impl Iterator<Item = (i16, Option<&'a str>)>) {
+        if errors.any(|(code, message)| code == ErrorCode::PolicyViolation.code() && !is_violation(message)) {
             self.view.usage(Part::Partitions).count_refusal();
         }
     }
@@ -53,8 +53,8 @@ fn create(controller: &mut Controller, config: &BrokerConfig, topics: &[Creatabl
     let Some(decision) = decision else {
         return (Err(Refusal::of(ErrorCode::NotController)), Err(ErrorCode::NotController));
     };
-    let within_policy = decision.reply.iter().flatten().filter(|topic| !is_violation(topic.error_message.as_deref()));
-    controller.count_memory_refusal(within_policy.map(|topic| topic.error_code));
+    let errors = decision.reply.iter().flatten().map(|topic| (topic.error_code, topic.error_message.as_deref()));
+    controller.count_memory_refusal(errors);
     log_failures(decision.reply.into_iter().flatten());
     (Ok(()), controller.append(&decision.records, now))
 }

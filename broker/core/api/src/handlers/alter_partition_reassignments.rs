@@ -4,7 +4,6 @@ use std::num::NonZeroU64;
 
 use ottla_controller::Controller;
 use ottla_metadata::decide::reassign::{Reassignment, decide_reassign};
-use ottla_metadata::decide::topic_policy::is_violation;
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
 use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_wire::alter_partition_reassignments_response::{ReassignablePartitionResponse, ReassignableTopicResponse};
@@ -66,8 +65,7 @@ pub(crate) fn handle(
         .decide(context.view.config, |cluster, _| decide_reassign(cluster, &reassignments, asked.allows_factor_change));
     let decision = decision.ok_or(Failure::NoController)?;
     let refusals = decision.reply.iter().filter_map(|result| result.as_ref().err());
-    let refusals = refusals.filter(|refusal| !is_violation(refusal.message.as_deref()));
-    controller.count_memory_refusal(refusals.map(|refusal| refusal.code.code()));
+    controller.count_memory_refusal(refusals.map(|refusal| (refusal.code.code(), refusal.message.as_deref())));
 
     let reply = encode(head, &asked, &Ok(decision.reply))?;
     let commit_point = controller.append(&decision.records, context.now);

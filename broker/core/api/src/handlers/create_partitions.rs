@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_partitions::decide_create_partitions;
-use ottla_metadata::decide::topic_policy::is_violation;
 use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
 use ottla_wire::{Budget, CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
 
@@ -48,8 +47,7 @@ pub(crate) fn handle(
     });
     let decision = decision.ok_or(Failure::NoController)?;
     let refusals = decision.reply.iter().flatten().filter_map(|result| result.as_ref().err());
-    let refusals = refusals.filter(|refusal| !is_violation(refusal.message.as_deref()));
-    controller.count_memory_refusal(refusals.map(|refusal| refusal.code.code()));
+    controller.count_memory_refusal(refusals.map(|refusal| (refusal.code.code(), refusal.message.as_deref())));
 
     let head = mutations.head();
     let names: Vec<String> = topics.into_iter().map(|topic| topic.name.into_owned()).collect();

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
-use ottla_metadata::decide::topic_policy::is_violation;
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::{Budget, CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
@@ -69,8 +68,8 @@ pub(crate) fn handle(
         })
     });
     let decision = decision.ok_or(Failure::NoController)?;
-    let within_policy = decision.reply.iter().flatten().filter(|topic| !is_violation(topic.error_message.as_deref()));
-    controller.count_memory_refusal(within_policy.map(|topic| topic.error_code));
+    let errors = decision.reply.iter().flatten().map(|topic| (topic.error_code, topic.error_message.as_deref()));
+    controller.count_memory_refusal(errors);
     let mut decided = decision
         .reply
         .unwrap_or_else(|refusal| topics.iter().map(|topic| refused(&topic.name, refusal.clone())).collect());
