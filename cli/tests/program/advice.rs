@@ -249,8 +249,9 @@ fn status_says_that_slow_produces_wait_for_a_follower() {
     let follower = *partition.replicas.iter().find(|id| **id != partition.leader).unwrap();
     let address = &cluster.brokers()[&partition.leader];
     let batch = writers::stray().unwrap();
-    let produce =
-        || questions::produce(&mut leader::connect(address).unwrap(), "orders", 0, Acks::All, &batch).unwrap().0;
+    let produce = || {
+        questions::produce(&mut leader::connect_patiently(address).unwrap(), "orders", 0, Acks::All, &batch).unwrap().0
+    };
     until("both replicas are open", || Ok(produce().is_none().then_some(()))).unwrap();
     cluster.pause_node(follower).unwrap();
     std::thread::scope(|scope| {

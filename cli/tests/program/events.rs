@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Stdio;
 
-use ottla_test_cluster::{Cluster, Shape, until};
+use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape, until};
 use ottla_wire::frame::request_frame;
 use ottla_wire::join_group_request::JoinGroupRequestProtocol;
 use ottla_wire::{ApiKey, JoinGroupRequest, JoinGroupResponse, Message, Reader, ResponseHeader};
@@ -12,7 +12,9 @@ use serde_json::Value;
 
 use crate::shell::Shell;
 
-const SETTINGS: [&str; 8] = [
+const SETTINGS: [&str; 9] = [
+    // A stall must not move the coordinator, which alone knows the last rebalance. A kill is still noticed at once.
+    LONG_SESSIONS,
     "ottla.log.levels=info",
     "group.min.session.timeout.ms=1",
     "group.initial.rebalance.delay.ms=0",
@@ -95,6 +97,7 @@ fn unserved_version(cluster: &Cluster) {
 
 fn failover(cluster: &mut Cluster) {
     await_line(cluster, &["created a topic topic=a"]);
+    cluster.wait_until_in_sync("a").unwrap();
     let leader = cluster.partitions("a").unwrap()[0].leader;
     let other = cluster.brokers().into_keys().find(|id| *id != leader).unwrap();
     cluster.kill_node(leader).unwrap();

@@ -29,6 +29,14 @@ pub fn connect(address: &str) -> Result<Peer> {
     Peer::connect_within(address, ANSWER_MAX).with_context(|| format!("connect to {address}"))
 }
 
+/// Like [`connect`], for a request that is not repeated and so must outlast a stall of the machine.
+///
+/// # Errors
+/// When nobody answers there.
+pub fn connect_patiently(address: &str) -> Result<Peer> {
+    Peer::connect_within(address, crate::TIMEOUT).with_context(|| format!("connect to {address}"))
+}
+
 impl Leader {
     /// Creates the handle without connecting.
     pub fn of(brokers: BTreeMap<i32, String>, topic: &str, partition: usize) -> Leader {

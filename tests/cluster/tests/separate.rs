@@ -37,7 +37,9 @@ fn nodes_with_certificates_get_over_trouble() {
 
 #[tokio::test]
 async fn the_metrics_show_a_follower_that_falls_behind_and_catches_up() -> Result<()> {
-    let settings = [LONG_SESSIONS, "replica.lag.time.max.ms=3000", "replica.fetch.max.bytes=1"].map(str::to_owned);
+    // Retention would delete the batches, which are dated 1970, half a minute after the start.
+    let settings = [LONG_SESSIONS, "replica.lag.time.max.ms=3000", "replica.fetch.max.bytes=1", "log.retention.ms=-1"]
+        .map(str::to_owned);
     let mut cluster = Cluster::start_with(Shape::Separate { controllers: 1, brokers: 2 }, |_| settings.to_vec())?;
     cluster.create(TOPIC, 1, 2, 1)?;
     let of_controller = http::get(cluster.metrics_address(1), "/metrics")?;
@@ -57,6 +59,7 @@ async fn the_metrics_show_a_follower_that_falls_behind_and_catches_up() -> Resul
     cluster.pause_node(follower)?;
     let batch = writers::stray()?;
     let mut peer = Peer::connect(&address)?;
+    until("the log is open", || questions::fetch(&mut peer, TOPIC, 0, 0).map(Some))?;
     for _ in 0..100 {
         assert_eq!(questions::produce(&mut peer, TOPIC, 0, Acks::Leader, &batch)?.0, ErrorCode::None);
     }

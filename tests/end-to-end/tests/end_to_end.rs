@@ -134,9 +134,9 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
             && set["status"]["updatedReplicas"] == set["spec"]["replicas"]
     };
     namespace.wait(&format!("statefulset/{CLUSTER}-dual-role"), "rolled out", is_rolled_out).unwrap();
-    let after = namespace.pod().unwrap();
+    let is_labelled = |pod: &Value| pod["metadata"]["labels"]["strimzi.io/pod-name"] == name;
+    let after = namespace.wait(&format!("pod/{name}"), "labelled", is_labelled).unwrap();
     assert_eq!(after["metadata"]["uid"], before["metadata"]["uid"]);
-    assert_eq!(after["metadata"]["labels"]["strimzi.io/pod-name"], name);
     let log = kubernetes().operator_log().unwrap();
     assert!(!log.contains("is forbidden: User"), "the chart gives the rights that are needed:\n{log}");
     namespace.discard().unwrap();

@@ -211,13 +211,20 @@ fn pods_survive_an_added_volume_an_eviction_and_changes_of_their_owner() {
 fn change_owners(cluster: &Cluster<'_>) {
     let change = |pool: &Value, expected: &[&str]| {
         cluster.server.apply(pool);
-        eventually("the pods have their new owners", || {
+        let is_done = || {
             let is_settled = cluster.reconcile().is_settled();
             let world = cluster.observe();
             let owners =
                 world.pods().filter_map(|(_, pod)| pod.body()["metadata"]["ownerReferences"][0]["kind"].as_str());
             is_settled && owners.eq(expected.iter().copied())
-        });
+        };
+        // A change may replace every pod, so each replacement gets its own timeout.
+        let before = cluster.pods();
+        for count in 1..=expected.len() {
+            let replaced = || cluster.pods().into_iter().filter(|(name, pod)| before.get(name) != Some(pod)).count();
+            eventually("the next pod is replaced", || is_done() || count <= replaced());
+        }
+        eventually("the pods have their new owners", is_done);
     };
     let mut staying = cluster.pods();
     staying.remove("my-cluster-a-1");

@@ -53,9 +53,15 @@ fn panels_show_the_numbers_of_a_known_cluster() {
 fn a_frozen_follower_shows_as_remote_time(cluster: &mut Cluster, prometheus: &Prometheus) {
     let partition = cluster.partitions("orders").unwrap().remove(0);
     let follower = *partition.replicas.iter().find(|id| **id != partition.leader).unwrap();
-    let mut peer = leader::connect(&cluster.brokers()[&partition.leader]).unwrap();
+    let mut peer = leader::connect_patiently(&cluster.brokers()[&partition.leader]).unwrap();
     // The controller answers this, and the broker that forwards it counts the error.
-    questions::create(&mut peer, "wide", 1, 9, 1).unwrap_err();
+    until("a controller refuses the topic", || {
+        let error = questions::create(&mut peer, "wide", 1, 9, 1).unwrap_err();
+        ensure!(error.to_string().contains("replication factor"), "{error}");
+        Ok(Some(()))
+    })
+    .unwrap();
+    until("the log is open", || questions::fetch(&mut peer, "orders", 0, 0).map(Some)).unwrap();
     cluster.pause_node(follower).unwrap();
     let (code, _) = questions::produce(&mut peer, "orders", 0, Acks::All, &writers::stray().unwrap()).unwrap();
     assert_eq!(code.name(), "REQUEST_TIMED_OUT");

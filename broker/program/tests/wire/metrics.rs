@@ -36,6 +36,9 @@ async fn a_node_with_a_topic_serves_the_metrics_of_the_table() {
     let topic = CreatableTopic { name: "t".into(), num_partitions: 1, replication_factor: 1, ..Default::default() };
     ask(&mut stream, &CreateTopicsRequest { topics: vec![topic].into(), ..Default::default() }, 7, 1).await;
     hear(&mut stream).await;
+    // A request is counted after its response is sent, and before the next one is answered.
+    ask(&mut stream, &ApiVersionsRequest::default(), 0, 2).await;
+    hear(&mut stream).await;
     page_with(&broker, "ottla_volume_available_bytes{").await;
     let page = page_with(&broker, "kafka_server_replicamanager_leadercount 1\n").await;
 

@@ -50,6 +50,7 @@ fn a_named_node_leaves_and_the_others_become_controllers_without_losing_a_record
     processes.remove("my-cluster-a-1").unwrap();
     let smaller = CLUSTER.replace("replicas: 3", "replicas: 2");
     change(&local, &smaller, "nodeIds", &json!([0, 2]));
+    wait("the named node has stopped", || Ok((!local.nodes()?.contains_key("my-cluster-a-1")).then_some(()))).unwrap();
     assert_eq!(local.nodes().unwrap(), processes);
 
     change(&local, &smaller.replace("controller, broker", "controller"), "roles", &json!(["controller"]));
