@@ -49,8 +49,9 @@ const DIFFERENCES: &[Difference] = &[
     (
         "pools",
         |_| true,
-        "Each pod mounts the private keys of its whole pool. Gaps in node ids and templatedVolumes need the chart's \
-         rbac.createPods, and resizing in place rbac.resizePods. Storage overrides give no new claim its class.",
+        "Without ottla.io/isolate-keys, each pod can use the private keys of its whole pool. Gaps in node ids and \
+         templatedVolumes need the chart's rbac.createPods, and resizing in place rbac.resizePods. \
+         Storage overrides give no new claim its class.",
     ),
     (
         "version",

@@ -42,6 +42,8 @@ pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 pub const INSTANCE: &str = "app.kubernetes.io/instance";
 /// The broker setting that lists the configuration providers.
 pub const PROVIDERS: &str = "config.providers";
+/// The class of the provider that reads whole files.
+pub const DIRECTORY_PROVIDER: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 /// The value of [`MANAGED_BY`] on Strimzi's objects.
 pub const STRIMZI_OPERATOR: &str = "strimzi-cluster-operator";
 /// The value of [`MANAGED_BY`] on our objects. It differs from Strimzi's, so neither operator mistakes the other's
@@ -174,6 +176,8 @@ pub const ISSUED_UNDER: &str = "ottla.io/issued-under";
 /// Annotation of a Kafka resource: `RSA` or `ECDSA`, for new keys. The Secrets of nodes and of the operator repeat `ECDSA`, so that its
 /// removal is noticed.
 pub const KEY_ALGORITHM: &str = "ottla.io/key-algorithm";
+/// Annotation of a Kafka resource: `true` if each node can use only its own private key.
+pub const ISOLATE_KEYS: &str = "ottla.io/isolate-keys";
 /// Annotation of the operator's Secret: the Certificates that were created for cert-manager. They are neither listed
 /// nor watched.
 pub const REQUESTED_CERTIFICATES: &str = "ottla.io/requested-certificates";
@@ -392,6 +396,16 @@ pub fn console_secret(cluster: &str) -> String {
 /// pool's name.
 pub fn pool_certificates(cluster: &str, pool: &str) -> String {
     format!("{cluster}-{pool}-node-certs")
+}
+
+/// Returns the names of the Secrets that a pool may have: its certificates, the passwords of isolated keys, and the
+/// copy of the first in which the nodes' keys are encrypted.
+pub fn pool_secrets(cluster: &str, pool: &str) -> [String; 3] {
+    [
+        pool_certificates(cluster, pool),
+        format!("{cluster}-{pool}-node-passwords"),
+        format!("{cluster}-{pool}-node-keys"),
+    ]
 }
 
 /// Returns the Secret entry and file name of a node's key and certificates.

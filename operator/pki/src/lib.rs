@@ -58,7 +58,7 @@ pub use fault::{CryptoError, Fault, Problem};
 pub use issue::{Identity, ORGANIZATION, Signer, Wanted};
 pub use key::{KeySize, PrivateKey};
 pub use name::{InvalidName, Name};
-pub use password::random_password;
+pub use password::{derived_password, random_password};
 pub use renewal::{Cause, Policy, Renewal, RenewalSettings, Wait};
 pub use replacement::{Carried, Phase};
 pub use secret::{FORCE_RENEW, FORCE_REPLACE, Secret};

@@ -1,6 +1,6 @@
-//! Random passwords.
+//! Random and derived passwords.
 
-use aws_lc_rs::rand;
+use aws_lc_rs::{hmac, rand};
 
 use crate::fault::CryptoError;
 
@@ -22,4 +22,10 @@ pub fn random_password() -> Result<String, CryptoError> {
         password.extend(usable.map(|byte| char::from(LETTERS[byte % LETTERS.len()])).take(LENGTH - password.len()));
     }
     Ok(password)
+}
+
+/// Derives a password of 32 letters and digits from a random seed. It reveals nothing about those for other names.
+pub fn derived_password(seed: &[u8], name: &str) -> String {
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, seed), name.as_bytes());
+    tag.as_ref().iter().map(|byte| char::from(LETTERS[usize::from(*byte) % LETTERS.len()])).collect()
 }

@@ -51,11 +51,22 @@ impl Identity {
         let (parts, _) = salts.as_ref().as_chunks::<16>();
 
         let attributes = set(&[&attribute(LOCAL_KEY_ID, &octets(&[1])), &friendly_name(alias)]);
-        let mut bags = bag(SHROUDED_KEY, &encrypted(&key, password, &parts[0], &parts[1]), &attributes);
+        let mut bags = bag(SHROUDED_KEY, &encrypted(&key, password, &parts[0], &parts[1], ITERATIONS), &attributes);
         for certificate in &self.chain {
             bags.extend(certificate_bag(certificate, if certificate.der() == own { &attributes } else { &[] }));
         }
         Some(file(&bags, password, &parts[2], ITERATIONS))
+    }
+
+    /// Returns [`Identity::keystore`] with an encrypted key. The password must be random: every plan calls this for
+    /// each node, so the derivation has one iteration.
+    pub fn encrypted_keystore(&self, password: &str) -> String {
+        let salts = digest::digest(&digest::SHA256, &[password.as_bytes(), self.chain[0].der()].concat());
+        let (parts, _) = salts.as_ref().as_chunks::<16>();
+        let key = encrypted(self.key.pair().serialized_der(), password, &parts[0], &parts[1], NonZeroU32::MIN);
+        let mut text = crate::key::encode(&pem::Pem::new("ENCRYPTED PRIVATE KEY", key));
+        text.extend(self.chain.iter().map(Certificate::pem));
+        text
     }
 }
 
@@ -147,9 +158,9 @@ fn octets(bytes: &[u8]) -> Vec<u8> {
 }
 
 /// Encodes an EncryptedPrivateKeyInfo.
-fn encrypted(key: &[u8], password: &str, salt: &[u8; 16], iv: &[u8; 16]) -> Vec<u8> {
+fn encrypted(key: &[u8], password: &str, salt: &[u8; 16], iv: &[u8; 16], count: NonZeroU32) -> Vec<u8> {
     let mut derived = [0; 32];
-    pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, ITERATIONS, salt, password.as_bytes(), &mut derived);
+    pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, count, salt, password.as_bytes(), &mut derived);
     let cipher = UnboundCipherKey::new(&AES_256, &derived).and_then(PaddedBlockEncryptingKey::cbc_pkcs7);
     let mut text = key.to_vec();
     let done = cipher.and_then(|cipher| {
@@ -158,7 +169,7 @@ fn encrypted(key: &[u8], password: &str, salt: &[u8; 16], iv: &[u8; 16]) -> Vec<
     done.expect("the key has the length that the cipher takes");
 
     let hmac = sequence(&[&identifier(HMAC_SHA256), &construct_der(|writer| writer.write_null())]);
-    let derivation = sequence(&[&octets(salt), &encode_der(&ITERATIONS.get()), &hmac]);
+    let derivation = sequence(&[&octets(salt), &encode_der(&count.get()), &hmac]);
     let derivation = sequence(&[&identifier(PBKDF2), &derivation]);
     let cipher = sequence(&[&identifier(AES_256_CBC), &octets(iv)]);
     let algorithm = sequence(&[&identifier(PBES2), &sequence(&[&derivation, &cipher])]);

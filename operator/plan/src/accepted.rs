@@ -23,7 +23,8 @@ pub(crate) const ENTRY: &str = "accepted.json";
 /// A larger record is not kept: a Secret holds 1 MiB, and the certificates have to fit.
 const BYTES_MAX: usize = 512 * 1024;
 /// The annotations that certificates, topics and users depend on.
-const ANNOTATIONS: [&str; 4] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS, names::CONSOLE, TENANTS];
+const ANNOTATIONS: [&str; 5] =
+    [names::KEY_ALGORITHM, names::ISOLATE_KEYS, names::ADOPT_CLAIMS, names::CONSOLE, TENANTS];
 /// The annotations whose present values apply. A user must be able to turn healing off without correcting the spec first.
 const PRESENT: [&str; 5] =
     [upkeep::HEALING, upkeep::HEALING_GRACES, settling::SECONDS, release::RELEASE, release::IN_WINDOWS];

@@ -83,6 +83,8 @@ pub(crate) struct Spec {
     pub(crate) clients_ca: Authority,
     /// The algorithm of new keys, if the resource names one.
     pub(crate) key_algorithm: Option<KeyAlgorithm>,
+    /// True if pods mount encrypted keys, and only their own password.
+    pub(crate) isolates_keys: bool,
     /// The windows in which certificates may be renewed. Empty means any time.
     pub(crate) maintenance: Vec<Window>,
     /// The topic controller, if enabled.

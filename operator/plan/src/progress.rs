@@ -82,7 +82,7 @@ pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> 
             Some((set, _)) => ObjectKind::StatefulSet.named(set),
             None => return BTreeSet::new(),
         },
-        ObjectKind::Secret => return signed_by(objects, &key.name),
+        ObjectKind::Secret => return encrypted_from(objects, key).unwrap_or_else(|| signed_by(objects, &key.name)),
         // That Secret records which Certificates were created.
         ObjectKind::Certificate => {
             return BTreeSet::from([ObjectKind::Secret.named(names::operator_certificates(cluster_of(objects)))]);
@@ -107,6 +107,14 @@ pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> 
 
 fn cluster_of(objects: &[Object]) -> &str {
     objects.iter().find_map(|object| Meta::of(&object.body).label(names::CLUSTER)).unwrap_or_default()
+}
+
+/// Returns the Secrets from which a pool's encrypted keys are made, or `None` for any other Secret.
+fn encrypted_from(objects: &[Object], key: &ObjectKey) -> Option<BTreeSet<ObjectKey>> {
+    let object = objects.iter().find(|object| object.key == *key)?;
+    let pool = Meta::of(&object.body).label(names::POOL_NAME)?;
+    let [plain, passwords, encrypted] = names::pool_secrets(cluster_of(objects), pool);
+    (encrypted == key.name).then(|| BTreeSet::from([plain, passwords].map(|name| ObjectKind::Secret.named(name))))
 }
 
 /// Returns the Secret that must be written before this one: a CA's key before its certificate, and that before the

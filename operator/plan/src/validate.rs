@@ -184,6 +184,7 @@ fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Sp
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let config = shared_config(&name, spec, &release.wanted, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
+    let isolates_keys = authority::isolates_keys(pass, &release.wanted, findings);
     Some(Spec {
         namespace: kafka.namespace().to_owned(),
         owner: owner(&kafka.metadata, Kind::Kafka),
@@ -205,6 +206,7 @@ fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Sp
         cluster_ca: authority::read(&spec.field("clusterCa"), findings),
         clients_ca: authority::read(&spec.field("clientsCa"), findings),
         key_algorithm: authority::key_algorithm(kafka, findings),
+        isolates_keys,
         maintenance,
         topics: topics(kafka, spec, settings, findings),
         users: users(kafka, spec, settings, findings),

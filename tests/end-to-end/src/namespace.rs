@@ -296,3 +296,12 @@ pub fn pod_address(pod: &Value, port: u16) -> Result<SocketAddr> {
 pub fn condition<'r>(resource: &'r Value, kind: &str) -> Option<&'r Value> {
     resource["status"]["conditions"].as_array()?.iter().find(|condition| condition["type"] == kind)
 }
+
+/// Finds a pod's process by the id of its container, which is the name of its control group.
+#[must_use]
+pub fn process_of(pod: &Value) -> Option<i32> {
+    let id = pod["status"]["containerStatuses"][0]["containerID"].as_str()?.strip_prefix("containerd://")?;
+    let is_inside = |pid: &i32| std::fs::read_to_string(format!("/proc/{pid}/cgroup")).is_ok_and(|it| it.contains(id));
+    let mut pids = std::fs::read_dir("/proc").ok()?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+    pids.find(is_inside)
+}

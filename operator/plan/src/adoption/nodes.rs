@@ -110,9 +110,8 @@ impl Adoption<'_> {
         };
         let configs = self.pass.world.config_maps_of(cluster);
         let of_pools = configs.filter_map(|(name, config)| {
-            let secret = ObjectKind::Secret.named(names::pool_certificates(cluster, config.label(names::POOL_NAME)?));
-            let found = self.pass.inquiry.object(&secret);
-            delete(secret, found).or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config.body())))
+            let mut secrets = certificates::delete_of_pool(cluster, config.label(names::POOL_NAME)?, self.pass.inquiry);
+            secrets.pop().or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config.body())))
         });
         let certificates = self.written_certificates();
         let certificates = certificates.iter().filter_map(|key| delete(key.clone(), self.pass.inquiry.object(key)));

@@ -51,6 +51,8 @@ pub(crate) struct Listeners {
     pub(crate) authorization: Option<Authorization>,
     /// The CA certificates that clients must trust, in PEM format.
     pub(crate) trusted: Vec<String>,
+    /// The id of the passwords of each pool that has encrypted keys.
+    pub(crate) password_ids: BTreeMap<String, String>,
 }
 
 /// The state of the restore of a new cluster from a backup.

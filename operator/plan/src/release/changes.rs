@@ -65,6 +65,8 @@ pub(crate) enum Change {
     ListenerSecrets,
     /// A change of one of our own keys that nodes read only at startup restarts them.
     OwnStartupKeys,
+    /// Each node can use only its own private key, unless its cluster opts out.
+    IsolatedKeys,
 }
 
 impl Change {
@@ -81,6 +83,7 @@ impl Change {
             | Change::SharedQuotas
             | Change::ListenerSecrets
             | Change::OwnStartupKeys => (1, 0),
+            Change::IsolatedKeys => (1, 1),
         }
     }
 }

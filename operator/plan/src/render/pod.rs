@@ -14,7 +14,7 @@ use ottla_model::view::Pod;
 use ottla_model::{fingerprint, names};
 use serde_json::Value;
 
-use super::{host, properties, rack};
+use super::{host, key_password, properties, rack};
 use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeSource};
 use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
@@ -71,7 +71,8 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
 
 /// Returns the fingerprint of the parts of a rendered template that take effect only in a new pod.
 pub(crate) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value, settings: &Settings) -> String {
-    let parts = [&template["spec"], &template["metadata"]["annotations"][names::CONFIGURATION_HASH]];
+    let spec = key_password::without_list(&template["spec"]);
+    let parts = [&spec, &template["metadata"]["annotations"][names::CONFIGURATION_HASH]];
     match cluster.release.wanted.has(Change::Surroundings) {
         true => {
             surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account, settings)
@@ -110,6 +111,7 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
     if release.has(Change::LongerGracePeriod) {
         spec.termination_grace_period_seconds = laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS));
     }
+    key_password::mount(cluster, pool, &mut spec);
     rack::place(cluster, pool, &mut spec);
     if release.has(Change::Surroundings) { surroundings::adapt(spec, settings) } else { spec }
 }
@@ -128,9 +130,10 @@ fn reads_account(cluster: &Cluster, pool: &Pool) -> bool {
 fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {
     let named = |name: &str| PodVolume { name: name.to_owned(), ..PodVolume::default() };
     let tmp_size = pool.templates.pod_spec.tmp_size_limit.as_deref().unwrap_or(TMP_SIZE);
+    let [plain, _, encrypted] = names::pool_secrets(&cluster.name, &pool.name);
     let mut volumes = vec![
         parts::config_volume(CONFIG_VOLUME, names::pool_config(&cluster.name, &pool.name)),
-        parts::secret_volume(CERTIFICATES_VOLUME, &names::pool_certificates(&cluster.name, &pool.name), &[]),
+        parts::secret_volume(CERTIFICATES_VOLUME, if cluster.isolates_keys { &encrypted } else { &plain }, &[]),
         parts::tmp_volume(tmp_size),
     ];
     volumes.extend(downward_api_volume(cluster, pool));

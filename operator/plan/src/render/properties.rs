@@ -12,7 +12,7 @@ use ottla_model::names;
 use ottla_model::view::Pod;
 use ottla_vocabulary::NodeId;
 
-use super::security;
+use super::{key_password, security};
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::platform;
 use crate::release::Change;
@@ -43,7 +43,9 @@ const OWN_STARTUP_KEYS: [&str; 5] = [
 
 /// Renders the configuration of one node.
 pub(crate) fn of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> String {
-    write_properties(&entries(cluster, pool, &node.id.to_string(), &node.pod))
+    let mut entries = entries(cluster, pool, &node.id.to_string(), &node.pod);
+    key_password::declare(cluster, pool, &mut entries);
+    write_properties(&entries)
 }
 
 /// Renders the configuration that all nodes of a pool share. If this text is unchanged, no restart is needed.

@@ -18,8 +18,7 @@ pub(crate) fn authority(cluster: &Spec, role: Role, secret: Secret) -> Object {
     render(cluster, secret, &labels, template, cluster.authority(role).is_owned)
 }
 
-/// Renders the Secret with a pool's node certificates. It is mounted whole, so renewed certificates reach running
-/// nodes.
+/// Renders one of a pool's Secrets.
 pub(crate) fn pool_certificates(cluster: &Spec, pool: &Pool, secret: Secret) -> Object {
     render(cluster, secret, &names::keys([(names::POOL_NAME, &pool.name)]), Metadata::default(), true)
 }

@@ -8,11 +8,12 @@
 //!
 //! `issue` creates node certificates, or requests them through `cert_manager`. `own` copies user-provided certificates.
 //! `algorithm` chooses between RSA and ECDSA. `loaded` asks nodes which certificates they have loaded, which ends each
-//! step of a renewal.
+//! step of a renewal. `isolation` encrypts each node's key for its pod.
 
 mod algorithm;
 mod cert_manager;
 mod copied;
+mod isolation;
 mod issue;
 pub(crate) mod loaded;
 mod own;
@@ -31,7 +32,7 @@ use ottla_pki::{
 use ottla_vocabulary::Timestamp;
 
 use crate::model::{Authentication, Listeners, Nodes, Spec};
-use crate::plan::Wait;
+use crate::plan::{Action, Wait};
 use crate::question::Inquiry;
 use crate::render;
 use crate::rules::{Pass, Steps, addresses, console};
@@ -115,6 +116,10 @@ pub(crate) fn decide(
     let token_key = console::find_token_key(spec, nodes, inquiry);
     let holders = issue::Holders { spec, nodes, listeners: &listeners, record, token_key };
     listeners.trusted = issue::to_all(pass, &holders, &cluster_ca, &clients_ca, findings, &mut certificates);
+    for pool in &nodes.pools {
+        let id = isolation::decide(spec, pool, inquiry, findings, &mut certificates);
+        listeners.password_ids.extend(id.map(|id| (pool.name.clone(), id)));
+    }
     algorithm::check_cipher_suites(spec, &listeners, findings);
     let again_at = certificates.due_at.filter(|due| now < *due);
     let steps = Steps { waits: std::mem::take(&mut certificates.waits), again_at, ..Steps::default() };
@@ -368,6 +373,16 @@ pub(crate) fn stored(inquiry: &Inquiry<'_>, name: &str) -> Option<Result<Secret,
         return None;
     }
     Some(secret(name, body))
+}
+
+/// Deletes the Secrets that a pool still has.
+pub(crate) fn delete_of_pool(cluster: &str, pool: &str, inquiry: &Inquiry<'_>) -> Vec<Action> {
+    let delete = |name: String| {
+        let key = ObjectKind::Secret.named(name);
+        let found = inquiry.object(&key).map(Meta::of).filter(|found| found.has_our_labels(cluster))?;
+        Some(Action::Delete { key, uid: found.uid().to_owned() })
+    };
+    names::pool_secrets(cluster, pool).into_iter().filter_map(delete).collect()
 }
 
 /// Decodes a Secret. The result is empty if the Secret does not exist.

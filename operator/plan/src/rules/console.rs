@@ -143,14 +143,13 @@ fn allowing(rights: &[(ResourceType, &str, &[Operation])]) -> BTreeSet<Rule> {
 /// Returns the settings with which a node reads the key for delegation tokens. The key must not be in a ConfigMap.
 pub(crate) fn token_settings(cluster: &Cluster, pod: &str) -> Vec<(String, String)> {
     const PROVIDER: &str = "ottla-console";
-    const DIRECTORY: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
     if !cluster.has_token_key_file() {
         return Vec::new();
     }
     let own = cluster.config.get(PROVIDERS).map(String::as_str).filter(|names| !names.trim().is_empty());
     vec![
         (PROVIDERS.to_owned(), own.into_iter().chain([PROVIDER]).collect::<Vec<_>>().join(",")),
-        (format!("{PROVIDERS}.{PROVIDER}.class"), DIRECTORY.to_owned()),
+        (format!("{PROVIDERS}.{PROVIDER}.class"), names::DIRECTORY_PROVIDER.to_owned()),
         (TOKEN_KEY.to_owned(), format!("${{{PROVIDER}:{}:{TOKEN_KEY_FILE}}}", cluster.platform.certificates(pod))),
     ]
 }

@@ -67,6 +67,8 @@ pub(crate) fn foreign(spec: &Spec, nodes: &Nodes, objects: &[Object], inquiry: &
     let is_way = |object: &&Object| object.key.kind == ObjectKind::Service || object.key.kind.is_route();
     keys.extend(objects.iter().filter(is_way).map(|object| object.key.clone()));
     keys.extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::Certificate).cloned());
+    let of_pools = objects.iter().filter(|object| Meta::of(&object.body).label(names::POOL_NAME).is_some());
+    keys.extend(of_pools.map(|object| &object.key).filter(|key| key.kind == ObjectKind::Secret).cloned());
     // Any StrimziPodSet with this cluster's label shows that Strimzi runs it, whatever its name.
     let pod_sets = inquiry.world.pod_sets(&spec.name).into_iter();
     keys.extend(pod_sets.map(|(name, _)| ObjectKind::StrimziPodSet.named(name)));

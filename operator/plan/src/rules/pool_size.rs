@@ -17,10 +17,8 @@ pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object], fi
     }
     // Nodes that are leaving still have their files, and a refusal would stop them from leaving.
     for pool in cluster.nodes.pools.iter().filter(|pool| pool.nodes.len() <= pool.wanted) {
-        let keys = [
-            ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, &pool.name)),
-            ObjectKind::Secret.named(names::pool_certificates(&cluster.name, &pool.name)),
-        ];
+        let mut keys = vec![ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, &pool.name))];
+        keys.extend(names::pool_secrets(&cluster.name, &pool.name).map(|name| ObjectKind::Secret.named(name)));
         let mut of_pool = objects.iter().filter(|object| keys.contains(&object.key));
         let Some(object) = of_pool.find(|object| DATA_BYTES_MAX < data_bytes(object)) else { continue };
         let (subject, field) = match pass.pools {

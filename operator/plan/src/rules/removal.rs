@@ -10,7 +10,7 @@ mod drain;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_model::finding::Findings;
-use ottla_model::view::{Meta, Pod, StatefulSet};
+use ottla_model::view::{Pod, StatefulSet};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 
@@ -296,10 +296,9 @@ fn release(
         return;
     }
     // The ConfigMap is the only record of the pool, so it is deleted last.
-    let certificates = ObjectKind::Secret.named(names::pool_certificates(&spec.name, pool));
-    if let Some(secret) = inquiry.object(&certificates).map(Meta::of).filter(|secret| secret.has_our_labels(&spec.name))
-    {
-        steps.actions.push(Action::Delete { key: certificates, uid: secret.uid().to_owned() });
+    let deletions = super::certificates::delete_of_pool(&spec.name, pool, inquiry);
+    if !deletions.is_empty() {
+        steps.actions.extend(deletions);
         steps.held.insert(config);
         return;
     }

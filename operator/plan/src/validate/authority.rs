@@ -9,6 +9,8 @@ use ottla_pki::{Policy, Term};
 use serde_json::json;
 
 use crate::model::{Authority, CertManager, KeyAlgorithm};
+use crate::release::{Change, Release};
+use crate::rules::Pass;
 
 /// Strimzi's defaults.
 const VALIDITY_DAYS: u32 = 365;
@@ -86,6 +88,17 @@ pub(super) fn key_algorithm(kafka: &Kafka, findings: &mut Findings) -> Option<Ke
         findings.refuse_as(&Subject::Kafka, Reason::InvalidAnnotation, message);
     }
     found
+}
+
+/// Returns whether the nodes' keys are encrypted for their pods. A process on a machine is given only its own anyway.
+pub(super) fn isolates_keys(pass: &Pass<'_>, release: &Release, findings: &mut Findings) -> bool {
+    let value = pass.kafka.annotation(names::ISOLATE_KEYS);
+    if let Some(text) = value.filter(|_| !names::is_true(value) && !names::is_false(value)) {
+        let message = format!("annotation {}: must be true or false (got {text:?})", names::ISOLATE_KEYS);
+        findings.refuse_as(&Subject::Kafka, Reason::InvalidAnnotation, message);
+    }
+    let is_wanted = names::is_true(value) || (value.is_none() && release.has(Change::IsolatedKeys));
+    is_wanted && pass.world.platform.machine().is_none()
 }
 
 /// Reads `maintenanceTimeWindows`. An invalid window never opens, as in Strimzi, but here the user gets a warning.

@@ -4,6 +4,7 @@
 mod algorithm;
 mod bad_input;
 mod cert_manager;
+mod isolation;
 mod refused;
 mod steps;
 

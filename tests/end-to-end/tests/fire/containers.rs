@@ -1,12 +1,12 @@
 //! Reaches into a pod from the machine: signals for its process, and packet filters in its network namespace.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::process::Command;
 
 use anyhow::{Context, Result};
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, feed, kubernetes, run};
-use ottla_test_end_to_end::namespace::CLUSTER;
+use ottla_test_end_to_end::namespace::{CLUSTER, process_of};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde_json::Value;
@@ -63,16 +63,12 @@ impl Container {
         found.context("it was found")
     }
 
-    /// Finds a pod's process by the id of its container, which is the name of its control group.
     pub(crate) fn of(pod: Value) -> Option<Container> {
-        let id = pod["status"]["containerStatuses"][0]["containerID"].as_str()?.strip_prefix("containerd://")?;
-        let is_inside = |pid: &i32| fs::read_to_string(format!("/proc/{pid}/cgroup")).is_ok_and(|it| it.contains(id));
-        let mut pids = fs::read_dir("/proc").ok()?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
-        let pid = pids.find(is_inside)?;
+        let pid = process_of(&pod)?;
         let process = pidfd_open(Pid::from_raw(pid)?, PidfdFlags::empty()).ok()?;
         let network = File::open(format!("/proc/{pid}/ns/net")).ok()?;
         // Another process may have taken the id meanwhile.
-        is_inside(&pid).then_some(Container { pod, process, network })
+        (process_of(&pod) == Some(pid)).then_some(Container { pod, process, network })
     }
 
     pub(crate) fn signal(&self, signal: Signal) -> Result<()> {

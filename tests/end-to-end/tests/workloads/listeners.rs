@@ -11,6 +11,7 @@ use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::edge::{DOMAIN, Router, balance, new_address};
 use ottla_test_end_to_end::kubernetes::{checkout, kubernetes, run};
 use ottla_test_end_to_end::load::{TOPIC, kafka, uids};
+use ottla_test_end_to_end::namespace::process_of;
 use ottla_test_kubernetes::operator::eventually;
 use ottla_test_kubernetes::{documents, foreign_definition, with_hosts};
 use serde_json::{Value, json};
@@ -61,6 +62,28 @@ fn create_topic(namespace: &Namespace) {
     namespace.wait_ready("kafkatopic/my-topic").unwrap();
 }
 
+/// Asserts that nodes load renewed keys without a restart, and that each container can decrypt only its own.
+fn renew_isolated_keys(namespace: &Namespace) {
+    let before = uids(namespace);
+    // The present certificates expire within this renewal period.
+    namespace.patch(&kafka(), &json!({"spec": {"clusterCa": {"validityDays": 800, "renewalDays": 400}}})).unwrap();
+    let pods = [0, 1, 2].map(|node| format!("my-cluster-dual-role-{node}"));
+    for name in &pods {
+        let is_renewed = |pod: &Value| pod["metadata"]["annotations"]["strimzi.io/cluster-ca-cert-generation"] == "1";
+        let pod = namespace.wait(&format!("pod/{name}"), "renewed", is_renewed).unwrap();
+        // The image has no shell.
+        let folder = format!("/proc/{}/root", process_of(&pod).unwrap());
+        assert_eq!(fs::read_dir(format!("{folder}/etc/ottla-key")).unwrap().count(), 1);
+        let password = format!("file:{folder}/etc/ottla-key/password");
+        for holder in &pods {
+            let key = format!("{folder}/etc/ottla-certificates/{holder}.pem");
+            let read = run(Command::new("openssl").args(["pkey", "-noout", "-in", &key, "-passin", &password]));
+            assert_eq!(read.is_ok(), holder == name, "{name} reads the key of {holder}: {read:?}");
+        }
+    }
+    assert_eq!(uids(namespace), before);
+}
+
 #[test]
 fn records_pass_through_cluster_ips_node_ports_load_balancers_and_ingresses() {
     let (namespace, address) = (Namespace::new("listeners"), new_address());
@@ -68,6 +91,7 @@ fn records_pass_through_cluster_ips_node_ports_load_balancers_and_ingresses() {
     let hosts = json!({"hostTemplate": "broker-{nodeId}.kafka.test", "bootstrap": {"host": "any.kafka.test"}});
     for mut document in documents(&checkout().join("deploy/examples/kafka-three-brokers.yaml")) {
         if document["kind"] == "Kafka" {
+            document["metadata"]["annotations"]["ottla.io/isolate-keys"] = json!("true");
             document["spec"]["kafka"]["config"]["group.initial.rebalance.delay.ms"] = json!(0);
             document["spec"]["kafka"]["listeners"] = json!([
                 {"name": "clusterip", "port": 9101, "type": "cluster-ip", "tls": true},
@@ -89,6 +113,7 @@ fn records_pass_through_cluster_ips_node_ports_load_balancers_and_ingresses() {
         let router = (listener["name"] == "ingress").then_some(&router);
         round_trip(listener, listener["certificates"][0].as_str(), router, index * RECORDS);
     }
+    renew_isolated_keys(&namespace);
     namespace.discard().unwrap();
 }
 

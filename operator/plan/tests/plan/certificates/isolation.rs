@@ -1,0 +1,118 @@
+//! Isolated keys: pods mount only encrypted keys, and restart only if their passwords change.
+
+use std::collections::BTreeSet;
+
+use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_model::ObjectKind;
+use ottla_model::names::ISOLATE_KEYS;
+use ottla_pki::{FORCE_RENEW, PrivateKey, Problem};
+use serde_json::json;
+
+use super::{CERTIFICATE, ask, check_said, restarts, secret, several};
+use crate::support::{Namespace, annotate, parsed, pool, smallest};
+
+const PLAIN: &str = "my-cluster-dual-node-certs";
+const PASSWORDS: &str = "my-cluster-dual-node-passwords";
+const KEYS: &str = "my-cluster-dual-node-keys";
+
+fn isolated() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
+    let (mut namespace, mut kafka, mut pools) = several();
+    annotate(&mut kafka, ISOLATE_KEYS, "true");
+    roll(&mut namespace, &mut kafka, &mut pools);
+    check(&namespace);
+    (namespace, kafka, pools)
+}
+
+/// Asserts that the three pods restart, one at a time.
+fn roll(namespace: &mut Namespace, kafka: &mut Kafka, pools: &mut [KafkaNodePool]) {
+    let plans = namespace.converge(kafka, pools);
+    assert_eq!(Vec::from_iter(plans.chunks(1).map(restarts).filter(|count| 0 < *count)), [1; 3]);
+}
+
+/// Asserts that each pod can mount a password of its own, and its current certificate with an encrypted key.
+fn check(namespace: &Namespace) {
+    let passwords = namespace.data(PASSWORDS);
+    assert_eq!(BTreeSet::from_iter(passwords.values()).len(), passwords.len());
+    for (name, pod) in namespace.world.pods() {
+        let volumes = pod.body()["spec"]["volumes"].as_array().unwrap();
+        let volume = |secret: &str| volumes.iter().find(|volume| volume["secret"]["secretName"] == secret);
+        assert!(volume(PLAIN).is_none() && volume(KEYS).is_some(), "{name}");
+        let items = volume(PASSWORDS).unwrap()["secret"]["items"].as_array().unwrap();
+        assert!(items.iter().all(|item| passwords.contains_key(item["key"].as_str().unwrap())), "{name}");
+        let mounts = pod.body()["spec"]["containers"][0]["volumeMounts"].as_array().unwrap();
+        let path = mounts.iter().find_map(|mount| mount["subPathExpr"].as_str()).unwrap().replace("$(POD_NAME)", name);
+        assert!(items.contains(&json!({"key": name, "path": path})), "{name}");
+        let [plain, encrypted] = [PLAIN, KEYS].map(|secret| namespace.entry(secret, &format!("{name}.pem")));
+        assert!(matches!(PrivateKey::read(&encrypted), Err(Problem::EncryptedKey)), "{name}");
+        assert_eq!(parsed(&encrypted)[0].fingerprint(), parsed(&plain)[0].fingerprint());
+    }
+}
+
+#[test]
+fn scaling_renewals_and_lost_keys_restart_no_pod() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    pools[0].spec.json_mut()["replicas"] = json!(4);
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    check(&namespace);
+    let passwords = namespace.data(PASSWORDS);
+    ask(&mut namespace, CERTIFICATE, FORCE_RENEW);
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    check(&namespace);
+    for lost in [PLAIN, KEYS] {
+        namespace.world.remove(&secret(lost)).unwrap();
+        assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+        check(&namespace);
+    }
+    assert_eq!(namespace.data(PASSWORDS), passwords);
+}
+
+#[test]
+fn lost_passwords_are_replaced_before_the_keys_and_roll_the_pool() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    let before = namespace.data(KEYS);
+    namespace.world.remove(&secret(PASSWORDS)).unwrap();
+    namespace.refused.insert(secret(PASSWORDS), "forbidden".to_owned());
+    assert_eq!(restarts(&[namespace.reconcile(&mut kafka, &mut pools)]), 0);
+    assert_eq!(namespace.data(KEYS), before);
+    namespace.refused.clear();
+    roll(&mut namespace, &mut kafka, &mut pools);
+    check(&namespace);
+}
+
+#[test]
+fn pods_keep_their_provider_until_they_have_restarted_without_isolation() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    let is_declared = |namespace: &Namespace| {
+        let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-dual-config").unwrap();
+        config["data"].to_string().contains("config.providers=ottla-key")
+    };
+    annotate(&mut kafka, ISOLATE_KEYS, "false");
+    namespace.reconcile(&mut kafka, &mut pools);
+    assert!(is_declared(&namespace));
+    roll(&mut namespace, &mut kafka, &mut pools);
+    assert!(!is_declared(&namespace));
+    annotate(&mut kafka, ISOLATE_KEYS, "yes");
+    namespace.reconcile(&mut kafka, &mut pools);
+    check_said(&kafka, "must be true or false (got \"yes\")");
+}
+
+#[test]
+fn the_secrets_of_a_deleted_pool_are_deleted() {
+    let (mut namespace, mut kafka, [dual]) = isolated();
+    let mut pools = [dual, pool("extra", 1, &json!(["broker"]))];
+    for (count, exists) in [(2, true), (1, false)] {
+        namespace.converge(&mut kafka, &mut pools[..count]);
+        let names = ottla_model::names::pool_secrets("my-cluster", "extra");
+        assert_eq!(names.map(|name| namespace.world.get(&secret(&name)).is_some()), [exists; 3]);
+    }
+}
+
+#[test]
+fn keys_are_isolated_by_default_after_release_1_0() {
+    for (version, expected) in [("1.0.0", false), ("1.1.0", true)] {
+        let mut namespace = Namespace::default();
+        version.clone_into(&mut namespace.settings.operator_version);
+        let objects = namespace.plan(&smallest(), &[]).objects;
+        assert_eq!(objects.iter().any(|object| object.key == secret("my-cluster-kafka-node-keys")), expected);
+    }
+}
