@@ -57,6 +57,18 @@ impl OperatorPolicy {
         text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
     }
 
+    /// Keeps only the tenants that have used their grant, because the author of any Kafka could name Prometheus's
+    /// namespace. `used` has pairs of a namespace and a qualified cluster name. A recorded tenant stays too, so that it
+    /// gains nothing by deleting its resources.
+    pub fn retain_used_grants(&mut self, used: &BTreeSet<(String, String)>) {
+        let recorded = self.recorded_tenants();
+        self.tenants.retain(|cluster, tenants| {
+            let is_recorded = |tenant: &String| recorded.get(cluster).is_some_and(|all| all.contains(tenant));
+            tenants.retain(|tenant| is_recorded(tenant) || used.contains(&(tenant.clone(), cluster.clone())));
+            !tenants.is_empty()
+        });
+    }
+
     /// Returns whether anybody must be kept from the operator, by this policy or another.
     pub fn is_needed(&self, settings: &Settings) -> bool {
         self.scrapers(settings).is_some()
@@ -75,9 +87,7 @@ impl OperatorPolicy {
     }
 
     fn scrapers(&self, settings: &Settings) -> Option<Vec<NetworkPolicyPeer>> {
-        // The author of any Kafka can name tenants, and must not overrule the administrator's list.
-        let tenants = self.tenants.values().flatten().filter(|tenant| !settings.metrics_namespaces.contains(tenant));
-        peers(settings, tenants.map(String::as_str)).filter(|_| settings.network_policies)
+        peers(settings, self.tenants.values().flatten().map(String::as_str)).filter(|_| settings.network_policies)
     }
 
     fn render(&self, settings: &Settings) -> Option<Object> {

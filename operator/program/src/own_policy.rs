@@ -2,6 +2,8 @@
 //!
 //! An operator that needs no policy looks once for a leftover one, and then makes no requests.
 
+use std::collections::BTreeSet;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -14,13 +16,31 @@ use ottla_model::names::Keys;
 use ottla_model::{ObjectKind, tenancy};
 use ottla_plan::scrapers::{OPERATOR_POLICY, OperatorPolicy, TenantsByCluster};
 use serde::Deserialize;
+use tokio::sync::Notify;
 
-use crate::context::Context;
+use crate::clusters::Key;
+use crate::context::{Context, lock};
 use crate::error::{Attempt, Error, Retries};
 use crate::{apply, kubernetes, observe, owner, wake};
 
 /// The least time between two passes. After a restart, every cluster triggers one.
 const PASSES_APART: Duration = Duration::from_secs(1);
+
+/// The grants for which this process has seen a KafkaTopic or a KafkaUser.
+#[derive(Default)]
+pub(crate) struct UsedGrants {
+    keys: Mutex<BTreeSet<Key>>,
+    added: Notify,
+}
+
+impl UsedGrants {
+    /// Records a grant, and wakes the controller if it is new.
+    pub(crate) fn insert(&self, key: &Key) {
+        if lock(&self.keys).insert(key.clone()) {
+            self.added.notify_one();
+        }
+    }
+}
 
 /// Keeps the policy up to date until `stop` completes.
 pub(crate) async fn run(context: &Context, stop: impl Future<Output = ()>) {
@@ -38,6 +58,8 @@ async fn follow(context: &Context) {
     loop {
         let mut wait = context.settings.full_interval;
         let known = context.clusters.tenants_by_cluster();
+        lock(&context.used_grants.keys)
+            .retain(|(tenant, cluster)| known.get(cluster).is_some_and(|tenants| tenants.contains(tenant)));
         if is_active || known.values().any(|tenants| !tenants.is_empty()) {
             match reconcile(context, known).await {
                 Ok(policy) => {
@@ -60,6 +82,7 @@ async fn follow(context: &Context) {
         tokio::time::sleep(PASSES_APART).await;
         tokio::select! {
             Some(()) = clusters.next() => {}
+            () = context.used_grants.added.notified() => {}
             Some(()) = async { policies.as_mut()?.next().await } => {}
             () = tokio::time::sleep(wait) => {}
         }
@@ -81,7 +104,7 @@ async fn reconcile(context: &Context, known: TenantsByCluster) -> Result<Operato
             policy.tenants.insert(cluster, tenants);
         }
     }
-    policy.tenants.retain(|_, tenants| !tenants.is_empty());
+    policy.retain_used_grants(&lock(&context.used_grants.keys));
     if policy.is_needed(settings) {
         observe_surroundings(context, &mut policy).await?;
     }

@@ -136,15 +136,26 @@ fn tenants_cannot_reach_the_metrics_that_name_all_topics() {
 }
 
 #[test]
-fn a_grant_cannot_keep_a_listed_namespace_from_the_metrics_of_the_operator() {
-    let settings = Settings { metrics_namespaces: vec!["monitoring".to_owned()], ..Settings::default() };
-    let tenants = [("team/c".to_owned(), vec!["monitoring".to_owned()])].into();
-    let action = OperatorPolicy { tenants, ..OperatorPolicy::default() }.plan(&settings);
-    let Some(Action::Apply(policy)) = action else { panic!("{action:?}") };
-    assert_eq!(
-        policy.body["spec"]["ingress"][0]["from"][0]["namespaceSelector"]["matchExpressions"],
-        yaml("[{key: kubernetes.io/metadata.name, operator: In, values: [monitoring]}]")
-    );
+fn the_operator_excludes_a_namespace_from_the_first_use_of_its_grant_until_the_grant_ends() {
+    for (metrics_namespaces, place) in [(Vec::new(), 0), (vec!["monitoring".to_owned(), "shop".to_owned()], 1)] {
+        let settings = Settings { metrics_namespaces, ..Settings::default() };
+        let mut policy = OperatorPolicy::default();
+        for (granted, (tenant, cluster), excluded) in [
+            ("monitoring shop", ("monitoring", "other/c"), json!(null)),
+            ("monitoring shop", ("shop", "team/c"), json!(["shop"])),
+            ("monitoring shop lab", ("lab", "team/c"), json!(["lab", "shop"])),
+            ("monitoring lab", ("shop", "team/c"), json!(["lab"])),
+        ] {
+            policy.tenants = [("team/c".to_owned(), Vec::from_iter(granted.split(' ').map(str::to_owned)))].into();
+            policy.retain_used_grants(&[(tenant.to_owned(), cluster.to_owned())].into());
+            if let Some(Action::Apply(written)) = policy.plan(&settings) {
+                policy.present = Some(written);
+            }
+            let body = policy.present.as_ref().map_or(&Value::Null, |present| &present.body);
+            let selector = &body["spec"]["ingress"][0]["from"][0]["namespaceSelector"];
+            assert_eq!(selector["matchExpressions"][place]["values"], excluded, "{granted}: {tenant}");
+        }
+    }
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, checkout, enforces_policies, kubernetes};
 use ottla_test_end_to_end::load::kafka;
-use ottla_test_end_to_end::namespace::pod_address;
+use ottla_test_end_to_end::namespace::{CLUSTER, pod_address};
 use ottla_test_kubernetes::documents;
 use ottla_test_kubernetes::operator::eventually;
 use serde_json::json;
@@ -70,6 +70,14 @@ fn a_tenant_reaches_the_listener_and_no_metrics() {
     owner.patch(&kafka(), &json!({"spec": {"tenants": [{"namespace": shop.name()}]}})).unwrap();
     owner.wait_ready(&kafka()).unwrap();
     let policy = || kubernetes().reader().get(OPERATOR_NAMESPACE, "networkpolicy/ottla-operator-metrics").unwrap();
+    assert!(!policy()["spec"].to_string().contains(shop.name()), "a grant alone excludes nobody from the operator");
+    let labels = json!({"strimzi.io/cluster": CLUSTER, "strimzi.io/cluster-namespace": owner.name()});
+    let topic = json!({
+        "apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaTopic",
+        "metadata": {"name": format!("{}.orders", shop.name()), "labels": labels},
+        "spec": {"partitions": 1},
+    });
+    shop.apply(&topic.to_string()).unwrap();
     eventually("the operator's policy names the tenant", || policy()["spec"].to_string().contains(shop.name()));
     for (key, value) in policy()["spec"]["podSelector"]["matchLabels"].as_object().unwrap() {
         assert_eq!(operator["metadata"]["labels"][key], *value);

@@ -16,14 +16,18 @@ const POLICY: &str = "networkpolicy/ottla-operator-metrics";
 struct Home {
     server: &'static Kubectl,
     namespace: String,
+    /// The value of `STRIMZI_NAMESPACE`.
+    watched: String,
     kubeconfig: PathBuf,
 }
 
 impl Home {
-    fn new(name: &str) -> Home {
+    fn new(name: &str, teams: &[&str]) -> Home {
         let server = api_server();
         let namespace = server.namespace(name);
-        let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
+        let watched = [&[namespace.as_str()][..], teams].concat();
+        let kubeconfig = service_account(server, &namespace, Some(watched.as_slice()));
+        let watched = watched.join(",");
         let restricted = json!({
             "runAsNonRoot": true, "allowPrivilegeEscalation": false,
             "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"},
@@ -34,11 +38,12 @@ impl Home {
             "metadata": {"name": namespace, "namespace": namespace, "labels": {"team": "platform"}},
             "spec": {"serviceAccountName": "operator", "containers": [container]},
         }));
-        Home { server, namespace, kubeconfig }
+        Home { server, namespace, watched, kubeconfig }
     }
 
     fn start(&self, more: &[(&str, &str)]) -> Operator {
-        let environment = [&[ALONE[0], ("STRIMZI_OPERATOR_NAMESPACE", &self.namespace)], more].concat();
+        let own = [ALONE[0], ("STRIMZI_OPERATOR_NAMESPACE", &self.namespace), ("STRIMZI_NAMESPACE", &self.watched)];
+        let environment = [&own[..], more].concat();
         Operator::start(&self.kubeconfig, &self.namespace, &environment)
     }
 
@@ -48,6 +53,15 @@ impl Home {
         kafka["metadata"]["labels"] = json!({"name": cluster});
         kafka["spec"]["tenants"] = tenants.iter().map(|tenant| json!({"namespace": tenant})).collect();
         self.server.apply(&kafka);
+    }
+
+    fn use_grant(&self, tenant: &str, kind: &str, cluster: &str) {
+        let labels = json!({"strimzi.io/cluster": cluster, "strimzi.io/cluster-namespace": self.namespace});
+        self.server.apply(&json!({
+            "apiVersion": "kafka.strimzi.io/v1", "kind": kind,
+            "metadata": {"name": cluster, "namespace": tenant, "labels": labels},
+            "spec": {},
+        }));
     }
 
     fn add_policy(&self, name: &str, pods: &Value, direction: &str) {
@@ -81,11 +95,19 @@ impl Home {
 #[test]
 fn the_policy_follows_the_grants_of_all_clusters_across_restarts() {
     let _shared = shared();
-    let home = Home::new("own-policy-grants");
-    home.grant("a", &["shop", "lab"]);
-    home.grant("b", &["shop", "bank"]);
+    let teams = ["bank", "lab", "monitoring", "shop"].map(|team| api_server().namespace(&format!("own-policy-{team}")));
+    let [bank, lab, monitoring, shop] = teams.each_ref().map(String::as_str);
+    let home = Home::new("own-policy-grants", &[bank, lab, monitoring, shop]);
+    home.use_grant(shop, "KafkaTopic", "a");
+    home.use_grant(shop, "KafkaUser", "b");
+    home.use_grant(lab, "KafkaTopic", "a");
+    home.use_grant(bank, "KafkaUser", "b");
+    // This namespace names another cluster than the one that lists it.
+    home.use_grant(monitoring, "KafkaTopic", "b");
+    home.grant("a", &[shop, lab, monitoring]);
+    home.grant("b", &[shop, bank]);
     let operator = home.start(&[]);
-    home.await_rule("NotIn", &["bank", "lab", "shop"]);
+    home.await_rule("NotIn", &[bank, lab, shop]);
     let account = home.server.get(&home.namespace, "serviceaccount", "operator");
     assert_eq!(home.policy()["metadata"]["ownerReferences"][0]["uid"], account["metadata"]["uid"]);
     drop(operator);
@@ -93,14 +115,14 @@ fn the_policy_follows_the_grants_of_all_clusters_across_restarts() {
     // This operator never gets to `b`.
     home.grant("a", &[]);
     let operator = home.start(&[("STRIMZI_CUSTOM_RESOURCE_SELECTOR", "name=a")]);
-    home.await_rule("NotIn", &["bank", "shop"]);
+    home.await_rule("NotIn", &[bank, shop]);
     drop(operator);
 
     home.delete("kafka/b");
     let operator = home.start(&[]);
     home.await_none();
-    home.grant("a", &["lab"]);
-    home.await_rule("NotIn", &["lab"]);
+    home.grant("a", &[lab]);
+    home.await_rule("NotIn", &[lab]);
     drop(operator);
 
     let _operator = home.start(&[("STRIMZI_NETWORK_POLICY_GENERATION", "false")]);
@@ -110,7 +132,7 @@ fn the_policy_follows_the_grants_of_all_clusters_across_restarts() {
 #[test]
 fn the_policy_never_admits_whom_another_policy_keeps_out() {
     let _shared = shared();
-    let home = Home::new("own-policy-others");
+    let home = Home::new("own-policy-others", &[]);
     home.add_policy("outgoing", &json!({}), "Egress");
     home.add_policy("other-pods", &json!({"matchLabels": {"team": "shop"}}), "Ingress");
     let _operator = home.start(&[("OTTLA_METRICS_NAMESPACES", "monitoring")]);
