@@ -48,7 +48,8 @@ pub fn adapt(mut spec: PodSpec, settings: &Settings) -> PodSpec {
 pub fn revision(parts: &[&Value], pod: &Metadata, account: &Metadata, settings: &Settings) -> String {
     let read = [&pod.labels, &pod.annotations, &account.labels, &account.annotations].into_iter().enumerate();
     let read = read.flat_map(|(place, keys)| keys.iter().map(move |(key, value)| (place, key, value)));
-    let read = read.filter(|(_, key, _)| is_read_on_creation(key, settings));
+    // Meshes read their settings from the pod, which has the first two places, and not from its account.
+    let read = read.filter(|(place, key, _)| is_read_on_creation(key, settings) || (*place < 2 && is_of_mesh(key)));
     fingerprint::of_value(&parts.iter().map(|part| (*part).clone()).chain(read.map(|entry| json!(entry))).collect())
 }
 
@@ -63,7 +64,10 @@ pub fn formerly_read(mut pod: Metadata) -> Metadata {
 fn is_read_on_creation(key: &str, settings: &Settings) -> bool {
     let mut prefixes = settings.restart_key_prefixes.iter().map(String::as_str).chain(READ_ON_CREATION);
     prefixes.any(|prefix| key.starts_with(prefix))
-        || key.split_once('/').is_some_and(|(domain, _)| MESH_SUBDOMAINS.iter().any(|end| domain.ends_with(end)))
+}
+
+fn is_of_mesh(key: &str) -> bool {
+    key.split_once('/').is_some_and(|(domain, _)| MESH_SUBDOMAINS.iter().any(|end| domain.ends_with(end)))
 }
 
 /// Adds the proxy variables that a container does not set itself, in either case.

@@ -26,6 +26,7 @@ fn only_what_a_worker_reads_once_restarts_it() {
         (json!({"metrics": {"lowercaseOutputName": true}}), true),
         (json!({"logging": {"type": "inline", "loggers": {"rootLogger.level": "DEBUG"}}}), false),
         (json!({"template": {"pod": {"metadata": {"labels": {"team": "data"}}}}}), false),
+        (json!({"template": {"serviceAccount": {"metadata": {"labels": {"viz.linkerd.io/a": "b"}}}}}), false),
     ] {
         let (mut namespace, mut connect) = running(connect(&json!({})));
         let before = namespace.world.clone();
@@ -35,7 +36,7 @@ fn only_what_a_worker_reads_once_restarts_it() {
         assert_ne!(namespace.world, before, "{fields}");
         assert_eq!(namespace.restarted, ALL[..if restarts { 3 } else { 0 }], "{fields}");
         let label = Meta::of(namespace.get(ObjectKind::Pod, ALL[2])).label("team");
-        assert_eq!(label.is_some(), fields["template"].is_object());
+        assert_eq!(label.is_some(), fields["template"]["pod"].is_object());
     }
 }
 

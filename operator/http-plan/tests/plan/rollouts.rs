@@ -66,6 +66,13 @@ fn a_changed_password_restarts_the_servers_but_a_renewed_certificate_or_a_log_le
 }
 
 #[test]
+fn a_key_of_a_mesh_on_the_account_is_not_part_of_the_revision() {
+    let (mut namespace, mut bridge) = running();
+    bridge.spec["template"] = json!({"serviceAccount": {"metadata": {"annotations": {"proxy.istio.io/config": "a"}}}});
+    assert_eq!(changed(&mut namespace, &mut bridge), [ObjectKind::ServiceAccount]);
+}
+
+#[test]
 fn an_old_server_keeps_its_files_until_it_has_ended() {
     let (mut namespace, mut bridge) = running();
     let files = |namespace: &Namespace, suffix: &str| {

@@ -62,6 +62,7 @@ fn metadata_that_only_webhooks_read_restarts_the_pods() {
         ("pod", "annotations", "traffic.sidecar.istio.io/excludeInboundPorts", 1),
         ("pod", "annotations", "proxy.istio.io/config", 1),
         ("pod", "annotations", "config.linkerd.io/opaque-ports", 1),
+        ("serviceAccount", "annotations", "proxy.istio.io/config", 0),
         ("pod", "labels", "istio.io/dataplane-mode", 0),
         ("pod", "labels", "example.com/like.istio.io", 0),
         ("pod", "labels", "team", 0),
