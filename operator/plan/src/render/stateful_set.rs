@@ -50,7 +50,7 @@ pub(super) fn render(
         pod_management_policy: Some("Parallel".to_owned()),
         // Only the plan restarts a node.
         update_strategy: Some(StatefulSetUpdateStrategy { type_: Some("OnDelete".to_owned()), rolling_update: None }),
-        selector: selector(cluster, pool),
+        selector: selector(cluster, pool, world),
         persistent_volume_claim_retention_policy: Some(StatefulSetPersistentVolumeClaimRetentionPolicy {
             when_deleted: Some(retention.clone()),
             when_scaled: Some(retention),
@@ -80,12 +80,12 @@ pub(super) fn render(
 }
 
 /// Returns the selector. It excludes detached pods, which the controller would delete as being out of its range.
-fn selector(cluster: &Cluster, pool: &Pool) -> LabelSelector {
+fn selector(cluster: &Cluster, pool: &Pool, world: &World) -> LabelSelector {
     let (key, operator) = (detached::LABEL.to_owned(), "DoesNotExist".to_owned());
     let is_attached = LabelSelectorRequirement { key, operator, values: None };
-    let has_detached = [pool.started, pool.nodes.len()].iter().any(|count| !detached::split(pool, *count).1.is_empty());
+    let observed = world.stateful_set(&names::pool(&cluster.name, &pool.name));
     LabelSelector {
         match_labels: Some(names::pool_selector(&cluster.name, &pool.name)),
-        match_expressions: has_detached.then(|| vec![is_attached]),
+        match_expressions: detached::must_exclude(pool, observed).then(|| vec![is_attached]),
     }
 }

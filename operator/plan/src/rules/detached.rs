@@ -50,6 +50,31 @@ fn split_nodes(nodes: &[Node], is_templated: bool) -> (Vec<&Node>, Vec<&Node>) {
     (attached, detached)
 }
 
+/// Returns whether a pool has detached pods at any stage of its scale-down.
+fn has_any_while_shrinking(pool: &Pool) -> bool {
+    let mut counts = pool.wanted.min(pool.nodes.len())..=pool.nodes.len();
+    counts.any(|count| !split(pool, count).1.is_empty())
+}
+
+/// Returns whether the selector of a StatefulSet excludes detached pods.
+fn excludes(set: StatefulSet<'_>) -> bool {
+    set.body()["spec"]["selector"]["matchExpressions"].is_array()
+}
+
+/// Returns whether a pool's selector must exclude detached pods. A change replaces the StatefulSet, which takes as long
+/// as the garbage collector needs, so the selector changes only before and after a scale-down.
+pub(crate) fn must_exclude(pool: &Pool, observed: Option<StatefulSet<'_>>) -> bool {
+    has_any_while_shrinking(pool)
+        || !split(pool, pool.started).1.is_empty()
+        || (pool.wanted < pool.nodes.len() && observed.is_some_and(excludes))
+}
+
+/// Returns whether a pool's leaving pods can stop without waiting for the replacement of its StatefulSet.
+pub(crate) fn can_shrink(pool: &Pool, observed: Option<StatefulSet<'_>>) -> bool {
+    observed.is_none_or(|set| !set.is_terminating())
+        && (!has_any_while_shrinking(pool) || observed.is_some_and(|set| excludes(set) && set.is_observed()))
+}
+
 /// Returns whether the ordinals of nodes are not consecutive in the given order.
 pub(crate) fn has_gap(nodes: &[Node]) -> bool {
     nodes.windows(2).any(|pair| pair[1].ordinal - pair[0].ordinal != 1)
@@ -156,8 +181,7 @@ fn detach(pass: &Pass<'_>, set: &Object) -> Vec<Action> {
 /// whose selector includes them is replaced, which releases them too.
 fn are_released(pass: &Pass<'_>, rendered: &Object) -> bool {
     let name = &rendered.key.name;
-    let excludes = |set: &StatefulSet<'_>| set.body()["spec"]["selector"]["matchExpressions"].is_array();
-    let Some(observed) = pass.world.stateful_set(name).filter(excludes) else { return true };
+    let Some(observed) = pass.world.stateful_set(name).filter(|set| excludes(*set)) else { return true };
     let ordinals = ordinals(StatefulSet::of(&rendered.body));
     let mut pods = ordinals.iter().filter_map(|ordinal| pass.world.pod(&format!("{name}-{ordinal}")));
     pods.all(|pod| pod.is_terminating() || !pod.is_owned_by(observed.uid()))

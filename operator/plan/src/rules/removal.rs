@@ -190,6 +190,13 @@ impl Departure<'_> {
             removal.steps.waits.push(Wait::Removal(pod.clone(), what));
             return;
         }
+        // A node that keeps running without a vote would rejoin the quorum.
+        let pool = self.nodes.pools.iter().find(|pool| pool.nodes.iter().any(|own| own.id == node));
+        let set = pod.rsplit_once('-').and_then(|(set, _)| self.world.stateful_set(set));
+        if pool.is_some_and(|pool| !detached::can_shrink(pool, set)) {
+            removal.steps.waits.push(Wait::Removal(pod.clone(), "its StatefulSet can stop it".to_owned()));
+            return;
+        }
         let (pod, access, directory) = (pod.clone(), self.access.clone(), self.members.voters[&node].directory);
         removal.steps.waits.push(Wait::Removal(pod.clone(), "it has left the quorum".to_owned()));
         removal.steps.actions.push(Action::RemoveVoter { pod, access, node, directory });

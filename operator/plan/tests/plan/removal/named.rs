@@ -64,6 +64,35 @@ fn the_range_shrinks_only_when_the_controller_has_released_the_pods_after_a_new_
 }
 
 #[test]
+fn a_node_keeps_its_vote_while_its_stateful_set_is_being_replaced() {
+    let (mut namespace, mut kafka, mut pools) = mixed(3);
+    namespace.may_create_pods = true;
+    let before = namespace.clone();
+    shrink(&mut pools[0], 2, "[1]");
+    let mut replacement = None;
+    // The garbage collector needs all of these passes to orphan the pods.
+    for _ in 0..10 {
+        for action in namespace.plan(&kafka, &pools).actions {
+            if matches!(action, Action::Replace { .. }) {
+                namespace
+                    .edit(action.target(), |set| set["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z"));
+                replacement = Some(action);
+            } else {
+                namespace.act(&action);
+            }
+        }
+        assert_eq!(namespace.voters.len(), 3);
+        namespace.settle();
+    }
+    namespace.act(&replacement.unwrap());
+    let plans = namespace.converge(&mut kafka, &mut pools);
+    let actions = plans.iter().flat_map(|plan| &plan.actions);
+    let steps = actions.filter(|action| matches!(action, Action::RemoveVoter { .. } | Action::Replace { .. }));
+    assert_eq!(steps.count(), 1, "one removal of the vote, and no further replacement");
+    assert_left(&namespace, &before, &[0, 2]);
+}
+
+#[test]
 fn no_other_node_leaves_if_the_named_ones_cannot() {
     let (before, kafka, pools) = mixed(4);
     for (named, ids, why) in [
