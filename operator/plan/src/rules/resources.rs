@@ -29,7 +29,7 @@ const BOUNDS: [&str; 2] = ["limits", "requests"];
 /// The pods whose restarts depend on a resize.
 #[derive(Default)]
 pub(crate) struct Resizes {
-    /// The pods that this plan resizes.
+    /// The pods that this plan resizes. They are not restarted, even if an earlier resize has failed.
     pub(crate) begun: BTreeSet<String>,
     /// The pods whose kubelet does not carry out a resize.
     pub(crate) failed: BTreeSet<String>,
@@ -44,11 +44,14 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object]) -> 
         let template = StatefulSet::of(&set.body).template();
         let revision = template.annotation(names::REVISION).unwrap_or_default();
         let base = is_set(pass, pool, IN_PLACE_RESIZING).then(|| base(pass, cluster, pool, template));
+        // The template of a held cluster can change and keep its revision, which then says nothing about a pod's base.
+        let is_exact =
+            base.is_some() && render::template_fingerprint(cluster, pool, template.body(), pass.settings) == revision;
+        let wanted = wanted_resources(pool);
         for node in pool.nodes.iter().take(pool.started) {
             let Some(pod) = pass.world.pod(&node.pod).filter(|pod| !pod.is_terminating()) else { continue };
             if pod.annotation(BASE).is_some() && has_failed(pod, is_set(pass, pool, WAIT_FOR_DEFERRED)) {
                 resizes.failed.insert(node.pod.clone());
-                continue;
             }
             let Some(base) = base.as_deref() else { continue };
             let annotate = |annotation, value: &str| Action::Annotate {
@@ -59,9 +62,13 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object]) -> 
             let has_base = pod.annotation(BASE) == Some(base);
             let present = pod.annotation(names::REVISION);
             if present == Some(revision) {
-                actions.extend((!has_base).then(|| annotate(BASE, base)));
-            } else if let Some(resources) = new_resources(pool, pod).filter(|_| has_base && present != Some(UNKNOWN)) {
-                let resize = Action::Resize { pod: node.pod.clone(), resources };
+                actions.extend((is_exact && !has_base).then(|| annotate(BASE, base)));
+            } else if has_base && are_same(requested(pod), &wanted) {
+                // A refused resize was reverted, or the operator stopped before the last step of one.
+                actions.push(annotate(names::REVISION, revision));
+                resizes.begun.insert(node.pod.clone());
+            } else if has_base && present != Some(UNKNOWN) && can_resize(pod, &wanted) {
+                let resize = Action::Resize { pod: node.pod.clone(), resources: wanted.clone() };
                 actions.extend([annotate(names::REVISION, UNKNOWN), resize, annotate(names::REVISION, revision)]);
                 resizes.begun.insert(node.pod.clone());
             }
@@ -90,31 +97,59 @@ fn base(pass: &Pass<'_>, cluster: &Cluster, pool: &Pool, template: Pod<'_>) -> S
     render::template_fingerprint(cluster, pool, &template, pass.settings)
 }
 
-/// Returns the wanted resources of a pod's node, if they take effect without a restart.
-fn new_resources(pool: &Pool, pod: Pod<'_>) -> Option<Value> {
-    let mut wanted = json!(pool.resources.as_ref().filter(|_| pod.is_ready())?);
-    let present = &render::container_of(pod)?["resources"];
-    let mut init_containers = pod.body()["spec"]["initContainers"].as_array()?.iter();
-    let initial = &init_containers.find(|container| container["name"] == names::INIT_CONTAINER)?["resources"];
-    let amount = |value: &Value| value.as_str().and_then(quantity::parse);
+/// Returns the resources that a new pod of a pool would get. A missing request defaults to its limit.
+fn wanted_resources(pool: &Pool) -> Value {
+    let mut wanted = json!(pool.resources);
     for name in RESIZABLE {
-        // A new pod would get this default.
         if wanted["requests"][name].is_null() && !wanted["limits"][name].is_null() {
             wanted["requests"][name] = wanted["limits"][name].clone();
         }
+    }
+    wanted
+}
+
+/// Returns the resources in the spec of a node's container.
+fn requested(pod: Pod<'_>) -> &Value {
+    render::container_of(pod).map_or(&Value::Null, |container| &container["resources"])
+}
+
+/// Returns the resources that the container runs with, if its kubelet reports them.
+fn actual(pod: Pod<'_>) -> Option<&Value> {
+    pod.containers().find(|status| status["name"] == names::CONTAINER)?.get("resources")
+}
+
+fn amount(value: &Value) -> Option<f64> {
+    value.as_str().and_then(quantity::parse)
+}
+
+fn are_same(one: &Value, other: &Value) -> bool {
+    BOUNDS.iter().all(|bound| RESIZABLE.iter().all(|name| amount(&one[bound][name]) == amount(&other[bound][name])))
+}
+
+/// Returns whether the wanted resources take effect without a restart.
+fn can_resize(pod: Pod<'_>, wanted: &Value) -> bool {
+    let present = requested(pod);
+    let mut init_containers = pod.body()["spec"]["initContainers"].as_array().into_iter().flatten();
+    let Some(init) = init_containers.find(|container| container["name"] == names::INIT_CONTAINER) else { return false };
+    for name in RESIZABLE {
         let is_removed = BOUNDS.iter().any(|bound| wanted[bound][name].is_null() && !present[bound][name].is_null());
         // The init container cannot be resized, and the pod would go on reserving its request.
-        if is_removed || amount(&wanted["requests"][name]) < amount(&initial["requests"][name]) {
-            return None;
+        if is_removed || amount(&wanted["requests"][name]) < amount(&init["resources"]["requests"][name]) {
+            return false;
         }
     }
     // A node derives its memory budgets from the limit when it starts, and would outgrow a lower one.
-    let [before, after] = [present, &wanted].map(|all| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY));
-    (before <= after).then_some(wanted)
+    let limit = |all: &Value| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY);
+    pod.is_ready() && limit(actual(pod).unwrap_or(present)) <= limit(wanted)
 }
 
-/// Returns whether the kubelet reports that it does not carry out a resize.
+/// Returns whether the kubelet reports that it does not carry out the latest resize.
 fn has_failed(pod: Pod<'_>, waits_for_room: bool) -> bool {
+    // The conditions may describe a resize that was since corrected or reverted. Kubernetes 1.33 reports no generation.
+    let is_behind = pod.body()["status"]["observedGeneration"].is_number() && !pod.is_observed();
+    if is_behind || actual(pod).is_some_and(|actual| are_same(actual, requested(pod))) {
+        return false;
+    }
     let mut holding = pod.status().conditions().filter(|condition| condition.is_true());
     holding.any(|condition| match (condition.kind(), condition.reason()) {
         ("PodResizePending", "Deferred") => !waits_for_room,

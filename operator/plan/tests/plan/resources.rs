@@ -56,7 +56,9 @@ fn another_change_or_an_unfinished_resize_restarts_the_pod() {
     let resize = actions.iter().position(|action| matches!(action, Action::Resize { .. })).unwrap();
     actions[..resize].iter().for_each(|action| namespace.act(action));
     assert!(restarts(&mut namespace.clone(), &larger), "the API server has refused");
+    assert!(!restarts(&mut namespace.clone(), &kafka), "the refused change was reverted");
     namespace.act(&actions[resize]);
+    assert!(!restarts(&mut namespace.clone(), &larger), "the operator has crashed after the resize");
     assert!(restarts(&mut namespace, &kafka), "the operator has crashed, and the change was reverted");
 }
 
@@ -76,4 +78,41 @@ fn a_pod_that_its_machine_does_not_resize_is_restarted() {
         namespace.set_status(ObjectKind::Pod.named(POD), json!({"conditions": conditions}));
         assert_eq!(restarts(&mut namespace, &kafka), expected, "{kind} {reason}");
     }
+}
+
+#[test]
+fn an_infeasible_resize_is_reverted_or_corrected_in_place() {
+    let (mut namespace, kafka) = running();
+    let huge = with(&kafka, "/kafka/resources", resources("900", "900Gi"));
+    assert!(!restarts(&mut namespace, &huge));
+    let pending = json!({"type": "PodResizePending", "status": "True", "reason": "Infeasible"});
+    let status = json!({
+        "conditions": [{"type": "Ready", "status": "True"}, pending],
+        "containerStatuses": [{"name": "kafka", "resources": resources("1", "2Gi")}],
+    });
+    namespace.set_status(ObjectKind::Pod.named(POD), status);
+    assert!(restarts(&mut namespace.clone(), &huge));
+    assert!(!restarts(&mut namespace.clone(), &kafka));
+
+    let corrected = with(&kafka, "/kafka/resources", resources("2", "4Gi"));
+    assert_eq!(restarted(&[namespace.reconcile(&mut corrected.clone(), &mut [])]), [""; 0]);
+    for (observed, expected) in [(2, false), (3, true)] {
+        namespace.edit(ObjectKind::Pod.named(POD), |pod| {
+            pod["metadata"]["generation"] = json!(3);
+            pod["status"]["observedGeneration"] = json!(observed);
+        });
+        assert_eq!(restarts(&mut namespace, &corrected), expected, "the kubelet has seen generation {observed}");
+    }
+}
+
+#[test]
+fn a_resize_does_not_hide_a_change_that_a_held_pod_lacks() {
+    let (mut namespace, kafka) = running();
+    namespace.settings.holds_clusters = true;
+    let larger = with(&kafka, "/kafka/resources", resources("2", "4Gi"));
+    assert!(!restarts(&mut namespace.clone(), &larger));
+    namespace.settings.proxies.insert("NO_PROXY".to_owned(), ".svc".to_owned());
+    assert!(!restarts(&mut namespace, &kafka));
+    assert!(restarts(&mut namespace, &larger));
+    assert!(namespace.world.pod(POD).unwrap().body()["spec"].to_string().contains("NO_PROXY"));
 }
