@@ -57,6 +57,12 @@ pub fn enforces_policies() -> bool {
     is_variant("policies")
 }
 
+/// Returns whether the cluster resizes pods in place, which takes Kubernetes 1.33.
+#[must_use]
+pub fn resizes_pods() -> bool {
+    !is_variant("oldest")
+}
+
 fn is_variant(wanted: &str) -> bool {
     std::env::var("OTTLA_KUBERNETES").is_ok_and(|words| words.split(',').any(|word| word == wanted))
 }
@@ -147,7 +153,7 @@ impl Kubernetes {
         helm.args(["--set", "resources.requests.cpu=2m"]);
         // A test that needs the settling time sets it on its Kafka. An older chart may not know the value.
         helm.args((checkout == self::checkout()).then_some("--set=settlingSeconds=0"));
-        helm.args((checkout == self::checkout()).then_some("--set=rbac.createPods=true"));
+        helm.args((checkout == self::checkout()).then_some("--set=rbac.createPods=true,rbac.resizePods=true"));
         let selector = json!([{"name": "STRIMZI_CUSTOM_RESOURCE_SELECTOR", "value": format!("!{OWN_OPERATOR}")}]);
         helm.args(["--set-json", &format!("extraEnvs={selector}")]);
         // In the order in which the images are listed.

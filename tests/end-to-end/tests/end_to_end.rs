@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use ottla_harness::process::{self, Process};
 use ottla_test_clients::Record;
 use ottla_test_end_to_end::Namespace;
-use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, OWN_OPERATOR, checkout, kubernetes, run};
+use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, OWN_OPERATOR, checkout, kubernetes, resizes_pods, run};
 use ottla_test_end_to_end::load::kafka;
 use ottla_test_end_to_end::namespace::{CLUSTER, condition, pod_address};
 use ottla_test_kubernetes::console::Browser;
@@ -97,8 +97,9 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
     namespace.cluster("kafka-persistent.yaml").unwrap();
     let before = namespace.pod().unwrap();
     let _operator = OPERATOR.lock().unwrap_or_else(PoisonError::into_inner);
-    // This setting requires a restart.
-    namespace.patch(&kafka(), &json!({"spec": {"kafka": {"config": {"num.partitions": 4}}}})).unwrap();
+    // This setting requires a restart. So do the first resources, which change the pod's QoS class.
+    let part = json!({"config": {"num.partitions": 4}, "resources": resources("10m", "512Mi")});
+    namespace.patch(&kafka(), &json!({"spec": {"kafka": part}})).unwrap();
     let name = before["metadata"]["name"].as_str().unwrap();
     namespace
         .wait(&format!("pod/{name}"), "another", |found| {
@@ -137,9 +138,32 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
     let is_labelled = |pod: &Value| pod["metadata"]["labels"]["strimzi.io/pod-name"] == name;
     let after = namespace.wait(&format!("pod/{name}"), "labelled", is_labelled).unwrap();
     assert_eq!(after["metadata"]["uid"], before["metadata"]["uid"]);
+    if resizes_pods() {
+        resize_in_place(&namespace, &format!("pod/{name}"));
+    }
     let log = kubernetes().operator_log().unwrap();
     assert!(!log.contains("is forbidden: User"), "the chart gives the rights that are needed:\n{log}");
     namespace.discard().unwrap();
+}
+
+fn resources(cpu: &str, memory: &str) -> Value {
+    json!({"requests": {"cpu": cpu, "memory": "64Mi"}, "limits": {"memory": memory}})
+}
+
+/// Raises the CPU and memory of a running container. Its status has the values that the container runtime reports.
+fn resize_in_place(namespace: &Namespace, pod: &str) {
+    namespace.ask(&["annotate", &kafka(), "strimzi.io/in-place-resizing=true"]).unwrap();
+    let has_base = |found: &Value| found["metadata"]["annotations"]["ottla.io/revision-without-resources"].is_string();
+    namespace.wait(pod, "resizable", has_base).unwrap();
+    let before = namespace.wait_ready(pod).unwrap();
+    let larger = resources("20m", "640Mi");
+    namespace.patch(&kafka(), &json!({"spec": {"kafka": {"resources": larger}}})).unwrap();
+    let status = |found: &Value| found["status"]["containerStatuses"][0].clone();
+    let hash = |found: &Value| found["metadata"]["labels"]["controller-revision-hash"].clone();
+    let is_current = |found: &Value| status(found)["resources"] == larger && hash(found) != hash(&before);
+    let after = namespace.wait(pod, "resized", is_current).unwrap();
+    assert_eq!(status(&after)["containerID"], status(&before)["containerID"]);
+    assert!(after["metadata"]["deletionTimestamp"].is_null(), "{after:#}");
 }
 
 #[test]
