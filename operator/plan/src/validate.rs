@@ -33,9 +33,9 @@ mod users;
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
-use ottla_crds::kafka::Entities;
+use ottla_crds::kafka::{Entities, KafkaStatus};
 use ottla_crds::raw::{Kafka, KafkaNodePool, RawResource};
-use ottla_crds::{Fault, Kind, Path, Problem};
+use ottla_crds::{Fault, Kind, Part, Path, Problem};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::fingerprint;
@@ -357,7 +357,14 @@ fn check_versions(kafka: &Kafka, part: &Place<'_>, world: &World, findings: &mut
              later libraries); test yours, and remove the field once Ottla runs the cluster",
             version.path()
         );
-        findings.note(&Subject::Kafka, message);
+        // The warning helps before clients move. The manifest is correct, so a running cluster must not keep it.
+        let has_run = KafkaStatus::decode(kafka.status.json()).kafka_version.is_some()
+            || world.pods_of(kafka.name()).any(|(_, pod)| pod.is_ready());
+        if has_run {
+            findings.note(&Subject::Kafka, message);
+        } else {
+            findings.warn(&Subject::Kafka, Reason::KafkaVersion, message);
+        }
     }
     metadata_version::check(kafka, &part.field("metadataVersion"), world, findings);
 }

@@ -108,11 +108,14 @@ fn agents_that_read_jmx_get_a_warning() {
 }
 
 #[test]
-fn a_version_that_served_old_clients_gets_a_note_and_no_warning() {
-    for (version, has_note) in [("2.8", true), ("3.9.0", true), ("4.0.0", false)] {
-        let (namespace, kafka) = &mut built(&with(&smallest(), "/kafka/version", json!(version)));
+fn a_version_that_served_old_clients_gets_a_warning_until_the_cluster_runs() {
+    for (version, is_old) in [("2.8", true), ("3.9.0", true), ("4.0.0", false)] {
+        let manifest = with(&smallest(), "/kafka/version", json!(version));
+        let first = Namespace::default().plan(&manifest, &[]);
+        assert_eq!(reasons(&first.status, "Warning").concat().contains("old clients"), is_old, "{first}");
+        let (namespace, kafka) = &mut built(&manifest);
         let plan = namespace.reconcile(kafka, &mut []);
-        assert_eq!(plan.notes.concat().contains("old clients"), has_note, "{plan}");
+        assert_eq!(plan.notes.concat().contains("old clients"), is_old, "{plan}");
         assert_eq!(reasons(kafka.status.json(), "Warning"), [""; 0]);
     }
 }
