@@ -18,7 +18,7 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
 /// There are few scrapers, and each connection takes a file descriptor from the node's reserve.
-const SERVER: Server = Server { connections_max: 16, idle_time_max: Duration::from_secs(10), log };
+pub(crate) const SERVER: Server = Server { connections_max: 16, idle_time_max: Duration::from_secs(10), log };
 /// How long a probe waits for the node; Kubernetes waits a second by default.
 const PROBE_WAIT_MAX: Duration = Duration::from_millis(300);
 /// A node that has not responded for this long is reported as not ready. It stays alive, because a restart would not

@@ -43,6 +43,7 @@ mod memory;
 mod metrics;
 pub mod options;
 pub mod peers;
+mod placeholder;
 mod preflight;
 pub mod program;
 mod providers;

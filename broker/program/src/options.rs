@@ -78,6 +78,9 @@ pub struct Serve {
     /// Keep a current copy of this file beside the metadata log, where the command `volume` finds it.
     #[arg(long, value_name = "FILE", env = "OTTLA_KEEP")]
     pub keep: Option<PathBuf>,
+    /// Only try the store of tiered topics, and then answer /healthz without ever becoming ready.
+    #[arg(long, hide = true)]
+    pub placeholder: bool,
     /// Stop when standard input is closed, so that the broker does not outlive the program that started it.
     #[arg(long)]
     pub stop_with_stdin: bool,

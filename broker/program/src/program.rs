@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 use crate::boot::start;
 use crate::options::{self, Options, Serve};
 use crate::threads::{BLOCKING_MAX, processors, workers};
-use crate::{format, logging, settings, volume};
+use crate::{format, logging, placeholder, settings, volume};
 
 /// How long a broker tries to hand over its partitions when the whole cluster is stopping.
 const HAND_OVER_MAX: Duration = Duration::from_millis(500);
@@ -98,6 +98,9 @@ fn serve(options: &Serve) -> Result<()> {
         .build()
         .context("start the runtime")?;
     let ended = runtime.block_on(async {
+        if options.placeholder {
+            return placeholder::run(options).await;
+        }
         let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
         let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
         let mut input = std::pin::pin!(input_ends(options.stop_with_stdin));

@@ -54,6 +54,8 @@ pub(super) fn run(name: &str, namespace: &str, segments: &segments::Options, out
             }
             Err(error) => obstacles.push(json!(["obstacle", "tiered storage", format!("{error:#}")])),
         }
+    } else if segments.read_store {
+        warnings.push(json!(["warning", "--read-store", "has no effect, because the brokers have no tiered storage"]));
     }
     let followers = followers.unwrap_or_default();
     let differences = list_differences(&kubectl, &kafka, &version.unwrap_or_default(), &followers);

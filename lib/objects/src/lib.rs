@@ -21,7 +21,7 @@ use crate::bucket::Bucket;
 use crate::directory::Directory;
 pub use crate::directory::MARKER as DIRECTORY_MARKER;
 pub use crate::monitored::Monitored;
-use crate::redact::redact;
+pub use crate::redact::redact;
 
 /// Creates the client of a store, without contacting it. Its requests need a tokio runtime.
 ///

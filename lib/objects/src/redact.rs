@@ -4,7 +4,7 @@
 ///
 /// Azure's shared access signatures and AWS's web identity tokens are sent in the query. The XML of a refusal can repeat the
 /// request's session token and signature.
-pub(crate) fn redact(message: &str) -> String {
+pub fn redact(message: &str) -> String {
     let (text, xml) = message.split_at(message.find('<').filter(|_| message.contains("</")).unwrap_or(message.len()));
     let element = |name: &str| xml.split_once(&format!("<{name}>"))?.1.split(['<', '\n']).next();
     let explanation: Vec<&str> = ["Code", "Message", "Details"].into_iter().filter_map(element).collect();

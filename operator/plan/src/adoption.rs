@@ -150,11 +150,10 @@ impl<'a> Adoption<'a> {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
         if self.has_taken_store() {
-            if self.has_paused() {
-                return self.take(self.members.len());
-            }
-            return self
-                .blocked(&format!("Kafka can no longer read the tiered topics; set {} to true again", names::PAUSE));
+            return self.finish_tiered();
+        }
+        if let Some(plan) = self.unlock() {
+            return plan;
         }
         let count = match self.pass.kafka.annotation(ADOPT) {
             None | Some("false") => Ok(0),
@@ -196,7 +195,7 @@ impl<'a> Adoption<'a> {
 
     /// Plans the next step towards a cluster whose first `count` nodes are Ottla's.
     fn take(&self, count: usize) -> Plan {
-        if self.pass.kafka.status.condition(PAUSED).is_none() {
+        if self.pass.kafka.status.condition(PAUSED).is_none() && !self.has_taken_store() {
             return self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new());
         }
         let (rendered, mut findings) = self.render();

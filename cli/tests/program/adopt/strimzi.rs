@@ -77,6 +77,14 @@ fn only_the_differences_that_apply_are_named() {
 }
 
 #[test]
+fn reading_the_store_of_a_cluster_without_one_gets_a_warning() {
+    let shell = cluster(&json!({}), "4.4.0", "");
+    let warns = |line: &str| column(&shell, line, "warning", "subject").concat().contains("--read-store");
+    assert!(warns(&format!("{CHECK} --read-store")));
+    assert!(!warns(CHECK));
+}
+
+#[test]
 fn the_consent_for_a_tiered_cluster_is_printed_only_if_every_segment_is_readable() {
     let properties = "remote.log.storage.system.enable=true\nrsm.config.key.prefix=a/b-\n\
                       rsm.config.storage.backend.class=FileSystemStorage\nrsm.config.storage.root=${strimzienv:ROOT}";

@@ -1,5 +1,5 @@
 //! Clusters with tiered storage. Kafka's brokers and Ottla's would delete each other's segments, so they never run at the
-//! same time: every broker's pod is first replaced by a placeholder that only waits, and then by Ottla's node.
+//! same time: every broker's pod is first replaced by a placeholder that tries the store, and then by Ottla's node.
 //!
 //! The cluster can return until the first entry of such a node is written. See
 //! docs/internals/design/lifecycle.md#tiered-clusters.
@@ -8,16 +8,15 @@ use ottla_config::Properties;
 use ottla_config::broker::tiered::{PLUGIN, PREFIX};
 use ottla_crds::raw::Kafka;
 use ottla_model::view::Pod;
-use ottla_model::{fingerprint, names};
+use ottla_model::{ObjectKind, fingerprint, names};
 use serde_json::{Value, json};
 
 use super::members::{self, Member};
-use super::obstacles::MIRROR;
+use super::obstacles::{MIRROR, VERSION};
 use super::{ADOPT, Adoption};
 use crate::model::Cluster;
 use crate::plan::{Action, Plan};
-use crate::platform::DATA_PATH;
-use crate::rules::roll::RestartReason;
+use crate::rules::roll::{RestartReason, crashes};
 use crate::rules::tiered::{ENABLED, is_enabled};
 use crate::world::World;
 
@@ -27,6 +26,8 @@ pub const ADOPT_TIERED: &str = "ottla.io/adopt-tiered";
 const ROLE: &str = "ottla.io/adoption-tiered";
 const PLACEHOLDER: &str = "placeholder";
 const BROKER: &str = "broker";
+/// A [`VERSION`] that Strimzi cannot parse. While any pod has it, Strimzi replaces no entry, even without its pause.
+const LOCKED: &str = "ottla";
 /// The plug-in's settings that say where the segments are.
 const LOCATION: [&str; 6] = [
     "key.prefix",
@@ -121,16 +122,43 @@ impl Adoption<'_> {
                     ));
                 }
             }
-            if let Some(plan) = self.stop(brokers, &pods[controllers..]) {
+            if let Some(plan) = self.stop(brokers, &pods[controllers..]).or_else(|| self.lock()) {
                 return plan;
             }
+        }
+        for pod in &mut pods {
+            pod["metadata"]["annotations"][VERSION] = LOCKED.into();
         }
         let starting = self.replace_together(brokers, &pods[controllers..], BROKER, "starting Ottla's brokers");
         starting.or_else(|| self.step_towards(&pods)).unwrap_or_else(|| self.confirm())
     }
 
-    /// Stops Kafka's brokers. Returns `None` once all placeholders run, which shows that each machine has the image and
-    /// the volumes.
+    /// Finishes an adoption that cannot return. It restores a removed pause, but does not wait for Strimzi to report it,
+    /// because a GitOps tool may remove it again and again.
+    pub(super) fn finish_tiered(&self) -> Plan {
+        let mut plan = self.take(self.members.len());
+        if let Some(report) = plan.adoption.as_mut().filter(|_| !self.has_paused()) {
+            report.annotations.insert(names::PAUSE, Some("true".to_owned()));
+        }
+        plan
+    }
+
+    /// Keeps Strimzi from bringing Kafka back. Returns `None` once all pods are [`LOCKED`].
+    fn lock(&self) -> Option<Plan> {
+        let open = self.members.iter().filter(|member| member.pod.is_some_and(|pod| !is_locked(pod)));
+        let actions = Vec::from_iter(open.map(|member| set_version(member, Some(LOCKED))));
+        (!actions.is_empty()).then(|| self.moving("Adopting: locking Strimzi out", actions))
+    }
+
+    /// Lets Strimzi take the nodes back, if its pause was removed between the lock and the point of no return.
+    pub(super) fn unlock(&self) -> Option<Plan> {
+        let locked = self.members.iter().filter(|member| !self.has_paused() && member.pod.is_some_and(is_locked));
+        let actions = Vec::from_iter(locked.map(|member| set_version(member, member.entry.annotation(VERSION))));
+        (!actions.is_empty()).then(|| self.moving("Returning: letting Strimzi replace the nodes", actions))
+    }
+
+    /// Stops Kafka's brokers. Returns `None` once all placeholders have passed their startup probes, which shows that each
+    /// pod has the image, the volumes and access to the store.
     fn stop(&self, brokers: &[Member<'_>], pods: &[Value]) -> Option<Plan> {
         const STOPPING: &str = "stopping all brokers";
         let wait = |why: String| self.moving(&format!("Adopting, {STOPPING}: {why}"), Vec::new());
@@ -144,9 +172,9 @@ impl Adoption<'_> {
         }
         let placeholders = Vec::from_iter(pods.iter().map(placeholder));
         self.replace_together(brokers, &placeholders, PLACEHOLDER, STOPPING).or_else(|| {
-            let is_running = |one: &Value| one["name"] == names::CONTAINER && one["state"]["running"].is_object();
-            let late = brokers.iter().find(|one| !one.pod.is_some_and(|pod| pod.containers().any(is_running)))?;
-            let why = late.pod.map(Pod::why_not_ready).unwrap_or_default();
+            let has_started = |one: &Value| one["name"] == names::CONTAINER && one["started"] == true;
+            let late = brokers.iter().find(|one| !one.pod.is_some_and(|pod| pod.containers().any(has_started)))?;
+            let why = late.pod.map(|pod| crashes::explain(pod, pod.why_not_ready())).unwrap_or_default();
             Some(wait(format!("waiting for pod {} to start ({why}); set {ADOPT} to false to return", late.name)))
         })
     }
@@ -171,6 +199,14 @@ impl Adoption<'_> {
     }
 }
 
+fn is_locked(pod: Pod<'_>) -> bool {
+    pod.annotation(VERSION) == Some(LOCKED)
+}
+
+fn set_version(member: &Member<'_>, version: Option<&str>) -> Action {
+    Action::Annotate { key: ObjectKind::Pod.named(member.name), annotation: VERSION, value: version.map(str::to_owned) }
+}
+
 /// Returns a pod that mounts a broker's volumes, changes nothing on them, and never becomes ready.
 fn placeholder(broker: &Value) -> Value {
     let mut pod = broker.clone();
@@ -178,9 +214,8 @@ fn placeholder(broker: &Value) -> Value {
         pod["metadata"]["annotations"][key] = PLACEHOLDER.into();
     }
     pod["spec"]["terminationGracePeriodSeconds"] = 1.into();
-    if let Some(container) = pod["spec"]["containers"][0].as_object_mut() {
-        container.insert("args".to_owned(), json!(["volume", "--hold", DATA_PATH]));
-        container.retain(|key, _| key != "startupProbe" && key != "livenessProbe");
+    if let Some(arguments) = pod["spec"]["containers"][0]["args"].as_array_mut() {
+        arguments.insert(0, "--placeholder".into());
     }
     pod
 }

@@ -4,7 +4,7 @@
 //! wait for. The StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
 
 mod controllers;
-mod crashes;
+pub(crate) mod crashes;
 pub(crate) mod rack;
 pub(crate) mod spare;
 

@@ -19,7 +19,7 @@ pub(super) fn needs_format(pod: Pod<'_>) -> bool {
 }
 
 /// Adds the node's error, if it has one, to Kubernetes' reason why a pod is not ready.
-pub(super) fn explain(pod: Pod<'_>, reason: String) -> String {
+pub(crate) fn explain(pod: Pod<'_>, reason: String) -> String {
     match last_error(pod) {
         Some((error, _)) => format!("{reason}; it exited with: {error}"),
         None => reason,

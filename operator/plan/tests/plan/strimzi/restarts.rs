@@ -46,3 +46,18 @@ fn annotated_pods_of_both_kinds_restart_when_they_can_be_spared_even_if_the_adop
     cluster.ask("false");
     assert_eq!(waiting(&cluster), 3, "these are Strimzi's to restart");
 }
+
+#[test]
+fn no_pod_is_deleted_while_strimzi_would_not_create_it_again() {
+    let mut cluster = Strimzi::new();
+    cluster.ask("1");
+    for _ in 0..2 {
+        drain(&mut cluster);
+        cluster.is_running = false;
+        assert!(cluster.ask("1").contains("it must be running"));
+        assert_eq!(waiting(&cluster), 3);
+        cluster.is_running = true;
+        cluster.ask("1");
+        assert_eq!(waiting(&cluster), 0);
+    }
+}

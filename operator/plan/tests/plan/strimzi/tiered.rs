@@ -115,6 +115,61 @@ fn brokers_stop_only_in_a_healthy_cluster_and_return_if_a_placeholder_cannot_sta
     assert_eq!(programs(&cluster), [true, false]);
 }
 
+/// Returns a cluster whose brokers are about to stop.
+fn confirming() -> Strimzi {
+    let mut cluster = tiered(PLUGIN);
+    cluster.ask("true");
+    consent(&mut cluster);
+    cluster.may_stop_brokers = true;
+    cluster.annotate(adoption::ADOPT, "confirm");
+    cluster
+}
+
+#[test]
+fn no_broker_starts_until_every_placeholder_has_used_the_store() {
+    let mut cluster = confirming();
+    while cluster.adopted().len() < 5 {
+        assert!(cluster.step());
+    }
+    cluster.is_running = false;
+    let trying = json!({"name": "kafka", "started": false, "state": {"running": {}}});
+    let exit = json!({"terminated": {"message": "access denied"}});
+    let refused = json!({"name": "kafka", "state": {"waiting": {}}, "lastState": exit});
+    for (container, why) in [(trying, "my-cluster-b-4 to start"), (refused, "it exited with: access denied")] {
+        cluster
+            .namespace
+            .set_status(ObjectKind::Pod.named("my-cluster-b-4"), json!({"containerStatuses": [container]}));
+        let progress = cluster.ask("confirm");
+        assert!(progress.contains(why), "{progress}");
+        assert_eq!(programs(&cluster), [false, false]);
+    }
+}
+
+#[test]
+fn a_removed_pause_lets_strimzi_in_only_before_the_point_of_no_return() {
+    let unpause = |cluster: &mut Strimzi| cluster.annotate(names::PAUSE, "false");
+    let is_locked = |cluster: &Strimzi| {
+        let mut pods = cluster.namespace.world.of_kind(ObjectKind::Pod);
+        pods.any(|(_, pod)| Pod::of(pod).annotation("strimzi.io/kafka-version") == Some("ottla"))
+    };
+    let mut cluster = confirming();
+    while !programs(&cluster)[1] {
+        let mut back = cluster.clone();
+        unpause(&mut back);
+        assert!(back.ask("confirm").contains("Strimzi takes the nodes back"));
+        assert!(!is_locked(&back));
+        assert!(cluster.step());
+    }
+    let is_confirmed = (0..50).any(|_| {
+        assert!(is_locked(&cluster));
+        unpause(&mut cluster);
+        cluster.step();
+        cluster.kafka.annotation(adoption::STAGE) == Some(adoption::CONFIRMED)
+    });
+    assert!(is_confirmed);
+    assert_eq!(cluster.kafka.annotation(names::PAUSE), Some("true"));
+}
+
 #[test]
 fn other_plug_ins_encryption_and_a_changed_store_are_obstacles() {
     assert!(tiered("com.example.Manager").ask("true").contains("reads no other segments (got com.example.Manager)"));

@@ -124,7 +124,7 @@ impl Strimzi {
             "conditions": [{"type": condition, "status": "True"}],
         })
         .into();
-        let is_placeholder = |pod: &Value| pod["spec"]["containers"][0]["args"][1] == "--hold";
+        let is_placeholder = |pod: &Value| pod["spec"]["containers"][0]["args"][0] == "--placeholder";
         let pods = self.namespace.world.of_kind(ObjectKind::Pod);
         let stopped_voters = pods.filter(|(_, pod)| Pod::of(pod).is_controller() && is_placeholder(pod)).count();
         for (name, set) in self.namespace.world.clone().of_kind(ObjectKind::StrimziPodSet) {
@@ -141,7 +141,7 @@ impl Strimzi {
                         json!({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]})
                     }
                     Some(pod) if is_placeholder(pod) => {
-                        json!({"containerStatuses": [{"name": "kafka", "state": {"running": {}}}]})
+                        json!({"containerStatuses": [{"name": "kafka", "started": true, "state": {"running": {}}}]})
                     }
                     // No node is ready without a quorum.
                     Some(_) if stopped_voters > 1 => json!({"conditions": [{"type": "Ready", "status": "False"}]}),
