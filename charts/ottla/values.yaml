@@ -178,7 +178,7 @@ rbac:
   readDefinitions: true
 # The listener types whose routes the operator may create. Listeners of an omitted type stay closed, with a warning.
 listenerRoutes: [ingress, route, tlsroute]
-# Whether the operator may request certificates from cert-manager, for clusters with spec.clusterCa.type: cert-manager.
+# Whether the operator may request certificates from cert-manager, for clusters whose clusterCa or clientsCa has that type.
 certManager: false
 serviceAccountCreate: true
 serviceAccount: ottla-cluster-operator

@@ -133,7 +133,7 @@ rules:
   {{- end }}
   {{- end }}
   {{- if .Values.certManager }}
-  # Requests for the certificates of nodes. They are read by name, and deleted with their nodes.
+  # Requests for the certificates of nodes and users. They are read by name, and deleted with their holders.
   - apiGroups: [cert-manager.io]
     resources: [certificates]
     verbs: [get, create, patch, delete]

@@ -93,9 +93,8 @@ const DIFFERENCES: &[Difference] = &[
     ),
     (
         "cert-manager",
-        |cluster| cluster.spec.clients_ca.as_ref().is_some_and(|authority| authority.cert_manager.is_some()),
-        "The operator requests no certificates for KafkaUsers. They need the type tls-external, and a Certificate \
-         each.",
+        |cluster| cluster.spec.cluster_ca.iter().chain(&cluster.spec.clients_ca).any(|one| one.cert_manager.is_some()),
+        "Certificates need the chart's certManager, and are issued again. A user's subject is only CN=<name>.",
     ),
     (
         "KafkaAccess",

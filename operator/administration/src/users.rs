@@ -18,7 +18,7 @@ use ottla_model::Object;
 use ottla_model::tenancy::{login_of, qualify, split};
 use ottla_plan::Settings;
 use ottla_plan::model::UserController;
-use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user, tenant};
+use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, Requested, UserChange, UserPlan, plan_user, tenant};
 use ottla_vocabulary::Timestamp;
 
 use self::brokers::COMPUTED_MAX;
@@ -34,6 +34,8 @@ pub struct Task {
     pub user: KafkaUser,
     /// The two Secrets that [`ottla_plan::users::secrets`] names, if they exist.
     pub secrets: [Option<Object>; 2],
+    /// Its objects of cert-manager.
+    pub requested: Requested,
 }
 
 /// The inputs that all users of a batch share.
@@ -125,7 +127,7 @@ pub async fn reconcile(
 
 /// Plans a user on another thread, since signing a certificate takes milliseconds.
 async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> (KafkaUser, UserPlan) {
-    let Task { user, secrets: [secret, own_password] } = task;
+    let Task { user, secrets: [secret, own_password], requested } = task;
     let name = login_of(&user);
     let (rules, quotas) = (known.rules(&name).cloned(), known.quotas(&name).cloned());
     let has_password = known.has_password(&name).map_err(str::to_owned);
@@ -133,6 +135,7 @@ async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> (KafkaUser
         let observed = ObservedUser {
             secret: secret.as_ref(),
             own_password: own_password.as_ref(),
+            requested: &requested,
             rules: rules.as_ref(),
             quotas: quotas.as_ref(),
             has_password: has_password.as_ref().copied().map_err(String::as_str),

@@ -120,7 +120,8 @@ async fn work(
         let tasks = batch.iter().map(|user| {
             let (secret, source) = secrets(user, controller);
             let secrets = [Some(secret), source].map(|key| state.object(user.namespace(), &key?));
-            Task { user: KafkaUser::clone(user), secrets }
+            let requested = Err("that needs Kubernetes; remove spec.clientsCa".to_owned());
+            Task { user: KafkaUser::clone(user), secrets, requested }
         });
         let members = || batch.iter().map(|user| user.name().to_owned()).collect();
         let mut done = users::reconcile(&mut admin, &mut known, common, tasks, members, on_removal).await?;

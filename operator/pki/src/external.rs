@@ -4,6 +4,7 @@
 //! goes through the phases of a key replacement. Issued certificates are verified the way nodes will verify them,
 //! before any node gets them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ottla_vocabulary::time::Timestamp;
@@ -42,7 +43,9 @@ pub enum UnusableCertificate {
     #[error("it is not signed by a CA in caCert; add its CA there, or have it issued again")]
     Foreign,
     /// A TLS peer would reject it for another reason.
-    #[error("nodes would refuse it ({0}); it must be valid now, for both server and client authentication")]
+    #[error(
+        "nodes would refuse it ({0}); it must be valid now, for client authentication, and on a node also for server authentication"
+    )]
     Refused(String),
 }
 
@@ -92,26 +95,45 @@ impl Authority {
     /// # Errors
     /// When it differs from the request, or nodes would reject it.
     pub fn accept(&self, issued: Identity, wanted: &Wanted, now: Timestamp) -> Result<Identity, UnusableCertificate> {
-        let own = &issued.chain[0];
         let subject = format!("O={ORGANIZATION}, CN={}", wanted.common_name);
+        self.check_issued(&issued, subject, &wanted.names, now)?;
+        Ok(Identity { generation: self.certificate_generation.filter(|_| self.phase() != Phase::Trust), ..issued })
+    }
+
+    /// Verifies a certificate that an external clients CA issued to a user.
+    ///
+    /// # Errors
+    /// When it has another subject, or nodes would reject it.
+    pub fn accept_user(&self, issued: Identity, name: &str, now: Timestamp) -> Result<Identity, UnusableCertificate> {
+        self.check_issued(&issued, format!("CN={name}"), &BTreeSet::new(), now)?;
+        Ok(issued)
+    }
+
+    fn check_issued(
+        &self,
+        issued: &Identity,
+        subject: String,
+        names: &BTreeSet<Name>,
+        now: Timestamp,
+    ) -> Result<(), UnusableCertificate> {
+        let own = &issued.chain[0];
         if own.subject != subject {
             return Err(UnusableCertificate::Subject { wanted: subject, found: own.subject.clone() });
         }
-        if let Some(missing) = wanted.names.difference(&own.names).next() {
+        if let Some(missing) = names.difference(&own.names).next() {
             return Err(UnusableCertificate::Name(missing.clone()));
         }
         if own.expires <= now {
             return Err(UnusableCertificate::Expired(term::text(own.expires)));
         }
-        verify(&issued.chain, &self.chain, now).map_err(|error| match error {
+        verify(self.role, &issued.chain, &self.chain, now).map_err(|error| match error {
             webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => UnusableCertificate::Foreign,
             // The error's own text contains the current time, and a condition must not change with every pass.
             webpki::Error::CertNotValidYet { .. } | webpki::Error::CertExpired { .. } => {
                 UnusableCertificate::Refused("its chain is outside its validity period".to_owned())
             }
             other => UnusableCertificate::Refused(other.to_string()),
-        })?;
-        Ok(Identity { generation: self.certificate_generation.filter(|_| self.phase() != Phase::Trust), ..issued })
+        })
     }
 
     /// Describes a CA that is within the renewal days of `term`, and whose expiry will invalidate an accepted
@@ -124,7 +146,7 @@ impl Authority {
         };
         let is_needed = |one: &&Certificate| {
             let chain = [&issued.chain[..1], &without(&issued.chain[1..], one)].concat();
-            verify(&chain, &without(&self.chain, one), now).is_err()
+            verify(self.role, &chain, &without(&self.chain, one), now).is_err()
         };
         let signers = issued.chain[1..].iter().chain(&self.chain);
         let first = signers.filter(is_expiring).filter(is_needed).min_by_key(|one| one.expires)?;
@@ -142,13 +164,14 @@ fn read_bundle(text: &[u8], now: Timestamp) -> Result<Vec<Certificate>, Problem>
     fatal.map_or(Ok(bundle), Err)
 }
 
-fn verify(chain: &[Certificate], trusted: &[Certificate], now: Timestamp) -> Result<(), webpki::Error> {
+fn verify(role: Role, chain: &[Certificate], trusted: &[Certificate], now: Timestamp) -> Result<(), webpki::Error> {
     let [chain, trusted] =
         [chain, trusted].map(|all| all.iter().map(|one| CertificateDer::from(one.der())).collect::<Vec<_>>());
     let anchors = trusted.iter().map(anchor_from_trusted_cert).collect::<Result<Vec<_>, _>>()?;
     let time = UnixTime::since_unix_epoch(Duration::from_millis(u64::try_from(now.0).unwrap_or(0)));
     let own = EndEntityCert::try_from(&chain[0])?;
-    for usage in [KeyUsage::server_auth(), KeyUsage::client_auth()] {
+    let as_server = (role == Role::Cluster).then(KeyUsage::server_auth);
+    for usage in as_server.into_iter().chain([KeyUsage::client_auth()]) {
         own.verify_for_usage(ALL_VERIFICATION_ALGS, &anchors, &chain[1..], time, usage, None, None)?;
     }
     Ok(())

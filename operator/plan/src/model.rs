@@ -405,8 +405,8 @@ pub struct UserController {
     pub term: Term,
     /// The keys of the clients CA that nodes trust.
     pub trust: BTreeSet<Carried>,
-    /// Whether the clients CA is a cert-manager issuer, whose key the operator does not have.
-    pub has_external_ca: bool,
+    /// The `issuerRef` of users' Certificates, if the clients CA is a cert-manager issuer.
+    pub issuer: Option<serde_json::Value>,
     /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
 }

@@ -9,6 +9,7 @@
 
 mod asked;
 mod borrowed;
+mod cert_manager;
 mod clients_ca;
 mod secret;
 pub mod tenant;
@@ -27,6 +28,8 @@ use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::Value;
 
 use self::asked::{Asked, Authentication, PasswordSource};
+use self::cert_manager::Issuance;
+pub use self::cert_manager::{Requested, requested};
 pub use self::clients_ca::ClientsCa;
 use self::secret::{Contents, OwnPassword};
 use crate::difference::is_up_to_date;
@@ -72,6 +75,8 @@ pub struct ObservedUser<'a> {
     pub secret: Option<&'a Object>,
     /// The second one.
     pub own_password: Option<&'a Object>,
+    /// Its objects of cert-manager.
+    pub requested: &'a Requested,
     /// The access rules under any of its names; `None` if brokers have no authorizer.
     pub rules: Option<&'a BTreeSet<Rule>>,
     /// Whether brokers have a password for it, or why they cannot tell.
@@ -115,6 +120,8 @@ pub enum PasswordChange {
 pub struct UserPlan {
     /// The changes to send to the brokers first.
     pub change: UserChange,
+    /// The change to its Certificate of cert-manager, which precedes that of the Secret.
+    pub certificate: Option<Action>,
     /// The change to the Secret afterwards: an [`Action::Apply`] or [`Action::Delete`].
     pub secret: Option<Action>,
     /// Why a certificate was issued, if one was.
@@ -169,21 +176,29 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
     }
     let mut change = UserChange::default();
     let quotas = limits(&asked, observed, &mut findings);
+    let (certificate, issuance) = cert_manager::decide(resource, &asked, observed.requested, around, now);
     let decided = rules(resource, &asked, observed, around, &mut findings).and_then(|(create, delete)| {
         change = UserChange { create, delete, password: None, quotas };
-        credentials(resource, &asked, observed, around, &mut findings, now)
+        credentials(resource, &asked, issuance.as_ref(), observed, around, &mut findings, now)
     });
     let plan = match decided {
         Ok((secret, issued, password)) => {
-            UserPlan { change: UserChange { password, ..change }, secret, issued, ..UserPlan::default() }
+            UserPlan { change: UserChange { password, ..change }, certificate, secret, issued, ..UserPlan::default() }
         }
         Err(finding) => {
+            let is_underway =
+                finding.reason == Reason::CertificateAuthority && issuance.is_some_and(|one| one.is_underway);
+            let underway = is_underway.then(|| condition::underway("Creating", &finding.message));
             findings.refusals.push(finding);
+            let status = match underway {
+                Some(conditions) => Some(condition::with_conditions(resource, conditions, now)),
+                None => refused(resource, &findings, now).status,
+            };
             // An established user can still log in, so a revoked right must not wait for its credentials.
             let change =
                 if resource.status.username.as_ref() == Some(&asked.username) { change } else { UserChange::default() };
             // The missing object may be created soon.
-            return UserPlan { change, is_waiting: true, ..refused(resource, &findings, now) };
+            return UserPlan { change, certificate, status, is_waiting: true, ..UserPlan::default() };
         }
     };
     let mut conditions = vec![condition::ready()];
@@ -193,7 +208,8 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
     status.secret = has_secret.then(|| secrets(resource, around.controller).0.name);
     status.username = Some(asked.username);
     let status = status.encode_over(resource.status.json());
-    UserPlan { status: Some(status), is_waiting: observed.quotas.is_none() && !asked.quotas.is_empty(), ..plan }
+    let is_waiting = plan.certificate.is_some() || (observed.quotas.is_none() && !asked.quotas.is_empty());
+    UserPlan { status: Some(status), is_waiting, ..plan }
 }
 
 /// Returns the status of a KafkaUser whose changes were refused or could not be sent.
@@ -273,6 +289,7 @@ fn rules(
 fn credentials(
     resource: &KafkaUser,
     asked: &Asked,
+    issuance: Option<&Issuance>,
     observed: ObservedUser<'_>,
     around: &Inputs<'_>,
     findings: &mut Findings,
@@ -289,9 +306,10 @@ fn credentials(
     let stored = stored.map_err(|why| refusal(Reason::InvalidResource, why))?;
     let unusable = |why| refusal(Reason::CertificateAuthority, why);
     let contents = match &asked.authentication {
-        Authentication::Certificate(term) => {
-            Some(secret::with_certificate(&login_of(resource), *term, &stored, around, now).map_err(unusable)?)
-        }
+        Authentication::Certificate(term) => Some(match issuance {
+            Some(issuance) => secret::with_issued(resource.name(), issuance, &stored, around).map_err(unusable)?,
+            None => secret::with_certificate(&login_of(resource), *term, &stored, around, now).map_err(unusable)?,
+        }),
         Authentication::Password(source) => {
             let named = source.as_ref().map(|source| (source, observed.own_password));
             let source = named.or_else(|| lent.as_ref().map(|source| (source, observed.secret)));
@@ -309,17 +327,7 @@ fn credentials(
     };
     let is_borrowed = lent.is_some() && stored.data.get(secret::PASSWORD) == contents.data.get(secret::PASSWORD);
     if !is_own && !is_borrowed && present.is_some_and(|secret| !borrowed::is_placeholder(secret)) {
-        let otherwise = match tenant_of(resource) {
-            Some(_) => "give the KafkaUser another name",
-            None => {
-                "have the names of users' Secrets begin with something else, by \
-                 spec.entityOperator.userOperator.secretPrefix of the Kafka resource"
-            }
-        };
-        let message = format!(
-            "{key} exists and was not made for this KafkaUser, and its entries would be lost: delete it, or {otherwise}"
-        );
-        return Err(refusal(Reason::ForeignObject, message));
+        return Err(foreign_secret(resource, &key));
     }
     if let Some(problem) = &contents.complaint {
         let message = format!("the certificate in {key} is due, and cannot be renewed: {problem}");
@@ -336,6 +344,20 @@ fn credentials(
     let is_written = present
         .is_some_and(|present| is_up_to_date(&wanted, present) || (is_borrowed && !borrowed::is_writable(present)));
     Ok(((!is_written).then_some(Action::Apply(wanted)), contents.issued, password))
+}
+
+fn foreign_secret(resource: &KafkaUser, key: &ObjectKey) -> Finding {
+    let otherwise = match tenant_of(resource) {
+        Some(_) => "give the KafkaUser another name",
+        None => {
+            "have the names of users' Secrets begin with something else, by \
+             spec.entityOperator.userOperator.secretPrefix of the Kafka resource"
+        }
+    };
+    let message = format!(
+        "{key} exists and was not made for this KafkaUser, and its entries would be lost: delete it, or {otherwise}"
+    );
+    refusal(Reason::ForeignObject, message)
 }
 
 /// Returns whether a user has a status that does not say `Ready`.

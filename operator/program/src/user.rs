@@ -19,7 +19,7 @@ use ottla_crds::{Kind, Status};
 use ottla_model::{Object, ObjectKey, ObjectKind, tenancy};
 use ottla_plan::REFUSED;
 use ottla_plan::model::UserController;
-use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved, user_waiting};
+use ottla_plan::users::{ClientsCa, Requested, UserPlan, requested, secrets, user_failed, user_unserved, user_waiting};
 use serde_json::Value;
 
 use crate::clusters::{Clusters, Key, Link, Part, tenant_of};
@@ -56,6 +56,7 @@ struct Task {
     compact: Arc<CompactUser>,
     user: KafkaUser,
     secrets: Result<[Option<Object>; 2], Error>,
+    requested: Requested,
 }
 
 impl Reconciler for Users {
@@ -120,7 +121,7 @@ impl Users {
     async fn task(&self, member: Member<ottla_crds::KafkaUser>, controller: &UserController) -> Task {
         let (compact, user) = (Arc::clone(&member.compact), member.compact.resource());
         if compact.is_paused() || compact.meta().deletion_timestamp.is_some() || !compact.is_within_depth_limit() {
-            return Task { compact, user, secrets: Ok([None, None]) };
+            return Task { compact, user, secrets: Ok([None, None]), requested: Ok([None, None]) };
         }
         let (own, source) = secrets(&user, controller);
         let read = async {
@@ -132,8 +133,26 @@ impl Users {
             };
             Ok([own, source])
         };
-        let secrets = read.await;
-        Task { compact, user, secrets }
+        let secrets: Result<[Option<Object>; 2], Error> = read.await;
+        let keys = secrets.as_ref().ok().and_then(|[own, _]| requested(&user, own.as_ref(), controller));
+        let requested = match keys {
+            Some(keys) => self.read_requested(user.namespace(), &keys).await,
+            None => Ok([None, None]),
+        };
+        Task { compact, user, secrets, requested }
+    }
+
+    /// Reads a user's objects of cert-manager. A failure must not keep its ACLs from being updated.
+    async fn read_requested(&self, namespace: &str, keys: &[ObjectKey; 2]) -> Requested {
+        let _permit = self.context.writes.acquire().await;
+        let explain = |error: Error| {
+            format!(
+                "a request failed ({error}); install cert-manager and set certManager: true in the operator's chart"
+            )
+        };
+        let certificate = self.read(namespace, &keys[0]).await.map_err(explain)?;
+        let secret = self.read(namespace, &keys[1]).await.map_err(explain)?;
+        Ok([certificate, secret])
     }
 
     async fn read(&self, namespace: &str, key: &ObjectKey) -> Result<Option<Object>, Error> {
@@ -159,7 +178,8 @@ impl Users {
         let admin = connection.open(&link.access).await?;
         let readable = tasks.iter().filter(|task| task.compact.is_within_depth_limit());
         let readable = readable.filter_map(|task| {
-            Some(users::Task { secrets: task.secrets.as_ref().ok()?.clone(), user: task.user.clone() })
+            let secrets = task.secrets.as_ref().ok()?.clone();
+            Some(users::Task { secrets, requested: task.requested.clone(), user: task.user.clone() })
         });
         let on_removal = |user: &str| {
             tracing::info!(namespace = key.0, cluster = key.1, user, "delete a user without a KafkaUser");
@@ -179,6 +199,7 @@ impl Users {
     ) -> (String, Duration) {
         let _permit = self.context.writes.acquire().await;
         let user = &task.user;
+        let [certificate, _] = task.requested.unwrap_or_default();
         let done = match (task.secrets, verdict) {
             (Err(error), _) => {
                 let written = report::denied(&self.context.client, user.into(), &error).await;
@@ -189,23 +210,29 @@ impl Users {
                 let written = report::status(&self.context.client, user.into(), &status).await;
                 written.and(Err(error).attempt(|| format!("update the user {}", user.name())))
             }
-            (Ok([secret, _]), Some(Ok(plan))) => self.write(user, &plan, secret.as_ref()).await,
+            (Ok([secret, _]), Some(Ok(plan))) => self.write(user, &plan, [certificate.as_ref(), secret.as_ref()]).await,
             (Ok(_), None) => {
                 let status = Some(user_failed(user, "spec is nested too deeply to be read", now()));
-                self.write(user, &UserPlan { status, ..UserPlan::default() }, None).await
+                self.write(user, &UserPlan { status, ..UserPlan::default() }, [None, None]).await
             }
         };
         let next = self.context.settled(Kind::KafkaUser, user.namespace(), user.name(), began.elapsed(), done);
         (user.name().to_owned(), next.unwrap_or_else(Some).unwrap_or(interval))
     }
 
-    async fn write(&self, user: &KafkaUser, plan: &UserPlan, seen: Option<&Object>) -> Result<Option<Duration>, Error> {
+    /// Carries out a plan. `seen` has the user's Certificate and its Secret.
+    async fn write(
+        &self,
+        user: &KafkaUser,
+        plan: &UserPlan,
+        seen: [Option<&Object>; 2],
+    ) -> Result<Option<Duration>, Error> {
         if let Some(issued) = &plan.issued {
             tracing::info!(namespace = user.namespace(), "{issued}");
         }
-        if let Some(action) = &plan.secret
-            && let Err(error) = apply::single(&self.context, user.namespace(), action, seen).await
-        {
+        for (action, seen) in [(&plan.certificate, seen[0]), (&plan.secret, seen[1])] {
+            let Some(action) = action else { continue };
+            let Err(error) = apply::single(&self.context, user.namespace(), action, seen).await else { continue };
             if let Some(why) = error.refusal() {
                 let planned = plan.status.as_ref().unwrap_or(user.status.json());
                 let why = format!("{}: {why}", action.target());

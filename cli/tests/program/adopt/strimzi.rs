@@ -59,6 +59,7 @@ fn only_the_differences_that_apply_are_named() {
         (json!({"cruiseControl": {}}), "Cruise Control"),
         (json!({"kafkaExporter": {}}), "Kafka Exporter"),
         (json!({"kafka": {"tieredStorage": {"type": "custom"}}}), "tiered storage"),
+        (json!({"clusterCa": {"certManager": {}}}), "cert-manager"),
         (json!({"clientsCa": {"certManager": {}}}), "cert-manager"),
     ] {
         expect(&cluster(&spec, "4.4.0", ""), &[subject]);

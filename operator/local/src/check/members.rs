@@ -201,9 +201,11 @@ impl Checker<'_> {
         let read = |key: &ObjectKey| Some(Object { key: key.clone(), body: world.get(key)?.clone() });
         let (secret, own_password) = (read(&own), source.as_ref().and_then(read));
         let (rules, quotas) = (BTreeSet::new(), UserQuotas::new());
+        let requested = Ok([None, None]);
         let observed = ObservedUser {
             secret: secret.as_ref(),
             own_password: own_password.as_ref(),
+            requested: &requested,
             rules: Some(&rules),
             has_password: Ok(false),
             quotas: Some(&quotas),

@@ -6,11 +6,11 @@ use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 
 use super::{Adoption, STAGE};
-use crate::model::{Authentication, Cluster};
+use crate::model::Cluster;
 use crate::rules::certificates;
 
 impl Adoption<'_> {
-    /// Checks that both kinds of nodes trust the same CAs, and that no user depends on Strimzi for renewals.
+    /// Checks that both kinds of nodes trust the same CAs, and that the operator can request users' certificates.
     pub(super) fn check_cert_manager(&self, cluster: &Cluster) -> Result<(), String> {
         let read = |secret: &str, entry: &str| {
             Certificate::read_all(certificates::stored(self.pass.inquiry, secret)?.ok()?.data.get(entry)?).ok()
@@ -28,11 +28,17 @@ impl Adoption<'_> {
         }
         let kafka = self.pass.kafka;
         let serves_users = kafka.spec.watched_namespace(Entities::Users, kafka.namespace()).is_some();
-        let has_mutual_tls = cluster.listeners.open.iter().any(|one| one.authentication == Authentication::Tls);
-        if cluster.clients_ca.cert_manager.is_some() && serves_users && has_mutual_tls {
-            return Err("spec.clientsCa.type is cert-manager, so Ottla would not renew KafkaUsers of type tls; give them the \
-                type tls-external and a Certificate each, and remove spec.entityOperator.userOperator until you have confirmed"
-                .to_owned());
+        // Reading any name shows whether the operator has the permission.
+        let key = ObjectKind::Certificate.named(names::operator_certificates(kafka.name()));
+        if cluster.clients_ca.cert_manager.is_some()
+            && serves_users
+            && self.pass.inquiry.object(&key).is_none()
+            && let Some(why) = self.pass.world.why_unreadable(&key)
+        {
+            return Err(format!(
+                "spec.clientsCa.type is cert-manager, but its Certificates cannot be read: {why}; set certManager: true in \
+                 the operator's chart"
+            ));
         }
         Ok(())
     }

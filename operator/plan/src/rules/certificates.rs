@@ -11,7 +11,7 @@
 //! step of a renewal. `isolation` encrypts each node's key for its pod.
 
 mod algorithm;
-mod cert_manager;
+pub(crate) mod cert_manager;
 mod copied;
 mod isolation;
 mod issue;

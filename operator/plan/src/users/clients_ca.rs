@@ -1,7 +1,7 @@
 //! The clients CA, read once for a batch of users.
 
 use ottla_model::{Object, names};
-use ottla_pki::{Authority, Identity, Role, Term};
+use ottla_pki::{Authority, Identity, Role, Secret, Term};
 use ottla_vocabulary::Timestamp;
 
 use super::Fresh;
@@ -30,19 +30,15 @@ impl ClientsCa {
 
     /// Reads the CA from the Secrets that [`ClientsCa::secrets`] names, in the same order.
     pub fn read(cluster: &str, secrets: &[Option<Object>; 2], controller: &UserController) -> ClientsCa {
-        if controller.has_external_ca {
-            return ClientsCa::unreadable(format!(
-                "spec.clientsCa.type of Kafka {cluster} is cert-manager, from which the operator cannot request certificates of users \
-                 yet: set spec.authentication.type to tls-external, and create a Certificate with the user's name as its commonName"
-            ));
-        }
         let names = ClientsCa::secrets(cluster);
         let read = |place: usize| {
             let body = secrets[place].as_ref().map(|secret| &secret.body);
             certificates::secret(&names[place], body)
         };
         let authority = || {
-            let (key, mut certificate) = (read(0)?, read(1)?);
+            // The key of an earlier CA may be left over after a move to cert-manager.
+            let key = if controller.issuer.is_some() { Secret::default() } else { read(0)? };
+            let mut certificate = read(1)?;
             let authority =
                 Authority::read(Role::Clients, &certificate, &key, controller.trust.iter().copied().collect());
             let authority = authority.map_err(|fault| fault.to_string())?;
@@ -64,6 +60,15 @@ impl ClientsCa {
     pub(super) fn certificates(&self) -> Option<(String, Vec<u8>)> {
         let certificates = self.0.as_ref().ok().map(|readable| readable.certificates.clone());
         certificates.filter(|text| !text.is_empty()).map(|text| (CERTIFICATES.to_owned(), text))
+    }
+
+    /// Reads and verifies the certificate that cert-manager has issued to a user.
+    pub(super) fn accept(&self, name: &str, issued: &Object, now: Timestamp) -> Result<Identity, String> {
+        let readable = self.0.as_ref().map_err(Clone::clone)?;
+        let secret = certificates::secret(&issued.key.name, Some(&issued.body))?;
+        let identity = Identity::read_pair(&secret, "tls.crt", "tls.key").map_err(|fault| fault.to_string())?;
+        let accepted = readable.authority.accept_user(identity, name, now);
+        accepted.map_err(|unusable| format!("{}, entry tls.crt: {unusable}", issued.key))
     }
 
     /// Issues a certificate to a user.

@@ -12,6 +12,7 @@ use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secre
 use ottla_vocabulary::Timestamp;
 
 use super::Inputs;
+use super::cert_manager::Issuance;
 use crate::model::Metadata;
 use crate::parts;
 use crate::rules::certificates::without_request;
@@ -81,12 +82,41 @@ pub(super) fn with_certificate(
         (Some((Err(why), _)), None) => return Err(why),
         (None, held) => held.expect("nothing is due only for a certificate that is held"),
     };
+    with_identity(name, &identity, contents, stored, around)
+}
+
+/// Decides the contents of the Secret of a user whose certificate cert-manager issues. The user keeps its certificate
+/// until there is a usable new one.
+pub(super) fn with_issued(
+    name: &str,
+    issuance: &Issuance,
+    stored: &Secret,
+    around: &Inputs<'_>,
+) -> Result<Contents, String> {
+    let held = Identity::read(Role::Clients, stored, IDENTITY).ok();
+    let identity = issuance.issued.as_ref().or_else(|why| held.as_ref().ok_or_else(|| why.clone()))?;
+    let is_new = held.as_ref().is_none_or(|held| held.chain != identity.chain);
+    let issued = is_new.then(|| format!("a new certificate for user {name} because cert-manager has issued one"));
+    let request =
+        (!is_new && is_renewal_requested(stored)).then(|| format!("only cert-manager can; run cmctl renew {name}"));
+    let complaint = issuance.issued.as_ref().err().or(issuance.failure.as_ref()).cloned().or(request);
+    with_identity(name, identity, Contents { issued, complaint, ..Contents::default() }, stored, around)
+}
+
+/// Adds the entries for a certificate.
+fn with_identity(
+    name: &str,
+    identity: &Identity,
+    mut contents: Contents,
+    stored: &Secret,
+    around: &Inputs<'_>,
+) -> Result<Contents, String> {
     let trusted = around.clients_ca.certificates();
     contents.data.extend(
         trusted.or_else(|| stored.data.get_key_value("ca.crt").map(|(name, text)| (name.clone(), text.clone()))),
     );
     contents.data.extend(identity.secret(Role::Clients, "", IDENTITY).data);
-    contents.data.extend(keystore(name, &identity, stored, contents.issued.is_none(), around)?);
+    contents.data.extend(keystore(name, identity, stored, contents.issued.is_none(), around)?);
     Ok(contents)
 }
 

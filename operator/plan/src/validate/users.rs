@@ -53,7 +53,7 @@ pub(crate) fn read(
         term: clients_ca.term,
         restored: None,
         trust: BTreeSet::new(),
-        has_external_ca: clients_ca.cert_manager.is_some(),
+        issuer: clients_ca.cert_manager.as_ref().map(|manager| manager.issuer.clone()),
         maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), reported),
     })
 }

@@ -43,13 +43,16 @@ pub(super) fn check(spec: &Spec, role: Role, manager: &CertManager, findings: &m
         );
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
     }
+    if spec.platform.machine().is_none() {
+        return;
+    }
     if role == Role::Clients {
         let message = format!(
-            "{field}.certManager.issuerRef is not used yet: brokers trust caCert, but the operator requests no certificates for \
-             users; give KafkaUsers the type tls-external, and a Certificate each"
+            "{field}.certManager.issuerRef has no effect without Kubernetes: brokers trust caCert, but users get no \
+             certificates; give KafkaUsers the type tls-external"
         );
         findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
-    } else if spec.platform.machine().is_some() {
+    } else {
         let message =
             format!("{field}.type: cert-manager needs Kubernetes; remove {field} to run the cluster on this machine");
         findings.refuse_as(&Subject::Kafka, Reason::NotSupported, message);
@@ -164,7 +167,7 @@ fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp)
 }
 
 /// Returns why cert-manager does not issue a Certificate. After a failed renewal it is still `Ready`, and `Issuing` is false.
-fn failure(certificate: &Value) -> Option<String> {
+pub(crate) fn failure(certificate: &Value) -> Option<String> {
     // With cert-manager's feature gate ServerSideApply, `Issuing` is also false after a success.
     let failed = |kind: &str| {
         Meta::of(certificate).status().condition(kind).filter(|found| found.is_false() && found.reason() != "Issued")
@@ -176,7 +179,7 @@ fn failure(certificate: &Value) -> Option<String> {
 
 /// Describes an issuance that is overdue. A Certificate shows no failure while cert-manager is down, or while its request
 /// waits for an issuer or for approval.
-fn delay(certificate: &Value, now: Timestamp) -> Option<String> {
+pub(crate) fn delay(certificate: &Value, now: Timestamp) -> Option<String> {
     let renewal = time_of(&certificate["status"]["renewalTime"]);
     let begin = Meta::of(certificate).status().since("Issuing").filter(|_| is_issuing(certificate));
     let due = renewal.into_iter().chain(begin).min()?;

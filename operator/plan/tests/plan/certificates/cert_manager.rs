@@ -2,13 +2,13 @@
 //! Secrets.
 
 mod adoption;
+mod users;
 
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 
 use super::*;
 use crate::support::NOW;
-use crate::support::users::{Cluster, user};
 
 const LONG_AGO: Timestamp = Timestamp(NOW.0 - 400 * DAY_MS);
 const POOL: &str = "my-cluster-dual-node-certs";
@@ -220,7 +220,7 @@ fn a_running_cluster_moves_to_an_issuer_to_other_issuers_and_back() {
 }
 
 #[test]
-fn brokers_trust_an_issuer_of_users_and_the_operator_says_that_it_requests_nothing_there() {
+fn brokers_trust_an_issuer_of_users() {
     let listener =
         json!({"name": "tls", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "tls"}});
     let mut kafka = with(&with(&smallest(), "/kafka/listeners", json!([listener])), "/clientsCa", settings());
@@ -230,14 +230,6 @@ fn brokers_trust_an_issuer_of_users_and_the_operator_says_that_it_requests_nothi
         namespace.converge(&mut kafka, &mut []);
         assert_eq!(namespace.data(NODES)["clients-ca.crt"], namespace.data("company-ca")["bundle.pem"]);
     }
-    check_said(&kafka, "spec.clientsCa.certManager.issuerRef is not used yet");
-    let mut alice = user("alice", json!({"authentication": {"type": "tls"}}));
-    assert_eq!(Cluster::asking(&[("clientsCa", settings())]).settle(&mut alice).secret, None);
-    assert!(
-        alice.status.json().to_string().contains("set spec.authentication.type to tls-external"),
-        "{:#}",
-        alice.status.json()
-    );
 }
 
 #[test]

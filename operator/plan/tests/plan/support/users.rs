@@ -9,7 +9,8 @@ use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, RenewalSettings, Role, Secret, Term};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
-    ClientsCa, Fresh, Inputs, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
+    ClientsCa, Fresh, Inputs, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, requested,
+    secrets,
 };
 use ottla_plan::{Action, Settings};
 use ottla_vocabulary::Timestamp;
@@ -26,6 +27,8 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 pub struct Cluster {
     pub controller: UserController,
     pub secrets: BTreeMap<String, Object>,
+    /// The Certificates of cert-manager.
+    pub requests: BTreeMap<String, Object>,
     pub rules: BTreeSet<Rule>,
     pub passwords: BTreeMap<String, String>,
     pub quotas: UserQuotas,
@@ -54,6 +57,7 @@ impl Cluster {
             has_authorizer: controller.has_authorization,
             controller,
             secrets: BTreeMap::new(),
+            requests: BTreeMap::new(),
             rules: BTreeSet::new(),
             passwords: BTreeMap::new(),
             quotas: UserQuotas::new(),
@@ -123,7 +127,14 @@ impl Cluster {
         let rules = self.rules.iter().filter(is_of).cloned().collect();
         let mut quotas = self.quotas.clone();
         quotas.retain(|name, _| ottla_model::users::name_of(name) == Some(&login));
+        let requested = Ok(match requested(user, self.secrets.get(&own.name), &self.controller) {
+            Some([request, issued]) => {
+                [self.requests.get(&request.name).cloned(), self.secrets.get(&issued.name).cloned()]
+            }
+            None => [None, None],
+        });
         let observed = ObservedUser {
+            requested: &requested,
             quotas: Some(&quotas),
             secret: self.secrets.get(&own.name),
             own_password: source.and_then(|source| self.secrets.get(&source.name)),
@@ -141,8 +152,8 @@ impl Cluster {
         let second = self.plan(user);
         assert_eq!(second.change, UserChange::default(), "it is done already");
         self.act(user, &second);
-        let UserPlan { change, secret, issued, status, .. } = self.plan(user);
-        assert_eq!((change, secret, issued), Default::default());
+        let UserPlan { change, certificate, secret, issued, status, .. } = self.plan(user);
+        assert_eq!((change, certificate, secret, issued), Default::default());
         assert_eq!(status.unwrap_or_default(), *user.status.json(), "nothing new is to be said");
         first
     }
@@ -160,6 +171,12 @@ impl Cluster {
                 self.passwords.insert(user.name().to_owned(), password.reveal().to_owned());
             }
             Some(PasswordChange::Delete) => drop(self.passwords.remove(user.name()).expect("there is one")),
+            None => {}
+        }
+        match &plan.certificate {
+            Some(Action::Apply(object)) => drop(self.requests.insert(object.key.name.clone(), object.clone())),
+            Some(Action::Delete { key, .. }) => drop(self.requests.remove(&key.name).expect("there is one")),
+            Some(other) => panic!("{other}"),
             None => {}
         }
         match &plan.secret {

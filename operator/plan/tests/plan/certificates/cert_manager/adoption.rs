@@ -56,7 +56,7 @@ fn nodes_wait_for_their_certificates_and_can_return_or_be_confirmed() {
 }
 
 #[test]
-fn a_clients_ca_is_adopted_unless_strimzi_may_renew_the_certificates_of_users() {
+fn a_clients_ca_is_adopted_with_its_user_operator() {
     let mut cluster = Strimzi::new();
     let bundle = cluster.namespace.data("my-cluster-clients-ca-cert")["ca.crt"].clone();
     store(&mut cluster.namespace, "company-ca", [("bundle.pem".to_owned(), bundle)].into());
@@ -64,9 +64,6 @@ fn a_clients_ca_is_adopted_unless_strimzi_may_renew_the_certificates_of_users() 
     spec["clientsCa"] = settings();
     spec["kafka"]["listeners"][1]["authentication"] = json!({"type": "tls"});
     spec["entityOperator"] = json!({"userOperator": {}});
-    let progress = cluster.ask("true");
-    assert!(progress.contains("would not renew KafkaUsers of type tls"), "{progress}");
-    cluster.kafka.spec.json_mut()["entityOperator"] = json!({});
     cluster.finish();
     assert_eq!(cluster.adopted().len(), 5);
 }

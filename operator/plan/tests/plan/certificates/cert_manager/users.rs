@@ -1,0 +1,69 @@
+//! The certificates of KafkaUsers, when the clients CA is an issuer.
+
+use ottla_crds::raw::KafkaUser;
+
+use super::*;
+use crate::support::users::{Cluster, user};
+
+fn start() -> (Cluster, Issuer, KafkaUser) {
+    let mut cluster = Cluster::asking(&[("clientsCa", settings())]);
+    let issuer = Issuer::new();
+    let copy = Secret { name: "my-cluster-clients-ca-cert".to_owned(), ..issuer.0.certificate_secret() };
+    cluster.store(&copy, &json!({}));
+    (cluster, issuer, user("alice", json!({"authentication": {"type": "tls"}})))
+}
+
+/// Writes cert-manager's Secret for alice, and returns the certificate.
+fn issue(cluster: &mut Cluster, issuer: &Issuer, name: &str) -> String {
+    let signer = issuer.0.signer(NOW).unwrap();
+    let issued = signer.issue_to_user(name, PrivateKey::sample().unwrap(), Term::new(365, 1).unwrap(), NOW).unwrap();
+    cluster.store(&issued.secret(Role::Clients, "alice-cm", "tls"), &json!({}));
+    cluster.entry("alice-cm", "tls.crt")
+}
+
+fn expect_status(cluster: &mut Cluster, user: &mut KafkaUser, text: &str) {
+    cluster.settle(user);
+    assert!(user.status.json().to_string().contains(text), "{:#}", user.status.json());
+}
+
+#[test]
+fn a_user_gets_each_usable_certificate_and_its_request_goes_with_its_type() {
+    let (mut cluster, issuer, mut alice) = start();
+    expect_status(&mut cluster, &mut alice, "has not issued Certificate alice yet");
+    expect_status(&mut cluster, &mut alice, "Reconciling");
+    assert_eq!(cluster.requests["alice"].body["spec"]["issuerRef"]["name"], "company");
+    for _ in 0..2 {
+        let issued = issue(&mut cluster, &issuer, "alice");
+        assert!(cluster.settle(&mut alice).issued.is_some());
+        assert_eq!(cluster.entry("alice", "user.crt"), issued);
+    }
+    let held = cluster.stored("alice").data;
+    for (signer, name, why) in
+        [(&issuer, "root", "its subject must be"), (&Issuer::new(), "alice", "not signed by a CA")]
+    {
+        issue(&mut cluster, signer, name);
+        expect_status(&mut cluster, &mut alice, why);
+        assert_eq!(cluster.stored("alice").data, held);
+    }
+    alice.spec.json_mut()["authentication"]["type"] = json!("tls-external");
+    cluster.settle(&mut alice);
+    assert!(cluster.requests.is_empty());
+}
+
+#[test]
+fn only_a_certificate_that_the_user_owns_is_taken_over() {
+    let (mut cluster, issuer, mut alice) = start();
+    let issued = issue(&mut cluster, &issuer, "alice");
+    expect_status(&mut cluster, &mut alice, "Secret alice-cm exists and was not made for this KafkaUser");
+    assert!(cluster.requests.is_empty());
+
+    let mut request = Object { key: ObjectKind::Certificate.named("alice"), body: json!({"metadata": {}}) };
+    cluster.requests.insert("alice".to_owned(), request.clone());
+    expect_status(&mut cluster, &mut alice, "Certificate alice exists and was not made for this KafkaUser");
+    assert!(!cluster.secrets.contains_key("alice"));
+
+    request.body["metadata"]["ownerReferences"] = json!([{"kind": "KafkaUser", "uid": alice.metadata.uid}]);
+    cluster.requests.insert("alice".to_owned(), request);
+    assert!(cluster.settle(&mut alice).certificate.is_some());
+    assert_eq!(cluster.entry("alice", "user.crt"), issued);
+}
