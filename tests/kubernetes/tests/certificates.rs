@@ -2,6 +2,7 @@
 //! removed.
 
 mod certificates {
+    mod adoption;
     mod cert_manager;
 }
 
@@ -124,31 +125,57 @@ fn check_requests(server: &Kubectl, namespace: &str, define: impl FnOnce(), issu
     eventually("the Certificates are deleted", || requests().is_empty());
 }
 
+/// A stand-in for an issuer of cert-manager.
+struct Issuer {
+    authority: Authority,
+    namespace: String,
+}
+
+impl Issuer {
+    /// Creates a CA, and publishes its certificate in a Secret.
+    fn new(namespace: &str, secret: &str) -> Issuer {
+        let nothing =
+            Authority::read(Role::Cluster, &Secret::default(), &Secret::default(), Vec::new()).expect("nothing");
+        let term = Term::new(3650, 30).expect("a term");
+        let authority = nothing.execute(&Renewal::Create, term, now(), PrivateKey::sample).expect("a key");
+        let issuer = Issuer { authority, namespace: namespace.to_owned() };
+        issuer.store(secret, &json!({"ca.crt": issuer.authority.truststore()}));
+        issuer
+    }
+
+    fn store(&self, name: &str, data: &Value) {
+        let metadata = json!({"name": name, "namespace": self.namespace});
+        api_server().apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data}));
+    }
+
+    /// Writes the Secret of a Certificate.
+    fn issue(&self, request: &Value) {
+        let spec = &request["spec"];
+        let text = |value: &Value| value.as_str().expect("a text").to_owned();
+        let names = spec["dnsNames"].as_array().into_iter().flatten().map(|name| text(name).parse().expect("a name"));
+        let wanted = Wanted { common_name: text(&spec["commonName"]), names: names.collect() };
+        let key = PrivateKey::sample().expect("a key");
+        let term = Term::new(365, 30).expect("a term");
+        let signer = self.authority.signer(now()).expect("it is new");
+        let issued = match spec["subject"]["organizations"][0].is_null() {
+            true => signer.issue_to_user(&wanted.common_name, key, term, now()).expect("it signs"),
+            false => signer.issue(&wanted, key, term, now()).expect("it signs"),
+        };
+        self.store(&text(&spec["secretName"]), &json!({"tls.crt": issued.chain[0].pem(), "tls.key": issued.key.pem()}));
+    }
+}
+
+fn define(server: &Kubectl, group: &str, kind: &str) {
+    server.apply(&foreign_definition(group, kind));
+    let resource = format!("{}s.{group}", kind.to_lowercase());
+    eventually("the kind is served", || server.try_run(&["get", &resource], "").is_ok());
+}
+
 #[test]
 fn certificates_are_requested_from_cert_manager_and_deleted_when_it_signs_no_more() {
     let server = api_server();
     let namespace = server.namespace("issuer");
-    let store = |name: &str, data: Value| {
-        let metadata = json!({"name": name, "namespace": namespace});
-        server.apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data}));
-    };
-    let (now, term) = (now(), Term::new(365, 30).expect("a term"));
-    let issuer = Authority::read(Role::Cluster, &Secret::default(), &Secret::default(), Vec::new()).expect("nothing");
-    let issuer = issuer.execute(&Renewal::Create, term, now, PrivateKey::sample).expect("a key");
-    store("company", json!({"ca.crt": issuer.truststore()}));
-    let define = || {
-        server.apply(&foreign_definition("cert-manager.io", "Certificate"));
-        eventually("the kind is served", || server.try_run(&["get", "certificates.cert-manager.io"], "").is_ok());
-    };
-    check_requests(server, &namespace, define, |requests| {
-        for request in requests {
-            let (spec, text) = (&request["spec"], |value: &Value| value.as_str().expect("a text").to_owned());
-            let names =
-                spec["dnsNames"].as_array().into_iter().flatten().map(|name| text(name).parse().expect("a name"));
-            let wanted = Wanted { common_name: text(&spec["commonName"]), names: names.collect() };
-            let key = PrivateKey::sample().expect("a key");
-            let issued = issuer.signer(now).expect("it is new").issue(&wanted, key, term, now).expect("it signs");
-            store(&text(&spec["secretName"]), json!({"tls.crt": issued.chain[0].pem(), "tls.key": issued.key.pem()}));
-        }
-    });
+    let issuer = Issuer::new(&namespace, "company");
+    let install = || define(server, "cert-manager.io", "Certificate");
+    check_requests(server, &namespace, install, |requests| requests.iter().for_each(|request| issuer.issue(request)));
 }
