@@ -97,6 +97,12 @@ const DIFFERENCES: &[Difference] = &[
         "Certificates need the chart's certManager, and are issued again. A user's subject is only CN=<name>.",
     ),
     (
+        "bridges",
+        |cluster| cluster.followers.contains(&Kind::KafkaBridge),
+        "A poll that fails or is not confirmed is delivered again. Some errors have other statuses, and all have \
+         other texts.",
+    ),
+    (
         "KafkaAccess",
         |cluster| cluster.has_foreign_access,
         "Access from another namespace needs the annotation ottla.io/allow-access-from on the Kafka and the \

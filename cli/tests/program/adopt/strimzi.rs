@@ -67,6 +67,7 @@ fn only_the_differences_that_apply_are_named() {
     let address = json!({"alias": "a", "bootstrapServers": "c-kafka-bootstrap.kafka:9092"});
     for (file, spec, more) in [
         ("kafkaconnects", address.clone(), &["Connect"][..]),
+        ("kafkabridges", address.clone(), &["bridges"]),
         ("kafkamirrormaker2s", json!({"target": address}), &["mirrors"]),
         ("kafkaaccesses", json!({"kafka": {"name": "c", "namespace": "kafka"}}), &["KafkaAccess"]),
         ("kafkaaccesses", json!({"kafka": {"name": "c"}}), &[]),
