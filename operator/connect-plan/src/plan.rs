@@ -177,6 +177,8 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
         let properties = shared::keys([("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", authorities)]);
         let uid = resource.metadata.uid.clone().unwrap_or_default();
         plan.console = Publishing::Set(Box::new(Publication { uid, properties, ..Publication::default() }));
+    } else if planned.api.is_some() {
+        plan.console = Publishing::Remove;
     }
     let (workers, api) = (workers.as_ref(), planned.api.as_ref());
     plan.status =

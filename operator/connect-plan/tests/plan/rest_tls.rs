@@ -47,6 +47,20 @@ fn turning_tls_on_stops_all_workers_and_a_renewal_rolls_them() {
 }
 
 #[test]
+fn turning_tls_off_leaves_no_copy_of_the_ca() {
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    let (issuer, trusted) = authority();
+    issue(&mut namespace, &HOSTS, &issuer, &trusted);
+    annotate(&mut connect, "ottla.io/rest-tls-secret", "rest");
+    namespace.converge(&mut connect);
+    connect.metadata.annotations.as_mut().unwrap().remove("ottla.io/rest-tls-secret");
+    let planned = namespace.converge(&mut connect).pop().unwrap();
+    assert_eq!(planned.plan.console, Publishing::Remove);
+    assert_eq!(planned.api.unwrap().authorities, None);
+    assert!(!namespace.get(ObjectKind::Secret, "my-connect-credentials").to_string().contains("_rest-"));
+}
+
+#[test]
 fn a_certificate_that_callers_would_reject_leaves_the_workers_alone() {
     let (issuer, trusted) = authority();
     for (hosts, trusted, expected) in
