@@ -42,6 +42,10 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkaconnects/status, kafkaconnects2is/status, kafkamirrormaker2s/status, kafkamirrormakers/status, kafkaconnectors/status]
     verbs: [patch]
+  # A Secret that a connector names is read only if its workers may read it.
+  - apiGroups: [authorization.k8s.io]
+    resources: [localsubjectaccessreviews]
+    verbs: [create]
   {{- end }}
   # The Jobs that back up and restore a cluster, or push an image with plugins. They are read by name.
   - apiGroups: [batch]

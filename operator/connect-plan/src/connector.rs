@@ -50,8 +50,10 @@ pub const SECRETS_DELAY: Duration = Duration::from_secs(120);
 pub struct Context {
     /// The label selector of the workers' pods, which autoscalers read from the status.
     pub label_selector: String,
-    /// The objects among [`references`] or [`mirror_references`] that exist.
+    /// The objects among [`references`] or [`mirror_references`] that exist and are not withheld.
     pub objects: Vec<Object>,
+    /// The names of the Secrets that were not read because the workers have no known grant, each with the reason.
+    pub withheld: Vec<(String, String)>,
     /// The time that a changed Secret needs to reach the workers.
     pub secrets_delay: Duration,
     /// How the workers read Secrets. Empty for a mirror, whose workers are restarted when a Secret changes.

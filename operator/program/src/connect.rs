@@ -9,6 +9,7 @@
 //! connectors of a KafkaConnect, and [`mirror`] those of a mirror. [`outcome`] writes the results of the last two.
 
 mod connectors;
+mod grants;
 mod link;
 mod mirror;
 mod outcome;

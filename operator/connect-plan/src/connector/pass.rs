@@ -24,7 +24,7 @@ use crate::names;
 #[derive(Clone, Debug)]
 pub struct Pass {
     wanted: Connector,
-    /// The Secrets that its configuration names.
+    /// The Secrets that its configuration names, except the withheld ones.
     secrets: BTreeSet<String>,
     requests: Requests,
     context: Context,
@@ -104,19 +104,25 @@ const STAGES: [Stage; 13] = [
 
 impl Pass {
     pub(super) fn new(wanted: Connector, mut requests: Requests, memory: Memory, context: &Context) -> Pass {
-        let report = Report {
+        let mut report = Report {
             name: wanted.name.clone(),
             tasks_max: wanted.tasks_max(),
             warnings: std::mem::take(&mut requests.warnings),
             memory,
             ..Report::default()
         };
-        let (secrets, context) = (context.sources.secrets(wanted.config.values()), context.clone());
+        let mut secrets = context.sources.secrets(wanted.config.values());
+        // The configuration is still sent, because the workers may have other credentials than their ServiceAccount's.
+        for (name, why) in &context.withheld {
+            secrets.remove(name);
+            let message = format!("spec.config names Secret {name}, but {why}");
+            report.warnings.push(Warning { reason: Reason::MissingResource.name(), message });
+        }
         Pass {
             wanted,
             secrets,
             requests,
-            context,
+            context: context.clone(),
             stage: 0,
             config: None,
             written: None,

@@ -1,8 +1,7 @@
 //! Removes the values of Secrets from the workers' replies, because more people can read a status than a Secret.
 //!
-//! Only placeholders that the workers have resolved count. The operator can read more Secrets than they can, and a
-//! connector's author could otherwise test guesses of any of them, by watching which words disappear from an error.
-//! A grant may have been revoked since, so text that the configuration itself spells out is never hidden either.
+//! The context has only Secrets that the workers may read. Otherwise a connector's author could test guesses of any
+//! Secret, by watching which words disappear from an error.
 
 use std::cmp::Reverse;
 
@@ -14,8 +13,6 @@ use crate::references;
 
 /// Kafka's text in place of a password.
 const HIDDEN: &str = "[hidden]";
-/// The start of the error for a configuration that a worker has resolved, and then found invalid.
-const INVALID: &str = "Connector configuration is invalid";
 
 /// Redacts the reply to a call. `accepted` lists the configurations that the workers have had during the pass.
 pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: &[&Value], context: &Context) {
@@ -27,7 +24,7 @@ pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted
             });
             for instance in instances {
                 if let Some(Value::String(trace)) = instance.get_mut("trace") {
-                    hide(trace, accepted, None, context);
+                    hide_in_trace(trace, accepted, context);
                 }
             }
         }
@@ -37,8 +34,7 @@ pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted
                 Call::Update(config) => Some(config),
                 _ => None,
             };
-            let resolved = if message.starts_with(INVALID) { sent.as_slice() } else { accepted };
-            hide(message, resolved, sent, context);
+            hide(message, &[accepted, sent.as_slice()].concat(), context);
         }
         _ => {}
     }
@@ -48,14 +44,27 @@ fn settings_of(config: &Value) -> impl Iterator<Item = &str> {
     config.as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str())
 }
 
-fn hide(text: &mut String, resolved: &[&Value], sent: Option<&Value>, context: &Context) {
-    let settings = resolved.iter().copied().flat_map(settings_of);
-    let public: Vec<&str> = resolved.iter().copied().chain(sent).flat_map(settings_of).collect();
+/// A trace outlives a Secret and its grant. If the values are no longer known, only the exception's class stays.
+fn hide_in_trace(trace: &mut String, configs: &[&Value], context: &Context) {
+    let settings: Vec<String> = configs.iter().copied().flat_map(settings_of).map(str::to_owned).collect();
+    let mut secrets = context.sources.secrets(settings.iter()).into_iter().map(|name| ObjectKind::Secret.named(name));
+    match secrets.find(|secret| context.objects.iter().all(|object| object.key != *secret)) {
+        Some(secret) => {
+            let class = trace.split([':', ' ', '\n']).next().unwrap_or_default();
+            *trace = format!("{class}: {HIDDEN}, because it may quote {secret}; see the worker's log");
+        }
+        None => hide(trace, configs, context),
+    }
+}
+
+fn hide(text: &mut String, configs: &[&Value], context: &Context) {
+    let settings: Vec<&str> = configs.iter().copied().flat_map(settings_of).collect();
     // As in Kafka, a placeholder reaches from the first opening to the next brace.
     let placeholders =
-        settings.flat_map(|value| value.split_inclusive('}')).filter_map(|part| part.get(part.find("${")?..));
+        settings.iter().flat_map(|value| value.split_inclusive('}')).filter_map(|part| part.get(part.find("${")?..));
     let mut values: Vec<String> = placeholders.filter_map(|placeholder| value_of(placeholder, context)).collect();
-    values.retain(|value| !public.iter().any(|setting| setting.contains(value.trim())));
+    // Hiding a word that the configuration spells out would tell its readers that the word is the value.
+    values.retain(|value| !settings.iter().any(|setting| setting.contains(value.trim())));
     values.sort_by_key(|value| Reverse(value.len()));
     for value in values.iter().map(|value| value.trim()).filter(|value| !value.is_empty()) {
         *text = without(text, value);
@@ -75,6 +84,7 @@ fn value_of(placeholder: &str, context: &Context) -> Option<String> {
     let source = source.filter(|source| source.kind == ObjectKind::Secret)?;
     let secret = context.objects.iter().find(|object| object.key == source)?;
     let mut entries = references::entries(ObjectKind::Secret, &secret.body);
+    entries.retain(|entry, _| context.sources.reaches(placeholder, &source, entry));
     let mut text = |entry: &str| String::from_utf8(entries.remove(entry)?).ok();
     match relocated.split(':').nth(1)?.trim_matches('/') {
         "" => text(key),

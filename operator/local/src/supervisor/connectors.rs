@@ -196,6 +196,7 @@ impl Supervisor {
         Context {
             label_selector,
             objects,
+            withheld: Vec::new(),
             secrets_delay: Duration::ZERO,
             sources,
             lacks_secret_provider: api.lacks_secret_provider,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::future::join;
 use kube::runtime::events::EventType;
 use ottla_administration::connectors::{RestApi, reconcile_connector};
-use ottla_connect_plan::connector::{Outcome, Unserved, references, unserved};
+use ottla_connect_plan::connector::{Outcome, Unserved, unserved};
 use ottla_crds::Kind;
 use ottla_crds::raw::KafkaConnector;
 use ottla_model::names;
@@ -134,8 +134,8 @@ impl Connect<'_> {
             return Ok(Some(not_served(resource, why)));
         }
         let Some(api) = link.managed() else { return Ok(None) };
-        match self.read_references(id, &references(resource, &link.sources)).await {
-            Ok(objects) => Ok(Some(reconcile_connector(api, resource, &link.context(objects), now).await)),
+        match self.read_granted(id, resource, link).await {
+            Ok(context) => Ok(Some(reconcile_connector(api, resource, &context, now).await)),
             Err(error) => {
                 self.patched.borrow_mut().insert(id.clone());
                 report::denied(&self.context.client, resource.into(), &error).await?;

@@ -111,6 +111,7 @@ impl Link {
         connector::Context {
             label_selector,
             objects,
+            withheld: Vec::new(),
             secrets_delay: SECRETS_DELAY,
             sources,
             lacks_secret_provider: self.lacks_secret_provider,

@@ -151,3 +151,27 @@ fn connectors_that_hang_delay_neither_other_connectors_nor_pods() {
     namespace.until("statefulset/c-connect", "is scaled", |set| set["spec"]["replicas"] == 0);
     namespace.says("kafkaconnector/x-0", "NotReady", "0 replicas");
 }
+
+#[test]
+fn the_operator_reads_only_the_secrets_that_the_workers_may_read() {
+    let (namespace, _worker) = with_cluster("grants");
+    namespace.run(&["create", "role", "workers", "--verb=get", "--resource=secrets", "--resource-name=granted"]);
+    let account = format!("--serviceaccount={}:c-connect", namespace.name);
+    namespace.run(&["create", "rolebinding", "workers", "--role=workers", &account]);
+    for name in ["granted", "withheld"] {
+        namespace.run(&["create", "secret", "generic", name, "--from-literal=key=value"]);
+    }
+    namespace.apply(["granted", "withheld", "absent"].map(|name| {
+        let config = json!({"topics": "orders", "password": format!("${{strimzisecrets:{name}:key}}")});
+        connector("c", name, &json!({"class": "Sink", "config": config}))
+    }));
+    let operator = namespace.operator(&[("STRIMZI_LOG_LEVEL", "info,kube_client=debug")]);
+    namespace.start_pod("c-connect");
+    let is_read = |name: &str| operator.requests().iter().any(|(_, url)| url.contains(&format!("/secrets/{name}")));
+    namespace.until("kafkaconnector/granted", "follows its Secret", |found| found["status"]["secrets"].is_object());
+    eventually("the granted Secret is read", || is_read("granted"));
+    for name in ["withheld", "absent"] {
+        let found = namespace.says(&format!("kafkaconnector/{name}"), "Warning", "c-connect may not get it");
+        assert!(found["status"]["secrets"].is_null() && !is_read(name), "{found:#}");
+    }
+}

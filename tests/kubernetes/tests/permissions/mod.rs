@@ -16,6 +16,7 @@ const NOT_PROVOKED: &[(&str, &str)] = &[
     ("patch kafkaconnectors", "after running workers have carried out a request; see tests/connect"),
     ("patch kafkamirrormaker2s", "after running workers have carried out a request; see tests/connect"),
     ("patch kafkamirrormakers", "after running workers have carried out a request"),
+    ("create localsubjectaccessreviews", "for a connector of running workers; see tests/connect"),
     ("get persistentvolumes", "for a pod that cannot be scheduled; see tests/operator/healing.rs"),
     ("list nodes", "for a pod that cannot be scheduled; see tests/operator/healing.rs"),
     ("get kafkarebalances", "before an obeyed annotation is removed; see tests/operator/rebalances.rs"),

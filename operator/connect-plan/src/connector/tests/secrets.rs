@@ -15,12 +15,16 @@ fn bench(placeholder: &str) -> Bench {
             "config.providers.listed.class": SECRET_PROVIDER_CLASS,
             "config.providers.unlisted.class": SECRET_PROVIDER_CLASS,
         },
-        "externalConfiguration": {"volumes": [{"name": "db", "secret": {"secretName": "db"}}]},
+        "externalConfiguration": {"volumes": [
+            {"name": "db", "secret": {"secretName": "db"}},
+            {"name": "part", "secret": {"secretName": "part", "items": [{"key": "all", "path": "all"}]}},
+        ]},
     });
     let data = json!({"password": ByteString("refused".into()), "all": ByteString("password=refused".into())});
     let mut bench = Bench::new(&json!({"config": {"url": format!("db?password={placeholder}")}}));
     bench.context.sources = Sources::of_connectors(&WorkerResource::new(Kind::KafkaConnect, "streams", "c", spec));
-    bench.context.objects = vec![Object { key: ObjectKind::Secret.named("db"), body: json!({"data": data}) }];
+    bench.context.objects =
+        ["db", "part"].map(|name| Object { key: ObjectKind::Secret.named(name), body: json!({"data": data}) }).into();
     bench
 }
 
@@ -47,7 +51,8 @@ fn an_error_reveals_neither_a_value_nor_whether_a_guess_of_an_unresolved_one_is_
     let invalid = "Connector configuration is invalid: got refused.";
     for (placeholder, message, expected) in [
         (PASSWORD, invalid, "got [hidden]."),
-        (PASSWORD, "Failed to retrieve Secret refused", "Secret refused"),
+        (PASSWORD, "The validation was aborted: got refused.", "got [hidden]."),
+        ("${strimzidir:/opt/kafka/external-configuration/part:password}", invalid, "got refused."),
         ("${listed:db:password}", invalid, "got [hidden]."),
         ("${unlisted:db:password}", invalid, "got refused."),
         ("${a:${strimzisecrets:db:password}", invalid, "got refused."),
@@ -60,13 +65,28 @@ fn an_error_reveals_neither_a_value_nor_whether_a_guess_of_an_unresolved_one_is_
 }
 
 #[test]
-fn a_guess_is_not_confirmed_after_the_grant_was_revoked() {
+fn a_word_that_the_configuration_spells_out_is_not_marked_as_the_value() {
     let mut bench = bench(PASSWORD);
     bench.run_until(1);
     bench.change(&json!({"config": {"url": PASSWORD, "guess": "${strimzisecrets:other/refused:key}"}}));
     bench.worker.errors.insert("update the configuration", refused(400, "Failed to retrieve Secret refused"));
     bench.pass();
     assert_has(&bench.conditions(), "Secret refused");
+}
+
+#[test]
+fn a_revoked_secret_leaves_neither_its_hash_nor_its_value_in_the_status() {
+    let mut bench = bench(PASSWORD);
+    bench.worker.is_database_down = true;
+    bench.run_until(1);
+    bench.context.objects.clear();
+    bench.context.withheld = vec![("db".to_owned(), "it is not granted".to_owned())];
+    let status = bench.pass().status;
+    assert!(status["secrets"].is_null(), "{status}");
+    let text = status.to_string();
+    assert_has(&text, "names Secret db, but it is not granted");
+    assert_has(&text, "may quote Secret db");
+    assert!(!text.contains("refused") && !text.contains("does not exist"), "{text}");
 }
 
 #[test]
