@@ -64,6 +64,9 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     let rule =
         r#"{"pattern": "kafka.connect<type=source-task-metrics.*><>source-record-write-total", "name": "written"}"#;
     fs::write(file("metrics-config.json"), format!(r#"{{"rules": [{rule}]}}"#)).unwrap();
+    let filter = configuration::logging::SETTINGS_FILTER.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    let logging = include_str!("../java/log4j2.properties").to_owned() + &configuration::text(&filter.into());
+    fs::write(file("log4j2.properties"), logging).unwrap();
     command.args(["--stop-with-stdin", "--metrics", &metrics]).env("KAFKA_CONNECT_JMX_EXPORTER_ENABLED", "true");
     // With this option, the JVM fails unless it can use the class archive.
     command.env("KAFKA_OPTS", "-Xshare:on");
@@ -81,6 +84,8 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     let config = serde_json::json!({"connector.class": "FileStreamSource", "file": file("lines"), "topic": "lines"});
     assert_eq!(call(&rest, "PUT", "/connectors/lines/config", &config.to_string()).0, 201);
     eventually("metrics", &file("log"), || call(&metrics, "GET", "/metrics", "").1.contains("\nwritten 3.0"));
+    let logged = fs::read_to_string(file("log")).unwrap();
+    assert!(!logged.contains("topic = lines"), "the log has a connector's settings, which may come from Secrets");
 
     drop(worker.stdin.take());
     eventually("the end", &file("log"), || worker.try_wait().unwrap().is_some());

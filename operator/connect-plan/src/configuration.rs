@@ -90,7 +90,11 @@ pub(crate) fn build(
         properties::add_secret_provider(&mut properties, platform);
         files.insert(names::PROPERTIES_FILE.to_owned(), text(&properties));
     }
-    let logging = logging::file(&workers.logging, &logging::OF_WORKERS, references, findings);
+    let mut defaults = logging::OF_WORKERS.to_vec();
+    if workers.runtime == Runtime::Java {
+        defaults.extend(logging::SETTINGS_FILTER);
+    }
+    let logging = logging::file(&workers.logging, &defaults, references, findings);
     if workers.runtime == Runtime::Native {
         logging::warn_of_appenders(&logging, findings);
     }

@@ -12,6 +12,14 @@ pub(super) const OF_WORKERS: [(&str, &str); 3] = [
     ("logger.reflections.name", "org.reflections"),
     ("logger.reflections.level", "ERROR"),
 ];
+/// Drops the lists of settings that Kafka's classes log, except the worker's own. They have the resolved value of every
+/// setting that is not declared as a password. Each plugin logs them under its own name, so no level can do this.
+pub const SETTINGS_FILTER: [(&str, &str); 4] = [
+    ("appender.console.filter.settings.type", "RegexFilter"),
+    ("appender.console.filter.settings.regex", r"(?s)(?!DistributedConfig )\S* values: \R.*"),
+    ("appender.console.filter.settings.onMatch", "DENY"),
+    ("appender.console.filter.settings.onMismatch", "NEUTRAL"),
+];
 /// The settings of every file, with Strimzi's name for the appender.
 const DEFAULTS: [(&str, &str); 7] = [
     ("appender.console.type", "Console"),
