@@ -112,14 +112,14 @@ const DIFFERENCES: &[Difference] = &[
         "Connect",
         |cluster| cluster.followers.contains(&Kind::KafkaConnect),
         "The default image has Kafka Connect 4.3, and on arm64 may have only Java 17. Workers run in group 1001, \
-         write only to /tmp and volumes, have no templatedVolumes, and restart to resize. They need a Role from you \
-         for connectors' Secrets. spec.build is built again.",
+         and write only to /tmp and volumes. Their templatedVolumes need rbac.createPods, and resizing in place \
+         rbac.resizePods. Workers need a Role from you for connectors' Secrets. spec.build is built again.",
     ),
     (
         "mirrors",
         |cluster| cluster.followers.contains(&Kind::KafkaMirrorMaker2),
-        "A mirror runs without Java unless it needs it. A failed task makes the resource NotReady. Workers have no \
-         templatedVolumes, and restart to resize.",
+        "A mirror runs without Java unless it needs it. A failed task makes the resource NotReady. Its \
+         templatedVolumes need rbac.createPods, and resizing in place rbac.resizePods.",
     ),
 ];
 

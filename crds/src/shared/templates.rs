@@ -172,7 +172,7 @@ pub struct PodTemplate {
     pub host_users: Option<bool>,
     /// additional volumes, as in Kubernetes
     pub volumes: Option<Vec<Volume>>,
-    /// Kafka nodes only: volumes of single pods
+    /// nodes and workers only: volumes of single pods
     pub templated_volumes: Option<Vec<TemplatedVolume>>,
 }
 

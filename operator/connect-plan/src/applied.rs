@@ -11,6 +11,7 @@ use ottla_plan::World;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::detached;
 use crate::model::{Connector, Properties, State};
 use crate::names::{self, Names};
 use crate::roll;
@@ -131,7 +132,7 @@ fn split_fingerprint(brokers: &str) -> (&str, Option<&str>) {
 /// Returns the storage of the pods, and of those that Kubernetes may create at any time.
 fn storage(names: Names<'_>, world: &World) -> Vec<Storage> {
     let set = world.named(ObjectKind::StatefulSet, &names.component());
-    let set = set.filter(|set| names.has_labels(set) && set["spec"]["replicas"] != 0);
+    let set = set.filter(|set| names.has_labels(set) && detached::replicas(set) != 0);
     let pods = roll::pods(names, world).into_iter().map(|(_, pod)| pod);
     let mut all = Vec::new();
     for pod in pods.chain(set.map(|set| &set["spec"]["template"])) {

@@ -10,7 +10,7 @@ use ottla_plan::{World, parts};
 use serde_json::{Value, json};
 
 use crate::model::{Properties, Workers};
-use crate::{applied, names, roll};
+use crate::{applied, detached, names, roll};
 
 /// Returns the image that the workers have, with the annotations that record its build.
 pub(crate) fn present_image(workers: &Workers, world: &World) -> Option<(String, Keys)> {
@@ -46,8 +46,8 @@ pub(crate) fn frozen_objects(workers: &Workers, rendered: &[Object], world: &Wor
     let follows = |object: &&Object| object.key.kind == ObjectKind::PodDisruptionBudget || object.key == credentials;
     let mut objects: Vec<Object> = rendered.iter().filter(follows).cloned().collect();
     let mut spec = set["spec"].clone();
-    if spec["replicas"] != 0 || may_resume(workers, &wanted.body, set, world) {
-        spec["replicas"] = json!(workers.replicas);
+    if detached::replicas(set) != 0 || may_resume(workers, &wanted.body, set, world) {
+        detached::scale(&mut spec, workers.replicas);
     }
     if let Some(inputs) = Meta::of(&wanted.body["spec"]["template"]).annotation(names::WORKER_INPUTS) {
         spec["template"]["metadata"]["annotations"][names::WORKER_INPUTS] = json!(inputs);
@@ -67,7 +67,7 @@ pub(crate) fn frozen_objects(workers: &Workers, rendered: &[Object], world: &Wor
 /// Returns the pod template of the StatefulSet, if that has the wanted number of replicas.
 pub(crate) fn running_template<'a>(workers: &Workers, world: &'a World) -> Option<&'a Value> {
     let set = world.named(ObjectKind::StatefulSet, &workers.names().component())?;
-    (set["spec"]["replicas"] == workers.replicas).then_some(&set["spec"]["template"])
+    (detached::replicas(set) == i64::from(workers.replicas)).then_some(&set["spec"]["template"])
 }
 
 /// Returns whether a StatefulSet without replicas may start workers from its present template.

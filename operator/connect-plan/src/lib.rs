@@ -9,6 +9,7 @@
 //! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials`, [`rest_tls`] and `configuration` find what
 //!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
 //!   `interim` decides what changes during a build, and `start_list` which connectors may run when workers return.
+//!   `resize` changes CPU and memory in place, and `detached` runs the pods that have templated volumes.
 //!   `trouble`, `status` and `applied` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
 //! - [`adoption`] takes workers and bridges over from Strimzi, and gives them back.
@@ -28,11 +29,13 @@ pub mod plan;
 mod applied;
 pub mod configuration;
 pub mod credentials;
+mod detached;
 mod image;
 pub mod inspect;
 mod interim;
 pub mod references;
 mod render;
+mod resize;
 pub mod rest_tls;
 mod revisions;
 pub mod roll;

@@ -53,6 +53,10 @@ pub struct Workers {
     pub mounted_plugins: Vec<MountedPlugin>,
     /// The plugins that are downloaded.
     pub build: Option<Build>,
+    /// True if CPU and memory change without a restart where they can.
+    pub resizes_in_place: bool,
+    /// True if a resize waits until the pod's machine has room.
+    pub waits_for_room: bool,
     /// The options of the JVM. They are empty for the native runtime.
     pub jvm: JvmOptions,
     /// JMX access, if it is enabled. It never is for the native runtime.
@@ -120,6 +124,8 @@ pub struct Templates {
     pub pod: Metadata,
     /// For the pods' spec. Fields set here override the defaults.
     pub pod_spec: PodTemplate,
+    /// The volumes with placeholders, which differ between workers.
+    pub templated_volumes: Vec<core::Volume>,
     /// For the worker's container.
     pub container: ContainerTemplate,
     /// For the init containers.

@@ -28,6 +28,8 @@ pub const WORKER_INPUTS: &str = "ottla.io/worker-inputs";
 pub const WORKER_SECRET_PROVIDER: &str = "ottla.io/worker-secret-provider";
 /// Annotation of pods: present if the worker's REST API has TLS.
 pub const WORKER_REST_TLS: &str = "ottla.io/worker-rest-tls";
+/// Annotation of a pod template with templated volumes: the number of pods that the operator creates from it.
+pub const DETACHED_REPLICAS: &str = "ottla.io/detached-replicas";
 
 /// The port of the REST API.
 pub const REST_PORT: u16 = 8083;

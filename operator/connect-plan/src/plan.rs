@@ -27,7 +27,8 @@ use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
 use crate::trouble;
 use crate::{
-    adoption, applied, configuration, image, inspect, interim, rest_tls, revisions, roll, start_list, validate,
+    adoption, applied, configuration, detached, image, inspect, interim, resize, rest_tls, revisions, roll, start_list,
+    validate,
 };
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
@@ -146,6 +147,7 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
     labels.extend(pods.filter_map(|(name, _)| pod_identity::decide_for_pod(name, None, world)));
     if shared::is_true(resource.annotation(shared::PAUSE)) {
         let mut plan = Plan { actions: labels, status: status::paused(resource, now), ..Plan::default() };
+        detached::add_to(&mut plan, resource, world);
         plan.actions.extend(start_list::decide_removal(names, &plan, world));
         applied::record(&mut plan.status, names, None, world);
         return WorkersPlan { plan, ..WorkersPlan::default() };
@@ -167,6 +169,7 @@ fn plan(inputs: &Inputs<'_>, policy: Option<&str>, inquiry: &Inquiry<'_>) -> Wor
     let plan = &mut planned.plan;
     let targets: Vec<_> = plan.actions.iter().map(Action::target).collect();
     plan.actions.extend(labels.into_iter().filter(|action| !targets.contains(&action.target())));
+    detached::add_to(plan, resource, world);
     plan.actions.extend(start_list::decide_removal(names, plan, world));
     plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
     let unwatched = [Reason::MissingResource, Reason::ForeignObject, Reason::ResourceConflict];
@@ -212,6 +215,7 @@ fn decide(
     let downloads = workers.build.as_ref().is_some_and(|build| build.output.is_none());
     let pull_secrets = workers.templates.pod_spec.spec.image_pull_secrets.as_deref().filter(|_| downloads);
     let logins = references.logins(pull_secrets.unwrap_or_default());
+    detached::check(workers, inquiry, &mut references, findings);
     references.report(findings);
     let jmx = jmx_login(inputs, workers, inquiry, findings);
     let is_building = build.image.is_none();
@@ -291,7 +295,7 @@ fn is_needed_by_pods(action: &Action) -> bool {
     action.target().kind != ObjectKind::PodDisruptionBudget
 }
 
-/// Adds the steps for running pods: requested restarts, labels, and the next restart.
+/// Adds the steps for running pods: requested restarts, resizes, labels, and the next restart.
 fn decide_for_pods(
     workers: &Workers,
     template: &Value,
@@ -302,6 +306,8 @@ fn decide_for_pods(
     let pods: Vec<&str> = roll::pods(workers.names(), world).into_iter().map(|(name, _)| name).collect();
     let requests =
         ottla_plan::rules::roll::propagate_request(&workers.names().component(), pods.iter().copied(), world);
+    let resizes = if is_changing { Vec::new() } else { resize::decide(workers, template, world) };
+    let is_changing = is_changing || !resizes.is_empty();
     // A pod that restarted while the StatefulSet still had the request would be asked again.
     let (restart, awaited) = roll::decide_step(workers, template, is_changing || !requests.is_empty(), world);
     let (given, restarted) = (workers.given_metadata(), restart.as_ref().map(Action::target));
@@ -309,6 +315,7 @@ fn decide_for_pods(
     let baselines = roll::pods(workers.names(), world).into_iter();
     let baselines = baselines.filter_map(|(name, pod)| revisions::decide_baseline(name, pod, template));
     actions.extend(requests);
+    actions.extend(resizes);
     actions.extend(labels.chain(baselines).filter(|action| Some(action.target()) != restarted));
     actions.extend(restart);
     waits.extend(awaited);
@@ -351,7 +358,7 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, inquiry: &Inquiry<'
             format!("http://{LOOPBACK}:{}", world.platform.port(&pod, names::REST_PORT))
         }
     };
-    let replicas = workers.map_or_else(|| set["spec"]["replicas"].as_i64(), |workers| Some(workers.replicas.into()));
+    let replicas = workers.map_or_else(|| detached::replicas(set), |workers| workers.replicas.into());
     let annotation = resource.annotation(validate::USE_CONNECTOR_RESOURCES).unwrap_or_default();
     // The last pod restarts last.
     let last = roll::pods(names, world).pop().map(|(_, pod)| pod);
@@ -363,7 +370,7 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, inquiry: &Inquiry<'
         revision: marks.into_iter().flatten().collect(),
         url,
         label_selector: shared::selector_text(&names.selector()),
-        replicas: replicas.and_then(|count| usize::try_from(count).ok()).unwrap_or(0),
+        replicas: usize::try_from(replicas).unwrap_or(0),
         ready: ready.len(),
         manages_connectors: resource.kind.is_mirror() || annotation.eq_ignore_ascii_case("true"),
     })

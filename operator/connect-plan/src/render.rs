@@ -19,6 +19,7 @@ pub(crate) use self::pod::template as pod_template;
 pub use self::process::WantedWorker;
 pub(crate) use self::process::{missing_ports, processes};
 use crate::configuration::Configuration;
+use crate::detached;
 use crate::model::Workers;
 use crate::references::Entries;
 
@@ -78,6 +79,11 @@ fn stateful_set(workers: &Workers, template: Value, started: i32) -> Object {
     let metadata = workers.metadata(&names.component(), &workers.templates.stateful_set);
     let mut set = Object::new(ObjectKind::StatefulSet, &StatefulSet { metadata, spec: Some(spec), status: None });
     set.body["spec"]["template"] = template;
+    detached::scale(&mut set.body["spec"], started);
+    // A StatefulSet without replicas would otherwise delete all pods that Strimzi leaves to it at once.
+    if !workers.templates.templated_volumes.is_empty() {
+        set.body["spec"]["selector"]["matchLabels"][ottla_plan::rules::detached::LABEL] = "true".into();
+    }
     parts::mark_fixed(&mut set);
     set
 }

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::model::Workers;
 use crate::names::{self, Names};
 use crate::workload::Workload;
-use crate::{applied, revisions};
+use crate::{applied, detached, revisions};
 
 /// Returns the pods of the workers by name, including those that are no longer wanted.
 pub fn pods<'a>(names: Names<'_>, world: &'a World) -> Vec<(&'a str, &'a Value)> {
@@ -57,7 +57,10 @@ pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) ->
     if let Some((_, why)) = rules.into_iter().find(|(key, _)| differs(key)) {
         return Some(Wait::WorkersStopped(why.to_owned()));
     }
-    let is_stopping = 0 < workers.replicas && set.is_some_and(|set| set["spec"]["replicas"] == 0);
+    if old.iter().any(|pod| detached::is_marked(pod) != detached::is_marked(template)) {
+        return Some(Wait::WorkersStopped("templated volumes were turned on or off".to_owned()));
+    }
+    let is_stopping = 0 < workers.replicas && set.is_some_and(|set| detached::replicas(set) == 0);
     let has_moved = |pod: &&Value| {
         // The ConfigMap tells the cluster of a pod without the annotation only until the stop has begun.
         let is_unknown = is_stopping && pod["status"].is_object() && !has_brokers(pod);
@@ -68,7 +71,7 @@ pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) ->
     if old.iter().any(has_moved) {
         return Some(Wait::WorkersStopped("bootstrapServers may name another Kafka cluster".to_owned()));
     }
-    set.filter(|set| set["spec"]["replicas"] == 0 && !Meta::of(set).is_observed())
+    set.filter(|set| detached::replicas(set) == 0 && !Meta::of(set).is_observed())
         .map(|_| Wait::StatefulSetObserved(name))
 }
 

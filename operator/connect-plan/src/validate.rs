@@ -27,9 +27,11 @@ use ottla_crds::Kind;
 use ottla_crds::raw::WorkerResource;
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::is_true;
 use ottla_plan::Settings;
 use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
+use ottla_plan::rules::resources::WAIT_FOR_DEFERRED;
 use ottla_plan::validate::{self as shared, annotations, rack, template};
 
 pub(crate) use conflict::shares_storage;
@@ -89,8 +91,10 @@ pub fn workers(
     aliases::check(resource, &role, &mut findings);
     storage_topics::exclude(resource, &mut role, others, &mut findings);
     conflict::check(resource, &role, others, &mut findings);
-    annotations::warn_of_resizing(resource.annotation(annotations::IN_PLACE_RESIZING), WORKERS, &mut findings);
     let has_pods = platform.machine().is_none();
+    if !has_pods {
+        annotations::warn_of_resizing(resource.annotation(annotations::IN_PLACE_RESIZING), WORKERS, &mut findings);
+    }
     let workers = read(resource, role, &spec, has_pods, settings, &mut findings);
     if !findings.refusals.is_empty() {
         return (None, findings);
@@ -186,6 +190,8 @@ fn read(
         connectors: role.connectors,
         mounted_plugins,
         build,
+        resizes_in_place: has_pods && is_true(resource.annotation(annotations::IN_PLACE_RESIZING)),
+        waits_for_room: is_true(resource.annotation(WAIT_FOR_DEFERRED)),
         jvm: if is_java { process::jvm(&spec.field("jvmOptions"), findings) } else { JvmOptions::default() },
         jmx,
         rest_tls_secret,

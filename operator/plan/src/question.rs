@@ -433,7 +433,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns the answer to a question, or `None` while it is open.
-    pub(crate) fn answer(&self, question: Question) -> Option<&'a Answer> {
+    pub fn answer(&self, question: Question) -> Option<&'a Answer> {
         let answer = self.world.answer(&question);
         if answer.is_none() {
             self.ask(question);

@@ -9,6 +9,8 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
 use kube::runtime::events::EventType;
+use ottla_connect_plan::names::Names;
+use ottla_crds::Kind;
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::rules::roll::RestartReason;
@@ -114,7 +116,7 @@ async fn execute(
             let metadata = json!({"labels": labels, "annotations": annotations});
             patch(context, namespace, &ObjectKind::Pod.named(pod), json!({"metadata": metadata}), world).await?;
         }
-        Action::Resize { pod, resources } => resize(context, namespace, pod, resources).await?,
+        Action::Resize { pod, resources } => resize(context, owner, pod, resources).await?,
         Action::Configure { .. }
         | Action::SetDefaultQuotas { .. }
         | Action::ChangeUser { .. }
@@ -262,8 +264,13 @@ async fn create(context: &Context, namespace: &str, object: &Object) -> Result<(
 }
 
 /// Changes the resources of a node's container. A strategic patch leaves the pod's other containers alone.
-async fn resize(context: &Context, namespace: &str, pod: &str, resources: &Value) -> Result<(), Error> {
-    let patch = json!({"spec": {"containers": [{"name": names::CONTAINER, "resources": resources}]}});
+async fn resize(context: &Context, owner: Owner<'_>, pod: &str, resources: &Value) -> Result<(), Error> {
+    let namespace = owner.namespace();
+    let container = match owner.kind {
+        Kind::Kafka => names::CONTAINER.to_owned(),
+        kind => Names { kind, resource: owner.name() }.component(),
+    };
+    let patch = json!({"spec": {"containers": [{"name": container, "resources": resources}]}});
     let api = api(context, namespace, ObjectKind::Pod);
     let done = api.patch_subresource("resize", pod, &kubernetes::patch_params(), &Patch::Strategic(&patch)).await;
     done.map(drop).attempt(|| format!("resize pod {pod}"))

@@ -7,6 +7,7 @@ use ottla_plan::Action;
 use serde_json::Value;
 
 use super::Adoption;
+use crate::detached;
 
 /// A side of an adoption.
 #[derive(Clone, Copy)]
@@ -41,6 +42,10 @@ impl<'a> Adoption<'a> {
     pub(super) fn release(&self, operator: Operator) -> Option<(String, Option<Action>)> {
         let must_stop = self.resource.kind.is_mirror();
         let Some((key, workload)) = self.workload(operator) else {
+            let mut pods = self.inquiry.world.pods().filter(|(_, pod)| self.is_of(operator, pod.body()));
+            if let Some(action) = pods.find_map(|(name, pod)| detached::release(name, pod, must_stop)) {
+                return Some((format!("releasing {}", action.target()), Some(action)));
+            }
             return self
                 .pod(operator)
                 .filter(|_| must_stop)

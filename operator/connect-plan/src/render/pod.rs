@@ -4,14 +4,14 @@ use k8s_openapi::api::core::v1::{Container, PodSpec, Volume};
 use ottla_model::{fingerprint, names as shared};
 use ottla_plan::model::Metadata;
 use ottla_plan::parts::{container_port, mount};
-use ottla_plan::rules::relabel;
+use ottla_plan::rules::{detached, relabel, resources};
 use ottla_plan::{World, surroundings};
 use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};
 use crate::model::Runtime;
 use crate::workload::{Extras, Health};
-use crate::{names, rest_tls};
+use crate::{names, resize, rest_tls};
 
 /// Workers have one endpoint for all probes.
 const HEALTH: Health = Health { port: names::REST_PORT_NAME, liveness: "/health", readiness: "/health" };
@@ -23,7 +23,15 @@ pub(crate) fn template(wanted: &Wanted<'_>, world: &World) -> Value {
     let given = workers.given_metadata();
     let memory = relabel::memory(&given).map(|memory| (shared::GIVEN.to_owned(), memory));
     let revision = revision(wanted, &[&spec, &json!(configuration)], &given, world);
+    let base = workers.resizes_in_place.then(|| {
+        let parts = [&resize::fixed_part(workers, &spec), &json!(configuration)];
+        surroundings::revision(&parts, &given, &workers.templates.service_account, wanted.settings)
+    });
     let Metadata { mut labels, mut annotations } = given;
+    annotations.extend(base.map(|base| (resources::BASE.to_owned(), base)));
+    if !workers.templates.templated_volumes.is_empty() {
+        labels.insert(detached::LABEL.to_owned(), "true".to_owned());
+    }
     labels.extend(workers.names().labels());
     annotations.extend(memory);
     annotations.extend(shared::keys([
@@ -67,6 +75,7 @@ fn spec(wanted: &Wanted<'_>) -> PodSpec {
         mounts.push(mount(&name, &format!("{}/{}", names::EXTERNAL_PATH, volume.name), true));
         volumes.push(Volume { name, ..volume.clone() });
     }
+    volumes.extend(workers.templates.templated_volumes.iter().cloned());
     plugins::mount_images(workers, &mut volumes, &mut mounts);
     let init_containers = Vec::from_iter(plugins::download(wanted, &mut volumes, &mut mounts));
     let is_native_mirror = workers.runtime == Runtime::Native;

@@ -30,11 +30,12 @@ pub fn read(
     stateful_set.labels.extend(labels);
     stateful_set.annotations.extend(annotations);
     let has_jmx_secret = jmx.is_some_and(|jmx| jmx.has_password);
-    Templates {
+    let mut all = Templates {
         stateful_set,
         recreates: section("deployment").field("deploymentStrategy").text() == Some("Recreate"),
         pod: metadata(&section("pod"), findings),
         pod_spec: template::pod_spec(&section("pod"), spec, WORKERS, findings),
+        templated_volumes: Vec::new(),
         container: template::container(&container, WORKERS, findings),
         init_container: match rack {
             Some(Rack::Label(_)) => template::container(&section("initContainer"), WORKERS, findings),
@@ -45,7 +46,13 @@ pub fn read(
         service_account: metadata(&section("serviceAccount"), findings),
         disruption_budget: metadata(&section("podDisruptionBudget"), findings),
         jmx_secret: if has_jmx_secret { metadata(&section("jmxSecret"), findings) } else { Metadata::default() },
+    };
+    if Kind::WORKERS.contains(&kind) {
+        let containers = [&all.container, &all.init_container];
+        all.templated_volumes =
+            template::templated_volumes(&section("pod"), containers, &mut all.pod_spec, WORKERS, findings);
     }
+    all
 }
 
 /// Returns the field of `spec.template` that describes the main container.

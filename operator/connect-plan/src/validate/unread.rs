@@ -45,7 +45,6 @@ pub const REASONS: &[(&str, &str)] = &[
     ("spec.template.buildContainer", NO_BUILD),
     ("spec.template.buildServiceAccount", NO_BUILD),
     ("spec.template.jmxSecret", "spec.jmxOptions asks for no password"),
-    ("spec.template.pod.templatedVolumes", "all workers have the same volumes; use spec.template.pod.volumes"),
 ];
 
 /// The fields that need pods.

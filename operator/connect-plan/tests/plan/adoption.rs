@@ -365,3 +365,14 @@ fn the_kafka_is_found_by_its_service() {
         assert_eq!(found(json!({"target": {"bootstrapServers": servers}})), None, "{servers}");
     }
 }
+
+#[test]
+fn a_mirror_with_templated_volumes_is_adopted_and_returned() {
+    let mut shared = Shared::mirror();
+    change(&mut shared.resource, &crate::own_volumes::claims());
+    shared.follow(Custody::Adopted);
+    assert_eq!(shared.pods(), [0, 2]);
+    annotate(&mut shared.resource, ADOPT, "false");
+    shared.follow(Custody::Adopted);
+    assert_eq!(shared.pods(), [2, 0]);
+}

@@ -10,6 +10,8 @@ mod convergence;
 mod golden;
 mod machine;
 mod older_manifests;
+mod own_volumes;
+mod resize;
 mod rest_tls;
 mod restarts;
 mod support;

@@ -41,6 +41,7 @@ pub struct Namespace {
     /// Which operator runs the Kafka `c`.
     pub custody: Option<Custody>,
     pub connectors: Vec<ottla_crds::raw::KafkaConnector>,
+    pub may_create_pods: bool,
     uids: u32,
 }
 
@@ -135,6 +136,7 @@ impl Default for Namespace {
             others: Vec::new(),
             custody: None,
             connectors: Vec::new(),
+            may_create_pods: true,
             uids: 0,
         }
     }
@@ -175,6 +177,7 @@ impl Namespace {
             Question::PrivateKey { .. } => Answer::PrivateKey(ottla_pki::PrivateKey::sample().unwrap()),
             Question::Custody { name, .. } if name == "c" => Answer::Custody(self.custody),
             Question::Connectors => Answer::Connectors(self.connectors.clone()),
+            Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
             other => other.unanswered().unwrap(),
         }
     }
@@ -236,6 +239,17 @@ impl Namespace {
                 assert_eq!(Meta::of(&self.world.remove(&key).unwrap()).uid(), uid);
                 self.remove_pods(|_, pod| Meta::of(pod).is_owned_by(uid));
                 self.restarted.extend(matches!(action, Action::RestartPod { .. }).then_some(key.name));
+            }
+            Action::Create(pod) => {
+                assert!(self.world.get(&key).is_none(), "{key} exists");
+                let mut body = pod.body.clone();
+                body["status"] = self.new_status.clone();
+                self.put(key, body);
+            }
+            Action::Resize { resources, .. } => {
+                let mut body = self.world.get(&key).unwrap().clone();
+                merge(&mut body["spec"]["containers"][0]["resources"], resources);
+                self.put(key, body);
             }
             Action::Replace { .. } => drop(self.world.remove(&key).unwrap()),
             Action::Patch { patch, .. } => self.patch(&key, patch),

@@ -20,7 +20,7 @@ use crate::rules::Pass;
 use crate::{hibernation, validate};
 
 /// Label of a detached pod.
-pub(crate) const LABEL: &str = "ottla.io/detached";
+pub const LABEL: &str = "ottla.io/detached";
 /// Annotation of a StatefulSet: the ordinals of its detached pods.
 pub(crate) const ORDINALS: &str = "ottla.io/detached-ordinals";
 /// Annotation of the claims of a pool with a gap: the ordinals of all its pods. It outlives the other objects.
@@ -209,7 +209,7 @@ fn is_in_range(pod: &str, name: &str, set: StatefulSet<'_>) -> bool {
 }
 
 /// Renders a pod of a StatefulSet as its controller would, but without an owner.
-pub(crate) fn render_pod(set: StatefulSet<'_>, name: &str, is_detached: bool) -> Object {
+pub fn render_pod(set: StatefulSet<'_>, name: &str, is_detached: bool) -> Object {
     let mut pod = set.template().body().clone();
     let metadata = &mut pod["metadata"];
     (metadata["name"], metadata["namespace"]) = (name.into(), set.body()["metadata"]["namespace"].clone());
@@ -229,7 +229,7 @@ pub(crate) fn render_pod(set: StatefulSet<'_>, name: &str, is_detached: bool) ->
 }
 
 /// Replaces the placeholders of templated volumes.
-fn fill_in(value: &mut Value, pod: &str, id: &str) {
+pub fn fill_in(value: &mut Value, pod: &str, id: &str) {
     match value {
         Value::String(text) => *text = text.replace(NODE_ID, id).replace(NODE_POD, pod),
         Value::Array(elements) => elements.iter_mut().for_each(|element| fill_in(element, pod, id)),

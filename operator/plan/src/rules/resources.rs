@@ -16,15 +16,15 @@ use crate::rules::{Pass, Steps, roll};
 use crate::validate::annotations::IN_PLACE_RESIZING;
 
 /// The annotation that lets a pod wait until its machine has room.
-const WAIT_FOR_DEFERRED: &str = "strimzi.io/in-place-resizing-wait-for-deferred";
+pub const WAIT_FOR_DEFERRED: &str = "strimzi.io/in-place-resizing-wait-for-deferred";
 /// Annotation of a pod: the fingerprint of its template without CPU and memory.
-const BASE: &str = "ottla.io/revision-without-resources";
+pub const BASE: &str = "ottla.io/revision-without-resources";
 /// The revision of a pod during a resize. It remains after a failure or a crash, and matches no template.
-const UNKNOWN: &str = "resizing";
+pub const UNKNOWN: &str = "resizing";
 /// The resources that Kubernetes can change.
-const RESIZABLE: [&str; 2] = ["cpu", "memory"];
+pub const RESIZABLE: [&str; 2] = ["cpu", "memory"];
 /// The fields with quantities.
-const BOUNDS: [&str; 2] = ["limits", "requests"];
+pub const BOUNDS: [&str; 2] = ["limits", "requests"];
 
 /// The pods whose restarts depend on a resize.
 #[derive(Default)]
@@ -144,7 +144,7 @@ fn can_resize(pod: Pod<'_>, wanted: &Value) -> bool {
 }
 
 /// Returns whether the kubelet reports that it does not carry out the latest resize.
-fn has_failed(pod: Pod<'_>, waits_for_room: bool) -> bool {
+pub fn has_failed(pod: Pod<'_>, waits_for_room: bool) -> bool {
     // The conditions may describe a resize that was since corrected or reverted. Kubernetes 1.33 reports no generation.
     let is_behind = pod.body()["status"]["observedGeneration"].is_number() && !pod.is_observed();
     if is_behind || actual(pod).is_some_and(|actual| are_same(actual, requested(pod))) {

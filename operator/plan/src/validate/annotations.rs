@@ -21,11 +21,11 @@ pub(super) fn warn(kafka: &Kafka, world: &World, findings: &mut Findings) {
     }
 }
 
-/// Warns if the value of [`IN_PLACE_RESIZING`] asks for it, on a kind whose pods are not resized.
+/// Warns if the value of [`IN_PLACE_RESIZING`] asks for it, on workers that are local processes.
 pub fn warn_of_resizing(value: Option<&str>, subject: &Subject, findings: &mut Findings) {
     if names::is_true(value) {
         let message =
-            format!("the annotation {IN_PLACE_RESIZING} has no effect: a change of resources restarts the pods");
+            format!("the annotation {IN_PLACE_RESIZING} has no effect: the workers are processes of this machine");
         findings.warn(subject, Reason::InvalidAnnotation, message);
     }
 }

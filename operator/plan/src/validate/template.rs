@@ -99,15 +99,24 @@ pub(super) fn of_pool(
         broker_ingress,
         broker_route,
     };
-    add_templated_volumes(&pod.field("templatedVolumes"), &mut templates, &pod_subject, findings);
+    let containers = [&templates.container, &templates.init_container];
+    templates.templated_volumes = templated_volumes(&pod, containers, &mut templates.pod_spec, &pod_subject, findings);
     templates
 }
 
-/// Adds the templated volumes that a container mounts. Only those with a placeholder make the pods [`detached`].
-fn add_templated_volumes(place: &Place<'_>, templates: &mut PoolTemplates, subject: &Subject, findings: &mut Findings) {
-    for element in place.elements() {
+/// Reads the templated volumes that a container mounts. Returns the ones with a placeholder, which make the pods
+/// [`detached`], and adds the others to `common`.
+pub fn templated_volumes(
+    pod: &Place<'_>,
+    containers: [&ContainerTemplate; 2],
+    common: &mut PodTemplate,
+    subject: &Subject,
+    findings: &mut Findings,
+) -> Vec<core::Volume> {
+    let mut templated = Vec::new();
+    for element in pod.field("templatedVolumes").elements() {
         let Some(value) = element.take() else { continue };
-        let mut mounts = templates.container.volume_mounts.iter().chain(&templates.init_container.volume_mounts);
+        let mut mounts = containers.iter().flat_map(|container| &container.volume_mounts);
         if !mounts.any(|mount| value["name"] == mount.name) {
             let message = format!("{} has no effect: no container mounts it", element.path());
             findings.warn(subject, Reason::UnsupportedFields, message);
@@ -115,11 +124,12 @@ fn add_templated_volumes(place: &Place<'_>, templates: &mut PoolTemplates, subje
         }
         let text = value.to_string();
         let volumes = match text.contains(detached::NODE_ID) || text.contains(detached::NODE_POD) {
-            true => &mut templates.templated_volumes,
-            false => templates.pod_spec.spec.volumes.get_or_insert_default(),
+            true => &mut templated,
+            false => common.spec.volumes.get_or_insert_default(),
         };
         volumes.extend(typed::<core::Volume>(value, &element, subject, findings));
     }
+    templated
 }
 
 /// Reads CPU and memory. Quantities are strings, or numbers in older manifests.

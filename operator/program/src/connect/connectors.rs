@@ -134,7 +134,7 @@ impl Connect<'_> {
             return Ok(Some(not_served(resource, why)));
         }
         let Some(api) = link.managed() else { return Ok(None) };
-        match self.read_granted(id, resource, link).await {
+        match Box::pin(self.read_granted(id, resource, link)).await {
             Ok(context) => Ok(Some(reconcile_connector(api, resource, &context, now).await)),
             Err(error) => {
                 self.patched.borrow_mut().insert(id.clone());

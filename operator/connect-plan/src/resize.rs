@@ -1,0 +1,93 @@
+//! Changes the CPU and memory of running workers, with the same annotations on pods as for Kafka's nodes.
+//!
+//! A pod whose resize fails keeps a revision that matches no template, and so is restarted like any outdated pod.
+
+use ottla_model::view::{Meta, Pod};
+use ottla_model::{ObjectKind, names, quantity};
+use ottla_plan::rules::resources::{BASE, BOUNDS, RESIZABLE, UNKNOWN, has_failed};
+use ottla_plan::{Action, World};
+use serde_json::{Value, json};
+
+use crate::model::{Runtime, Workers};
+
+/// Returns the part of a pod's spec that only a restart can change.
+pub(crate) fn fixed_part(workers: &Workers, spec: &Value) -> Value {
+    let mut fixed = spec.clone();
+    for list in ["initContainers", "containers"] {
+        for container in fixed[list].as_array_mut().into_iter().flatten() {
+            for bound in BOUNDS {
+                for name in RESIZABLE {
+                    container["resources"][bound][name] = Value::Null;
+                }
+            }
+        }
+    }
+    // A running JVM cannot change its maximum heap.
+    let heap_follows_limit = workers.runtime == Runtime::Java && workers.jvm.heap_max.is_none();
+    let limit = heap_follows_limit.then(|| &spec["containers"][0]["resources"]["limits"]["memory"]);
+    json!([fixed, limit])
+}
+
+/// Resizes the pods that differ from the template only in CPU and memory.
+pub(crate) fn decide(workers: &Workers, template: &Value, world: &World) -> Vec<Action> {
+    let revision = Meta::of(template).annotation(names::REVISION).unwrap_or_default();
+    let base = Meta::of(template).annotation(BASE);
+    let mut actions = Vec::new();
+    for name in (0..workers.replicas).map(|ordinal| workers.names().pod(ordinal)) {
+        let is_candidate = |pod: &Pod<'_>| !pod.is_terminating() && pod.annotation(names::REVISION) != Some(UNKNOWN);
+        let Some(pod) = world.pod(&name).filter(is_candidate) else { continue };
+        let annotate = |annotation, value: &str| Action::Annotate {
+            key: ObjectKind::Pod.named(&name),
+            annotation,
+            value: Some(value.to_owned()),
+        };
+        let has_base = base.is_some() && pod.annotation(BASE) == base;
+        if pod.annotation(BASE).is_some() && has_failed(pod, workers.waits_for_room) {
+            actions.push(annotate(names::REVISION, UNKNOWN));
+        } else if pod.annotation(names::REVISION) == Some(revision) {
+            actions.extend(base.filter(|_| !has_base).map(|base| annotate(BASE, base)));
+        } else if has_base
+            && pod.is_ready()
+            && let Some(resources) = new_resources(template, pod.body())
+        {
+            let resize = Action::Resize { pod: name.clone(), resources };
+            actions.extend([annotate(names::REVISION, UNKNOWN), resize, annotate(names::REVISION, revision)]);
+        }
+    }
+    actions
+}
+
+/// Returns the wanted resources of a pod's worker, if they take effect without a restart.
+fn new_resources(template: &Value, pod: &Value) -> Option<Value> {
+    let amount = |value: &Value| value.as_str().and_then(quantity::parse);
+    // Webhooks may have added containers.
+    let both = |list: &str, wanted: &Value| {
+        let present = pod["spec"][list].as_array()?.iter().find(|container| container["name"] == wanted["name"])?;
+        Some([resources_of(present), resources_of(wanted)])
+    };
+    // An init container cannot be resized, and the pod would go on reserving its request.
+    for container in template["spec"]["initContainers"].as_array().into_iter().flatten() {
+        let [present, wanted] = both("initContainers", container)?;
+        if RESIZABLE.iter().any(|name| amount(&wanted["requests"][name]) < amount(&present["requests"][name])) {
+            return None;
+        }
+    }
+    let [present, wanted] = both("containers", &template["spec"]["containers"][0])?;
+    let loses =
+        |name: &str| BOUNDS.iter().any(|bound| wanted[bound][name].is_null() && !present[bound][name].is_null());
+    // A worker may already hold more memory than a lower limit allows.
+    let [before, after] = [&present, &wanted].map(|all| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY));
+    let is_possible = wanted.is_object() && before <= after && !RESIZABLE.into_iter().any(loses);
+    is_possible.then_some(wanted)
+}
+
+/// Returns a container's resources as a pod has them: a missing request equals the limit.
+fn resources_of(container: &Value) -> Value {
+    let mut all = container["resources"].clone();
+    for name in RESIZABLE {
+        if all["requests"][name].is_null() && !all["limits"][name].is_null() {
+            all["requests"][name] = all["limits"][name].clone();
+        }
+    }
+    all
+}
