@@ -64,9 +64,6 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     let rule =
         r#"{"pattern": "kafka.connect<type=source-task-metrics.*><>source-record-write-total", "name": "written"}"#;
     fs::write(file("metrics-config.json"), format!(r#"{{"rules": [{rule}]}}"#)).unwrap();
-    let filter = configuration::logging::SETTINGS_FILTER.map(|(key, value)| (key.to_owned(), value.to_owned()));
-    let logging = include_str!("../java/log4j2.properties").to_owned() + &configuration::text(&filter.into());
-    fs::write(file("log4j2.properties"), logging).unwrap();
     command.args(["--stop-with-stdin", "--metrics", &metrics]).env("KAFKA_CONNECT_JMX_EXPORTER_ENABLED", "true");
     // With this option, the JVM fails unless it can use the class archive.
     command.env("KAFKA_OPTS", "-Xshare:on");
@@ -84,8 +81,6 @@ fn a_worker_runs_a_connector_serves_metrics_and_stops_with_its_supervisor() {
     let config = serde_json::json!({"connector.class": "FileStreamSource", "file": file("lines"), "topic": "lines"});
     assert_eq!(call(&rest, "PUT", "/connectors/lines/config", &config.to_string()).0, 201);
     eventually("metrics", &file("log"), || call(&metrics, "GET", "/metrics", "").1.contains("\nwritten 3.0"));
-    let logged = fs::read_to_string(file("log")).unwrap();
-    assert!(!logged.contains("topic = lines"), "the log has a connector's settings, which may come from Secrets");
 
     drop(worker.stdin.take());
     eventually("the end", &file("log"), || worker.try_wait().unwrap().is_some());
@@ -113,6 +108,8 @@ async fn workers_with_different_certificates_of_one_ca_serve_the_operator_and_ea
         let mut properties = rest_tls::properties(folder.to_str().unwrap());
         properties.insert("listeners".to_owned(), url.clone());
         configuration::add_providers(&mut properties);
+        let logging = configuration::logging::without_settings(include_str!("../java/log4j2.properties"));
+        fs::write(folder.join("log4j2.properties"), logging).unwrap();
         let mut command = launcher(&folder, &(group_properties(&broker) + &configuration::text(&properties)));
         (url, Process::start("worker", &mut command, &folder.join("log")).unwrap())
     });
@@ -139,6 +136,9 @@ async fn workers_with_different_certificates_of_one_ca_serve_the_operator_and_ea
         assert!(created.is_ok(), "{created:?}\n{}", worker.last_lines());
         assert!(RestApi::trusting(url, Some(&foreign)).names().await.is_err());
         assert!(RestApi::new(&url.replace("https", "http")).names().await.is_err());
+        let port = url.rsplit(':').next().unwrap();
+        let log = fs::read_to_string(root.path().join(port).join("log")).unwrap();
+        assert!(!log.contains("Config values:"), "the log lists settings, which may come from Secrets");
     }
 }
 

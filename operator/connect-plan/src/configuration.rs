@@ -90,13 +90,11 @@ pub(crate) fn build(
         properties::add_secret_provider(&mut properties, platform);
         files.insert(names::PROPERTIES_FILE.to_owned(), text(&properties));
     }
-    let mut defaults = logging::OF_WORKERS.to_vec();
-    if workers.runtime == Runtime::Java {
-        defaults.extend(logging::SETTINGS_FILTER);
-    }
-    let logging = logging::file(&workers.logging, &defaults, references, findings);
+    let mut logging = logging::file(&workers.logging, &logging::OF_WORKERS, references, findings);
     if workers.runtime == Runtime::Native {
         logging::warn_of_appenders(&logging, findings);
+    } else {
+        logging = logging::without_settings(&logging);
     }
     files.insert(names::LOGGING_FILE.to_owned(), logging);
     let (brokers, credentials) = (brokers(workers, &properties, &credentials.files, &variables), credentials.files);

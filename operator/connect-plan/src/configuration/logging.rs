@@ -12,14 +12,6 @@ pub(super) const OF_WORKERS: [(&str, &str); 3] = [
     ("logger.reflections.name", "org.reflections"),
     ("logger.reflections.level", "ERROR"),
 ];
-/// Drops the lists of settings that Kafka's classes log, except the worker's own. They have the resolved value of every
-/// setting that is not declared as a password. Each plugin logs them under its own name, so no level can do this.
-pub const SETTINGS_FILTER: [(&str, &str); 4] = [
-    ("appender.console.filter.settings.type", "RegexFilter"),
-    ("appender.console.filter.settings.regex", r"(?s)(?!DistributedConfig )\S* values: \R.*"),
-    ("appender.console.filter.settings.onMatch", "DENY"),
-    ("appender.console.filter.settings.onMismatch", "NEUTRAL"),
-];
 /// The settings of every file, with Strimzi's name for the appender.
 const DEFAULTS: [(&str, &str); 7] = [
     ("appender.console.type", "Console"),
@@ -63,6 +55,17 @@ pub fn file(
         return text(&all);
     }
     if parsed.contains(RELOAD) { file } else { format!("{file}\n{RELOAD}={RELOAD_SECONDS}\n") }
+}
+
+/// Quiets the logger with which Kafka lists settings, unless the file configures it. Those lists have the resolved value
+/// of every setting that is not declared as a password.
+pub fn without_settings(file: &str) -> String {
+    const LOGGER: &str = "org.apache.kafka.common.config.AbstractConfig";
+    let parsed = ottla_config::Properties::parse(file).unwrap_or_default();
+    if parsed.iter().any(|(_, value)| value.trim() == LOGGER) {
+        return file.to_owned();
+    }
+    format!("{file}\nlogger.resolvedSettings.name={LOGGER}\nlogger.resolvedSettings.level=WARN\n")
 }
 
 /// Warns if a file changes the pattern or the destination of the log, which the native runtime cannot.

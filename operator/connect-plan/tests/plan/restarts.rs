@@ -291,3 +291,16 @@ fn a_worker_without_the_provider_for_secrets_is_noticed_but_not_restarted() {
     assert!(namespace.converge(&mut connect).pop().unwrap().api.unwrap().lacks_secret_provider);
     assert_eq!(namespace.restarted, [""; 0]);
 }
+
+#[test]
+fn workers_log_no_settings_unless_asked_and_follow_that_without_a_restart() {
+    let is_quiet = |namespace: &Namespace| {
+        namespace.get(ObjectKind::ConfigMap, "my-connect-config").to_string().contains("resolvedSettings.level=WARN")
+    };
+    let (mut namespace, mut connect) = running(connect(&json!({})));
+    assert!(is_quiet(&namespace));
+    let loggers = json!({"logger.a.name": "org.apache.kafka.common.config.AbstractConfig", "logger.a.level": "INFO"});
+    change(&mut connect, &json!({"logging": {"type": "inline", "loggers": loggers}}));
+    namespace.converge(&mut connect);
+    assert!(!is_quiet(&namespace) && namespace.restarted.is_empty());
+}
