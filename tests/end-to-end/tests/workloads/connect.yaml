@@ -26,6 +26,12 @@ spec:
   statusStorageTopic: connect-status
   rack:
     topologyKey: topology.kubernetes.io/zone
+  # The test reads the rack from the consumer's settings.
+  logging:
+    type: inline
+    loggers:
+      logger.settings.name: org.apache.kafka.common.config.AbstractConfig
+      logger.settings.level: INFO
   metricsConfig:
     type: jmxPrometheusExporter
     valueFrom:
