@@ -17,12 +17,28 @@ use crate::shard::Shard;
 /// The limit for the lines of all groups of a node. It covers the restart of an application with 200 members.
 pub type GroupLogLimit = LogLimit<500>;
 
-/// The length at which a remembered reason is cut. Only the client's own words, which come last, can reach it.
+/// The length at which a remembered reason is cut.
 const REASON_BYTES_MAX: usize = 400;
 /// The length at which an id is cut in a remembered reason.
 const ID_BYTES_MAX: usize = 100;
 /// The memory of a remembered rebalance.
 pub(crate) const LAST_REBALANCE_BYTES: usize = REASON_BYTES_MAX + 100;
+
+/// The fixed reasons of Java's consumer, which are the only ones that are remembered. Any other text may name a topic that
+/// the group no longer reads, so that nobody's right to see it is checked.
+const KNOWN_REASONS: [&str; 11] = [
+    "cached metadata has changed",
+    "consumer poll timeout has expired",
+    "consumer pro-actively leaving the group",
+    "encountered ILLEGAL_GENERATION",
+    "encountered UNKNOWN_MEMBER_ID",
+    "need to revoke partitions",
+    "rebalance enforced by user",
+    "received assignment does not match the current subscription",
+    "subscription has changed",
+    "the consumer is being closed",
+    "the consumer unsubscribed from all topics",
+];
 
 /// The event that began a group's latest rebalance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,7 +132,9 @@ impl Event {
         let cause = self.cause.as_str();
         let Some(Subject { id, client_id, host }) = &self.member else { return cause.into() };
         let [id, client_id] = [id.as_str(), client_id].map(|text| &text[..text.floor_char_boundary(ID_BYTES_MAX)]);
-        let own = self.client_reason.as_ref().map(|text| format!(", saying {text:?}")).unwrap_or_default();
+        let said = self.client_reason.as_deref().unwrap_or_default();
+        let known = KNOWN_REASONS.into_iter().find(|known| said.starts_with(*known));
+        let own = known.map(|text| format!(", saying {text:?}")).unwrap_or_default();
         let clause = format!("{client_id} at {host} (member {id}) {cause}{own}");
         clause[..clause.floor_char_boundary(REASON_BYTES_MAX)].into()
     }
@@ -233,6 +251,23 @@ impl<To> Shard<To> {
             if !self.has_typed_group(id) {
                 self.events.last.remove(id);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_remembered_reason_quotes_no_topic() {
+        for (said, quoted) in [
+            ("consumer poll timeout has expired.", r#", saying "consumer poll timeout has expired""#),
+            ("subscription has changed from [salaries] to [orders]", r#", saying "subscription has changed""#),
+            ("salaries was deleted", ""),
+        ] {
+            let event = Event::of_member(Cause::Left, &MemberId::new("m"), "app", "/::1").with_reason(Some(said));
+            assert_eq!(event.clause().into_string(), format!("app at ::1 (member m) left{quoted}"));
         }
     }
 }

@@ -62,7 +62,7 @@ fn answer(
     context.head.encode(&DescribeGroupsResponse { throttle_time_ms: context.head.throttle(), groups })
 }
 
-/// A reason names a member and may quote topics, so it needs Describe on the group's topics, as ConsumerGroupDescribe does.
+/// A reason names a member, so it needs Describe on the group's topics, as ConsumerGroupDescribe does.
 fn last_rebalance<'a>(
     context: &Context<'_>,
     id: String,
