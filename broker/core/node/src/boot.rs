@@ -10,7 +10,7 @@ use ottla_controller::{ActiveController, ControllerThread, METADATA_DISK, Metada
 use ottla_coordinators::Coordinators;
 use ottla_metadata::Metadata;
 use ottla_peers::network::Network;
-use ottla_peers::{ClusterView, Identity, Peers};
+use ottla_peers::{CLIENT_ID_PREFIX, ClusterView, Identity, Peers};
 use ottla_replicas::directory::FoundDirectory;
 use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_replicas::{Replicas, Volumes};
@@ -299,7 +299,7 @@ fn assemble(
     let directory = directories.iter_mut().find(|directory| directory.path == metadata_path);
     let directory = directory.and_then(|directory| directory.opened.as_mut().ok());
     let directory = directory.ok_or_else(|| BootError::Unformatted(metadata_path.clone()))?;
-    let peers = Arc::new(Peers::new(network, disks.clone(), format!("ottla-{}", identity.node_id)));
+    let peers = Arc::new(Peers::new(network, disks.clone(), format!("{CLIENT_ID_PREFIX}{}", identity.node_id)));
     let view = Arc::new(ClusterView::new(identity, incarnation, config));
     let config = view.config();
     let controller = ControllerThread::open(

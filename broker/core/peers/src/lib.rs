@@ -9,5 +9,5 @@ pub mod network;
 mod peers;
 mod view;
 
-pub use peers::{IDLE_MAX, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers, accepted};
+pub use peers::{CLIENT_ID_PREFIX, IDLE_MAX, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers, accepted};
 pub use view::{ClusterView, Identity};

@@ -17,6 +17,9 @@ use crate::network::{Address, Link, Lost, Network};
 /// Maximum number of idle connections kept for one node: enough for a waiting fetch, a heartbeat and another request.
 pub const IDLE_MAX: usize = 3;
 
+/// The start of the client id in a node's requests. Its node id follows.
+pub const CLIENT_ID_PREFIX: &str = "ottla-";
+
 /// Why a request to another node failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerError {

@@ -1,7 +1,8 @@
 //! A consumer that has lost its membership cannot commit offsets in a transaction (KIP-447), whichever broker coordinates its group.
 //! Each copier has a transactional id of its own, so no producer epoch fences the zombie.
 
-use ottla_simulation::cluster::{Cluster, Death};
+use ottla_simulation::cluster::{Client, Cluster, Death};
+use ottla_wire::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use ottla_wire::join_group_request::JoinGroupRequestProtocol;
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
@@ -179,6 +180,44 @@ fn a_deposed_coordinator_acknowledges_no_request_as_a_retry() {
         }));
         assert!(answering.len() == 1 && answering != [deposed], "{answering:?} answer, and {deposed} is deposed");
     }
+}
+
+/// Some producers send the version for brokers, but keep their epoch.
+#[test]
+fn a_deposed_coordinator_adds_no_partition_for_a_producer_on_any_listener() {
+    for (listener, client_id) in [("CLIENTS", "ottla-1"), ("PLAINTEXT", "copier")] {
+        let cluster = &mut started();
+        let (id, producer_id, producer_epoch) = init(cluster, "copier");
+        let topics = vec![AddPartitionsToTxnTopic { name: TOPIC.into(), partitions: vec![0].into() }].into();
+        let transaction = AddPartitionsToTxnTransaction {
+            transactional_id: id.into(),
+            producer_id,
+            producer_epoch,
+            verify_only: false,
+            topics,
+        };
+        let add = AddPartitionsToTxnRequest { transactions: vec![transaction].into(), ..Default::default() };
+        let (deposed, code, _) = ask(cluster, &add, 5, code_of_added);
+        assert_eq!(code, ErrorCode::None);
+        cluster.pass(2000).unwrap();
+        depose(cluster, deposed);
+        let client = Client { listener, ..Client::named(client_id) };
+        let answering = Vec::from_iter((0..3).filter(|place| {
+            let bytes = cluster.ask_as(&client, *place, &add, 5, 10_000).unwrap();
+            bytes.is_some_and(|bytes| code_of_added(cluster, &bytes) == 0)
+        }));
+        assert!(
+            answering.len() == 1 && answering != [deposed],
+            "{listener}: {answering:?} answer, and {deposed} is deposed"
+        );
+    }
+}
+
+fn code_of_added(cluster: &Cluster, bytes: &[u8]) -> i16 {
+    let response: AddPartitionsToTxnResponse<'_> = cluster.read(bytes, 5).unwrap();
+    let transaction = response.results_by_transaction.iter().next().unwrap();
+    let topic = transaction.topic_results.iter().next().unwrap();
+    topic.results_by_partition.iter().next().unwrap().partition_error_code
 }
 
 /// A copier that resumed at an outdated offset would commit its copies a second time.

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use ottla_coordinators::Enlistment;
+use ottla_peers::CLIENT_ID_PREFIX;
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
 use ottla_waiting::{BoxFuture, all};
@@ -25,6 +26,8 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 const PRODUCER_FENCED: i16 = 2;
 /// The first version for brokers.
 const BETWEEN_BROKERS: i16 = 4;
+/// The start of the client id with which a broker of Apache Kafka sends this request. Its node id follows.
+const KAFKA_CLIENT_ID_PREFIX: &str = "AddPartitionsManager-client-";
 
 /// One transaction of the request, with a code for each partition.
 struct Asked {
@@ -108,7 +111,7 @@ fn check(
     }
     // A producer that adds partitions itself may keep its epoch, whichever version it sends. Its retries must write a
     // record, or a deposed coordinator could take its next transaction for the open one.
-    let bumps_epoch = is_broker && context.is_between_nodes();
+    let bumps_epoch = is_broker && context.is_between_nodes() && context.client_id.is_some_and(names_a_node);
     let version = if bumps_epoch { TransactionVersion::EPOCH_BUMP } else { TransactionVersion::ORIGINAL };
     let enlistment = (!is_refused).then(|| Enlistment {
         id: asked.id.clone(),
@@ -117,6 +120,13 @@ fn check(
         adds: (!transaction.verify_only).then_some(version),
     });
     Ok((asked, enlistment))
+}
+
+/// Returns whether a client id is that of a broker. Nothing else tells it from a producer with the same listener and rights.
+/// The id grants no right: a producer that imitates it endangers only its own transactions.
+fn names_a_node(client_id: &str) -> bool {
+    let node = client_id.strip_prefix(CLIENT_ID_PREFIX).or_else(|| client_id.strip_prefix(KAFKA_CLIENT_ID_PREFIX));
+    node.is_some_and(|node| node.parse::<u32>().is_ok())
 }
 
 fn find<'a>(context: &Context<'a>, name: &str, is_broker: bool) -> Found<'a> {
@@ -151,4 +161,15 @@ fn answer(context: &Context<'_>, transactions: Vec<Asked>) -> Result<Encoded, Fa
         response.results_by_transaction = transactions.collect();
     }
     context.head.encode(&response)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn brokers_are_recognized_by_their_client_ids() {
+        assert_eq!(["ottla-0", "AddPartitionsManager-client-12"].map(names_a_node), [true; 2]);
+        assert_eq!(["ottla-", "ottla-bridge", "producer-1"].map(names_a_node), [false; 3]);
+    }
 }
