@@ -2,8 +2,9 @@
 //!
 //! A certificate that is in the store needs no issuer, as in Java. Unless it is a CA, it vouches for no other certificate.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
 use rustls::client::danger::HandshakeSignatureValid;
@@ -14,7 +15,7 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use x509_parser::parse_x509_certificate;
 
-use crate::store;
+use crate::{distinguished_name, store};
 
 /// Java refuses a handshake message above 32 KiB. A longer list of issuers is left out, which lets a client offer any certificate.
 const HINT_BYTES_MAX: usize = 32_000;
@@ -25,6 +26,8 @@ pub struct TrustedClients {
     certificates: BTreeSet<Vec<u8>>,
     /// `None` if the store has no CA.
     by_issuer: Option<Arc<dyn ClientCertVerifier>>,
+    /// The public keys of the CAs, each with a flag that is set once a client has logged in with it.
+    authority_keys: BTreeMap<Vec<u8>, AtomicBool>,
     /// The issuers by which a client chooses its certificate.
     hints: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
@@ -45,9 +48,14 @@ impl TrustedClients {
         let by_issuer = (!authorities.is_empty())
             .then(|| WebPkiClientVerifier::builder_with_provider(authorities.into(), provider.clone().into()).build());
         let mut hints = BTreeSet::new();
+        let mut authority_keys = BTreeMap::new();
         for certificate in trusted {
             let (_, parsed) = parse_x509_certificate(certificate)?;
-            let issuer = if store::is_authority(certificate)? { parsed.subject() } else { parsed.issuer() };
+            let is_authority = store::is_authority(certificate)?;
+            if is_authority {
+                authority_keys.insert(parsed.public_key().raw.to_vec(), AtomicBool::new(false));
+            }
+            let issuer = if is_authority { parsed.subject() } else { parsed.issuer() };
             hints.insert(issuer.as_raw().to_vec());
         }
         if HINT_BYTES_MAX < hints.iter().map(|name| 2 + name.len()).sum::<usize>() {
@@ -56,6 +64,7 @@ impl TrustedClients {
         Ok(TrustedClients {
             certificates: trusted.iter().map(|certificate| certificate.to_vec()).collect(),
             by_issuer: by_issuer.transpose()?,
+            authority_keys,
             hints: hints.into_iter().map(DistinguishedName::from).collect(),
             algorithms: provider.signature_verification_algorithms,
             is_mandatory,
@@ -65,6 +74,24 @@ impl TrustedClients {
     /// Returns whether exactly this certificate is in the trust store.
     pub fn holds(&self, certificate: &[u8]) -> bool {
         self.certificates.contains(certificate)
+    }
+
+    /// Warns of a client that has proved to own a CA's key. Its certificate alone proves nothing, because that is public.
+    fn on_key_proved(&self, own: &CertificateDer<'_>) {
+        if let Some(subject) = self.first_login_as_authority(own) {
+            tracing::warn!(
+                subject = subject.as_str(),
+                "a client has logged in with the key of a CA in the trust store, so it can issue certificates for any user; \
+                 replace its certificate with one that has basicConstraints=CA:FALSE"
+            );
+        }
+    }
+
+    /// Returns the subject of a certificate that has the key of a trusted CA, once for each key.
+    fn first_login_as_authority(&self, own: &CertificateDer<'_>) -> Option<String> {
+        let (_, parsed) = parse_x509_certificate(own).ok()?;
+        let was_seen = self.authority_keys.get(parsed.public_key().raw)?.swap(true, Ordering::Relaxed);
+        (!was_seen).then(|| distinguished_name(parsed.subject()))
     }
 }
 
@@ -96,7 +123,7 @@ impl ClientCertVerifier for TrustedClients {
         own: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls12_signature(message, own, signature, &self.algorithms)
+        crypto::verify_tls12_signature(message, own, signature, &self.algorithms).inspect(|_| self.on_key_proved(own))
     }
 
     fn verify_tls13_signature(
@@ -105,7 +132,7 @@ impl ClientCertVerifier for TrustedClients {
         own: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls13_signature(message, own, signature, &self.algorithms)
+        crypto::verify_tls13_signature(message, own, signature, &self.algorithms).inspect(|_| self.on_key_proved(own))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -128,4 +155,25 @@ fn check_usable(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), C
     let may_sign = usage.is_none_or(|usage| usage.value.digital_signature());
     let is_for_clients = purposes.is_none_or(|purposes| purposes.value.client_auth || purposes.value.any);
     if may_sign && is_for_clients { Ok(()) } else { Err(CertificateError::InvalidPurpose) }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair};
+
+    use super::*;
+
+    #[test]
+    fn a_client_that_can_sign_for_others_is_reported_once() {
+        let trusted = [IsCa::ExplicitNoCa, IsCa::Ca(BasicConstraints::Unconstrained)].map(|is_ca| {
+            let mut params = CertificateParams::default();
+            params.distinguished_name.push(DnType::CommonName, "alice");
+            params.is_ca = is_ca;
+            params.self_signed(&KeyPair::generate().unwrap()).unwrap().der().clone()
+        });
+        let clients = TrustedClients::new(&trusted, &crypto::aws_lc_rs::default_provider(), true).unwrap();
+        assert_eq!(clients.first_login_as_authority(&trusted[0]), None);
+        assert_eq!(clients.first_login_as_authority(&trusted[1]).as_deref(), Some("CN=alice"));
+        assert_eq!(clients.first_login_as_authority(&trusted[1]), None);
+    }
 }

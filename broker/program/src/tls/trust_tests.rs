@@ -1,7 +1,8 @@
 //! Tests trust stores that hold the certificates of clients.
 
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, date_time_ymd,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
+    KeyUsagePurpose, date_time_ymd,
 };
 
 use super::tests::{Authority, Node};
@@ -62,4 +63,20 @@ async fn a_certificate_in_the_trust_store_admits_its_owner_and_nobody_else() {
         (&issue("admin", Some(&foreign), |_| ()), UNKNOWN),
     ];
     check(&[&keytool, &openssl, &leaf, &issued, &expired, &early, &server], &clients).await;
+}
+
+#[tokio::test]
+async fn a_ca_that_has_logged_in_signs_for_others_only_if_its_key_usage_allows_it() {
+    let openssl = issue("openssl", None, |params| params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained));
+    let limited = issue("limited", None, |params| {
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    });
+    let clients = [
+        (&openssl, "User:CN=openssl"),
+        (&limited, "User:CN=limited"),
+        (&issue("alice", Some(&openssl), |_| ()), "User:CN=alice"),
+        (&issue("admin", Some(&limited), |_| ()), UNKNOWN),
+    ];
+    check(&[&openssl, &limited], &clients).await;
 }
