@@ -1,5 +1,7 @@
 //! The nodes' logs and `ottla why` explain ordinary events, in a cluster with a separate controller.
 
+mod same_events;
+
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Stdio;

@@ -111,7 +111,7 @@ impl Controller {
     ) -> Replied<AssignReplicasToDirsResponse<'static>> {
         let decision = self.decide(config, |context, _| decide_assign_directories(context, request));
         let Some(decision) = decision else { return (Err(Refusal::of(ErrorCode::NotController)), self.commit_point()) };
-        self.append_in_parts(&decision.records, now);
+        self.with_reason("a replica is in a failed log directory", |this| this.append_in_parts(&decision.records, now));
         (decision.reply, self.commit_point())
     }
 
@@ -138,7 +138,7 @@ impl Controller {
     ) -> Replied<Vec<Altered>> {
         let decision = self.decide(config, |context, _| decide_alter_partition(context, broker, epoch, asked));
         let Some(decision) = decision else { return (Err(Refusal::of(ErrorCode::NotController)), self.commit_point()) };
-        self.change_log.cause = Some((broker, "the leader reported that followers fell behind or caught up"));
+        self.change_log.cause = Some((Some(broker), "the leader reported that followers fell behind or caught up"));
         self.append_in_parts(&decision.records, now);
         self.change_log.cause = None;
         (decision.reply, self.commit_point())

@@ -65,7 +65,7 @@ impl Controller {
         if !decision.records.is_empty() {
             tracing::info!(partitions = decision.records.len(), "moving leaderships back to the preferred replicas");
         }
-        self.append_in_parts(&decision.records, now);
+        self.with_reason("auto.leader.rebalance.enable is set", |this| this.append_in_parts(&decision.records, now));
         let is_written = self.refusal.take().is_none();
         if let Some(leading) = &mut self.leading {
             let goes_on = decision.reply && is_written;
@@ -80,7 +80,7 @@ impl Controller {
             return;
         }
         let Some(decision) = self.decide(config, |context, _| decide_elect_unclean(context)) else { return };
-        self.append_in_parts(&decision.records, now);
+        self.with_reason("unclean.leader.election.enable is set", |this| this.append_in_parts(&decision.records, now));
         let is_written = self.refusal.take().is_none();
         if is_written && !decision.records.is_empty() {
             tracing::warn!(partitions = decision.records.len(), "held unclean elections; records may be lost");

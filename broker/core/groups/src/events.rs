@@ -12,6 +12,7 @@ use ottla_wire::ErrorCode;
 use crate::consumer::request::Refusal;
 use crate::group::Group;
 use crate::record::Record;
+use crate::request::Join;
 use crate::shard::Shard;
 
 /// The limit for the lines of all groups of a node. It covers the restart of an application with 200 members.
@@ -196,16 +197,28 @@ impl EventLog {
         });
     }
 
-    /// Logs a refused heartbeat if it fences a member or keeps it out.
+    /// Logs a refused heartbeat or sync if it fences a member or keeps it out.
     pub(crate) fn on_refused(&self, now: Now, group: &GroupId, member: &MemberId, refusal: &Refusal) {
-        use ErrorCode::{FencedInstanceId, FencedMemberEpoch, GroupMaxSizeReached, UnreleasedInstanceId};
-        if !matches!(refusal.code, FencedInstanceId | FencedMemberEpoch | GroupMaxSizeReached | UnreleasedInstanceId) {
+        if !keeps_out(refusal.code) {
             return;
         }
         let [group, member] = [group.as_str(), member.as_str()].map(clipped);
         let reason = refusal.message.as_deref().map(clipped);
         self.limit.write(now.instant, |omitted_before| {
             tracing::info!(group, member, error = refusal.code.name(), reason, omitted_before, "refused a member");
+        });
+    }
+
+    /// Logs a refused join if it keeps a member out. A new member has no id yet, so the line names its client.
+    pub(crate) fn on_refused_join(&self, now: Now, join: &Join, code: ErrorCode) {
+        if !keeps_out(code) {
+            return;
+        }
+        let [group, member, client_id] =
+            [join.group.as_str(), join.member.as_str(), join.client_id.as_str()].map(clipped);
+        let host = join.client_host.trim_start_matches('/');
+        self.limit.write(now.instant, |omitted_before| {
+            tracing::info!(group, member, client_id, host, error = code.name(), omitted_before, "refused a member");
         });
     }
 
@@ -226,6 +239,19 @@ impl EventLog {
             );
         });
     }
+}
+
+/// Returns whether an error fences a member or keeps it out, unlike those of an ordinary rebalance.
+fn keeps_out(code: ErrorCode) -> bool {
+    matches!(
+        code,
+        ErrorCode::FencedInstanceId
+            | ErrorCode::FencedMemberEpoch
+            | ErrorCode::GroupMaxSizeReached
+            | ErrorCode::InconsistentGroupProtocol
+            | ErrorCode::InvalidSessionTimeout
+            | ErrorCode::UnreleasedInstanceId
+    )
 }
 
 impl<To> Shard<To> {

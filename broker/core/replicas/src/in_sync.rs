@@ -9,6 +9,7 @@ use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_metadata::image::{LeaderRecovery, Partition as Described};
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use ottla_waiting::LogLimit;
 use ottla_wire::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, ErrorCode};
 
@@ -20,21 +21,29 @@ use crate::replicas::Replicas;
 /// How often followers are checked. A follower that has caught up joins the ISR at most this much later.
 const INTERVAL: Duration = Duration::from_millis(500);
 
+/// The limit for a node's lines about lagging followers. One slow broker lags in all of its partitions at once.
+pub(crate) type LagLog = LogLimit<200>;
+
 impl Replicas {
     /// Sends ISR changes to the controller until the task is dropped.
     pub async fn keep_in_sync(self: Arc<Self>, controller: Arc<ControllerThread>) {
+        let lag_log = LagLog::default();
         loop {
             self.disks.sleep(INTERVAL).await;
             let Some(epoch) = self.view.broker_epoch() else { continue };
             let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::InSync));
-            let (partitions, asked) = visit(listed.collect(), |listed| self.proposals(listed));
+            let (partitions, asked) = visit(listed.collect(), |listed| self.proposals(listed, &lag_log));
             if !asked.is_empty() {
                 self.propose(&controller, epoch, partitions, asked).await;
             }
         }
     }
 
-    fn proposals(&self, listed: Vec<(TopicId, Arc<Partition>)>) -> (Vec<Arc<Partition>>, Vec<InSync>) {
+    fn proposals(
+        &self,
+        listed: Vec<(TopicId, Arc<Partition>)>,
+        lag_log: &LagLog,
+    ) -> (Vec<Arc<Partition>>, Vec<InSync>) {
         let image = self.view.image();
         let lag_max = self.view.config().replication.lag_max;
         let proposed = listed.into_iter().filter_map(|(topic, partition)| {
@@ -48,7 +57,7 @@ impl Replicas {
                         && directory.is_none_or(|id| broker.has_online_directory(id))
                 })
             };
-            let proposed = partition.propose(&self.disks, topic, lag_max, is_eligible)?;
+            let proposed = partition.propose(&self.disks, topic, lag_max, lag_log, is_eligible)?;
             Some((partition, proposed))
         });
         proposed.unzip()

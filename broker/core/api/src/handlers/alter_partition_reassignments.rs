@@ -68,7 +68,8 @@ pub(crate) fn handle(
     controller.count_memory_refusal(refusals.map(|refusal| (refusal.code.code(), refusal.message.as_deref())));
 
     let reply = encode(head, &asked, &Ok(decision.reply))?;
-    let commit_point = controller.append(&decision.records, context.now);
+    let commit_point = controller
+        .with_reason("a client changed the assignment", |controller| controller.append(&decision.records, context.now));
     let timeout = millis(request.timeout_ms);
     Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &asked, &Err(Refusal::of(code)))))
 }

@@ -57,7 +57,9 @@ pub(crate) fn handle(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, ErrorCode::None, decision.reply)?;
-    let commit_point = controller.append_independent(&decision.records, context.now);
+    let commit_point = controller.with_reason("a client requested an election", |controller| {
+        controller.append_independent(&decision.records, context.now)
+    });
     let timeout = millis(request.timeout_ms);
     Ok(Decided::once(commit_point, timeout, reply, move |code| {
         refuse(head, &Refusal::of(code), &named.unwrap_or_default())

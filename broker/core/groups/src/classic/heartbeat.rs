@@ -18,6 +18,7 @@ impl<To> Shard<To> {
         if code == ErrorCode::None {
             self.with_group(now, &who.group, |group, out| code = group.accept_heartbeat(&who.member, out));
         }
+        self.events.on_refused(now, &who.group, &who.member, &code.into());
         self.out(now).reply(to, Reply::Heartbeat(code));
     }
 }

@@ -79,6 +79,7 @@ impl<To> Shard<To> {
             None
         };
         if let Some(error) = refusal {
+            self.events.on_refused_join(now, &join, error);
             self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error)));
             return;
         }
@@ -92,9 +93,11 @@ impl<To> Shard<To> {
 impl<To> Group<To> {
     fn join(&mut self, join: Join, to: To, out: &mut Out<'_, To>) {
         let refuse = |to, join: Join, error, out: &mut Out<'_, To>| {
+            out.events.on_refused_join(out.now, &join, error);
             out.reply(to, Reply::Join(Joined::refused(join.member, error)));
         };
         if !self.has_room_for(&join.member, out.settings.size_max) {
+            out.events.on_refused_join(out.now, &join, ErrorCode::GroupMaxSizeReached);
             let nobody = MemberId::new("");
             return out.reply(to, Reply::Join(Joined::refused(nobody, ErrorCode::GroupMaxSizeReached)));
         }
@@ -108,7 +111,7 @@ impl<To> Group<To> {
                     out.settings.record_bytes_max,
                 );
             });
-            return refuse(to, join, ErrorCode::GroupMaxSizeReached, out);
+            return out.reply(to, Reply::Join(Joined::refused(join.member, ErrorCode::GroupMaxSizeReached)));
         }
         if !self.supports(&join.protocol_type, &join.protocols) {
             return refuse(to, join, ErrorCode::InconsistentGroupProtocol, out);

@@ -19,7 +19,10 @@ impl<To> Shard<To> {
             Some(group) => group.check_sync(&sync).err(),
         };
         match refusal {
-            Some(error) => self.out(now).reply(to, Reply::Sync(Synced::refused(error))),
+            Some(error) => {
+                self.events.on_refused(now, &sync.who.group, &sync.who.member, &error.into());
+                self.out(now).reply(to, Reply::Sync(Synced::refused(error)));
+            }
             None => self.with_group(now, &sync.who.group.clone(), |group, out| group.sync(sync, to, out)),
         }
     }

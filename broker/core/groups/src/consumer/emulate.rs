@@ -28,7 +28,10 @@ impl<To> Shard<To> {
         };
         match self.draft(now, &join.group, |draft| draft.classic_join(join).map(Reply::Join)) {
             Ok(drafted) => self.conclude(now, drafted, to, failed),
-            Err(refusal) => self.out(now).reply(to, Reply::Join(Joined::refused(join.member.clone(), refusal.code))),
+            Err(refusal) => {
+                self.events.on_refused_join(now, join, refusal.code);
+                self.out(now).reply(to, Reply::Join(Joined::refused(join.member.clone(), refusal.code)));
+            }
         }
     }
 
@@ -36,14 +39,20 @@ impl<To> Shard<To> {
         let refused = |code| Reply::Sync(Synced::refused(code));
         match self.draft(now, &sync.who.group, |draft| draft.classic_sync(sync).map(Reply::Sync)) {
             Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Sync(Synced::refused(code))),
-            Err(refusal) => self.out(now).reply(to, refused(refusal.code)),
+            Err(refusal) => {
+                self.events.on_refused(now, &sync.who.group, &sync.who.member, &refusal);
+                self.out(now).reply(to, refused(refusal.code));
+            }
         }
     }
 
     pub(crate) fn emulate_heartbeat(&mut self, now: Now, who: &Identity, to: To) {
         match self.draft(now, &who.group, |draft| draft.classic_heartbeat(who).map(Reply::Heartbeat)) {
             Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Heartbeat(code)),
-            Err(refusal) => self.out(now).reply(to, Reply::Heartbeat(refusal.code)),
+            Err(refusal) => {
+                self.events.on_refused(now, &who.group, &who.member, &refusal);
+                self.out(now).reply(to, Reply::Heartbeat(refusal.code));
+            }
         }
     }
 

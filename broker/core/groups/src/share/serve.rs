@@ -33,9 +33,13 @@ impl<To> Shard<To> {
         if let Err(message) = self.find_share_group(id, &request) {
             return self.out(now).reply(to, Reply::Share(Err(Refusal::new(ErrorCode::GroupIdNotFound, message))));
         }
+        let mut refused = None;
         self.step_share_group(now, id, |draft| {
             let answer = match request {
-                Request::Heartbeat(heartbeat) => draft.heartbeat(heartbeat),
+                Request::Heartbeat(heartbeat) => {
+                    let member = heartbeat.member.clone();
+                    draft.heartbeat(heartbeat).inspect_err(|refusal| refused = Some((member, refusal.clone())))
+                }
                 Request::Describe => Ok(Answer::Description(draft.group.describe())),
                 Request::Partitions => Ok(Answer::Partitions(draft.group.inventory().initialized.clone())),
                 Request::AlterOffsets(starts) => draft.alter_offsets(starts),
@@ -45,6 +49,9 @@ impl<To> Shard<To> {
             };
             Some((to, answer))
         });
+        if let Some((member, refusal)) = refused {
+            self.events.on_refused(now, id, &member, &refusal);
+        }
     }
 
     /// Completes a step, after its records were replayed or could not be appended.

@@ -321,6 +321,16 @@ impl Followers {
         (self.described.isr.len().saturating_sub(kept) as u64, (asked.isr.len() - kept) as u64)
     }
 
+    /// Returns the replicas that a proposal removes, each with its log end if it has fetched, and when it was last caught up.
+    pub(crate) fn removed_by(&self, asked: &InSync) -> Vec<(NodeId, Option<Offset>, Instant)> {
+        let removed = self.described.isr.iter().filter(|node| asked.isr.iter().all(|(kept, _)| kept != *node));
+        let position = |node: &NodeId| match self.progress.get(node) {
+            Some(progress) => (*node, Some(progress.end), progress.caught_up_at),
+            None => (*node, None, self.since),
+        };
+        removed.map(position).collect()
+    }
+
     /// Returns whether a replica is in the maximal ISR.
     pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
         let is_asked = self.asked.iter().flatten().any(|(asked, _)| *asked == node);

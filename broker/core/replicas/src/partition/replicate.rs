@@ -13,6 +13,7 @@ use ottla_waiting::{BoxFuture, Disks, Seen, Work};
 
 use super::{Follower, LogState, Partition, PartitionRequest, Phase, Read, Role};
 use crate::agenda::Chore;
+use crate::in_sync::LagLog;
 
 /// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -266,6 +267,7 @@ impl Partition {
         disks: &Disks,
         topic: TopicId,
         lag_max: Duration,
+        lag_log: &LagLog,
         is_eligible: impl Fn(NodeId, Option<BrokerEpoch>) -> bool,
     ) -> Option<InSync> {
         let (now, (status, seen)) = (disks.runtime().now().instant, self.read_and_mark());
@@ -277,15 +279,25 @@ impl Partition {
         }
         let place = (topic, self.index());
         let ends = (status.joins_from(), status.log_end);
-        let (proposed, is_at_rest, committed, start) = self.followers.with(|followers| {
+        let (removed, proposed, is_at_rest, committed, start) = self.followers.with(|followers| {
             let proposed = followers.propose(place, ends, lag_max, now, is_eligible);
             (
+                proposed.as_ref().map(|asked| followers.removed_by(asked)).unwrap_or_default(),
                 proposed,
                 followers.rest(status.log_end),
                 followers.committed(status.accepted, self.settings.load().in_sync_min),
                 followers.start_in_sync(status.log_start),
             )
         });
+        for (node, end, caught_up_at) in removed {
+            lag_log.write(now, |omitted_before| {
+                tracing::info!(
+                    partition = %self.name, broker = node.0, offset = end.map(|end| end.0), end = status.log_end.0,
+                    millis = now.since(caught_up_at).as_millis() as u64, omitted_before,
+                    "asking to remove a lagging follower from the ISR"
+                );
+            });
+        }
         if !is_at_rest {
             self.schedule(Chore::InSync);
         }
