@@ -3,57 +3,58 @@
 use ottla_vocabulary::{Duration, Instant};
 use parking_lot::Mutex;
 
-const WINDOW_NANOS: u64 = 30_000_000_000;
-/// A quantile is at most 19 % too high.
-const BUCKETS_PER_DOUBLING: f64 = 4.0;
-/// From a microsecond to an hour.
-const BUCKETS: usize = 128;
+use crate::Histogram;
 
-/// Collects durations in constant memory. No other lock is taken under its own.
+const WINDOW_NANOS: u64 = 30_000_000_000;
+
+/// Collects durations, or other values, in constant memory. No other lock is taken under its own.
 #[derive(Debug, Default)]
 pub struct Timer(Mutex<Timings>);
 
-/// The durations that a [`Timer`] has collected.
+/// The values that a [`Timer`] has collected. Durations are in microseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Timings {
     /// Their number since startup.
     pub count: u64,
-    windows: [Window; 2],
+    /// Their sum since startup.
+    pub sum: u64,
+    windows: [Option<Box<Window>>; 2],
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 struct Window {
     number: u64,
-    count: u64,
-    sum: Duration,
-    max: Duration,
-    /// Empty until the first duration.
-    buckets: Vec<u64>,
+    min: u64,
+    max: u64,
+    values: Histogram,
 }
 
 impl Timer {
     /// Adds an operation that has just ended.
     pub fn record(&self, began: Instant, now: Instant) {
-        let took = now.since(began);
-        let bucket = ((took.as_secs_f64() * 1e6).log2() * BUCKETS_PER_DOUBLING).ceil() as usize;
+        self.record_value(now.since(began).as_nanos().div_ceil(1000) as u64, now);
+    }
+
+    /// Adds a value.
+    pub fn record_value(&self, value: u64, now: Instant) {
         let number = now.nanos / WINDOW_NANOS;
         let mut timings = self.0.lock();
         timings.count += 1;
-        let window = &mut timings.windows[(number % 2) as usize];
-        if window.number < number || window.count == 0 {
-            *window = Window { number, buckets: vec![0; BUCKETS], ..Window::default() };
-        }
-        window.count += 1;
-        window.sum += took;
-        window.max = window.max.max(took);
-        window.buckets[bucket.min(BUCKETS - 1)] += 1;
+        timings.sum = timings.sum.saturating_add(value);
+        let slot = &mut timings.windows[(number % 2) as usize];
+        slot.take_if(|window| window.number < number);
+        let window = slot
+            .get_or_insert_with(|| Box::new(Window { number, min: value, max: value, values: Histogram::default() }));
+        window.min = window.min.min(value);
+        window.max = window.max.max(value);
+        window.values.record(value);
     }
 
-    /// Returns the durations of the current and the previous window.
+    /// Returns the values of the current and the previous window.
     pub fn read(&self, now: Instant) -> Timings {
         let mut timings = self.0.lock().clone();
-        for window in timings.windows.iter_mut().filter(|window| window.number + 1 < now.nanos / WINDOW_NANOS) {
-            *window = Window::default();
+        for slot in &mut timings.windows {
+            slot.take_if(|window| window.number + 1 < now.nanos / WINDOW_NANOS);
         }
         timings
     }
@@ -62,24 +63,31 @@ impl Timer {
 impl Timings {
     /// Returns the mean of the recent durations, if there are any.
     pub fn mean(&self) -> Option<Duration> {
-        let [a, b] = &self.windows;
-        (a.sum + b.sum).checked_div(u32::try_from(a.count + b.count).ok()?)
+        let values = self.recent()?.values;
+        Some(Duration::from_micros(values.sum / values.count()))
     }
 
     /// Returns the longest recent duration.
     pub fn max(&self) -> Option<Duration> {
-        self.windows.iter().filter(|window| 0 < window.count).map(|window| window.max).max()
+        self.quantile(1.0)
     }
 
     /// Estimates the duration that a share of the recent ones does not exceed.
     pub fn quantile(&self, share: f64) -> Option<Duration> {
-        let rank = share * self.windows.iter().map(|window| window.count).sum::<u64>() as f64;
-        let mut seen = 0;
-        let bucket = (0..BUCKETS).find(|bucket| {
-            seen += self.windows.iter().filter_map(|window| window.buckets.get(*bucket)).sum::<u64>();
-            rank <= seen as f64
-        })?;
-        Some(Duration::from_secs_f64((bucket as f64 / BUCKETS_PER_DOUBLING).exp2() / 1e6).min(self.max()?))
+        self.value_at(share).map(Duration::from_micros)
+    }
+
+    /// Estimates the value that a share of the recent ones does not exceed.
+    pub fn value_at(&self, share: f64) -> Option<u64> {
+        let Window { min, max, values, .. } = self.recent()?;
+        Some(if share < 1.0 { (values.quantile(share) as u64).clamp(min, max) } else { max })
+    }
+
+    fn recent(&self) -> Option<Window> {
+        self.windows.iter().filter_map(Option::as_deref).cloned().reduce(|mut both, other| {
+            both.values.merge(&other.values);
+            Window { min: both.min.min(other.min), max: both.max.max(other.max), ..both }
+        })
     }
 }
 

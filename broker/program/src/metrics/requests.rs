@@ -3,7 +3,6 @@
 //! A request updates nine histograms. One lock for all responses that are sent together costs less than that many atomic
 //! counters, and threads rarely share a lock.
 
-mod histogram;
 mod totals;
 
 use std::sync::atomic::{AtomicUsize, Ordering};

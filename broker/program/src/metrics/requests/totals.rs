@@ -2,9 +2,9 @@
 
 use ottla_api::ErrorCounts;
 use ottla_metrics::Page;
+use ottla_waiting::Histogram;
 use ottla_wire::ApiKey;
 
-use super::histogram::Histogram;
 use super::{Answered, Sending};
 use crate::metrics::timings::QUANTILES;
 

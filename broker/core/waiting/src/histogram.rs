@@ -13,11 +13,12 @@ const BOUNDS: [u64; 1 + 7 * STEPS.len()] = {
     bounds
 };
 
-/// The fields keep their order, so that the sum shares a cache line with the buckets of small values.
+/// Counts values in buckets. The fields keep their order, so that the sum shares a cache line with the buckets of small values.
 #[derive(Clone, Debug)]
 #[repr(C)]
-pub(super) struct Histogram {
-    pub(super) sum: u64,
+pub struct Histogram {
+    /// The sum of all values, which wraps around.
+    pub sum: u64,
     /// The last bucket has no upper bound.
     buckets: [u64; BOUNDS.len() + 1],
 }
@@ -29,35 +30,43 @@ impl Default for Histogram {
 }
 
 impl Histogram {
-    pub(super) fn record(&mut self, value: u64) {
+    /// Adds a value.
+    pub fn record(&mut self, value: u64) {
         // Most values are small, so this is faster than a binary search.
         let place = BOUNDS.iter().position(|bound| value <= *bound).unwrap_or(BOUNDS.len());
         self.buckets[place] += 1;
         self.sum = self.sum.wrapping_add(value);
     }
 
-    pub(super) fn merge(&mut self, other: &Histogram) {
+    /// Adds zeros until it has `count` values.
+    pub fn pad(&mut self, count: u64) {
+        self.buckets[0] += count.saturating_sub(self.count());
+    }
+
+    /// Adds the values of another histogram.
+    pub fn merge(&mut self, other: &Histogram) {
         self.buckets.iter_mut().zip(other.buckets).for_each(|(count, more)| *count += more);
         self.sum = self.sum.wrapping_add(other.sum);
     }
 
     /// Returns the histogram of the values that were recorded after `earlier`.
-    pub(super) fn since(&self, earlier: &Histogram) -> Histogram {
+    pub fn since(&self, earlier: &Histogram) -> Histogram {
         let buckets = std::array::from_fn(|place| self.buckets[place].saturating_sub(earlier.buckets[place]));
         Histogram { sum: self.sum.wrapping_sub(earlier.sum), buckets }
     }
 
-    pub(super) fn count(&self) -> u64 {
+    /// Returns the number of values.
+    pub fn count(&self) -> u64 {
         self.buckets.iter().sum()
     }
 
     /// Returns every second bound from 100 on, with the number of values up to that bound.
-    pub(super) fn cumulative(&self) -> impl Iterator<Item = (u64, u64)> {
+    pub fn cumulative(&self) -> impl Iterator<Item = (u64, u64)> {
         (1 + STEPS.len()..BOUNDS.len()).step_by(2).map(|place| (BOUNDS[place], self.buckets[..=place].iter().sum()))
     }
 
     /// Estimates a quantile by interpolating within its bucket. Returns NaN if the histogram is empty.
-    pub(super) fn quantile(&self, share: f64) -> f64 {
+    pub fn quantile(&self, share: f64) -> f64 {
         let mut rank = share * self.count() as f64;
         let mut lower = 0.0;
         for (place, count) in self.buckets.iter().map(|count| *count as f64).enumerate() {
