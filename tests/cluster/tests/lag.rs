@@ -225,16 +225,27 @@ fn each_series_comes_from_one_node_and_survives_its_loss() {
 }
 
 #[test]
-fn a_broker_reports_nothing_while_it_is_cut_off_from_the_controllers() {
+fn a_broker_reports_while_the_quorum_is_down_but_not_while_it_is_cut_off() {
     let mut fixture = Fixture::start(true);
     fixture.expect(OF_GROUPS);
     fixture.cluster.pause_node(CONTROLLER).unwrap();
     fixture.running.retain(|id| *id != CONTROLLER);
+    for &broker in &fixture.running {
+        let name = "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms";
+        let is_behind = || Ok((9e3..1e6).contains(&fixture.cluster.metric(broker, name)?).then_some(()));
+        until("the metadata is older than a session", is_behind).unwrap();
+    }
+    fixture.expect(OF_GROUPS);
+
+    let others = fixture.running.split_off(1);
+    for &id in &others {
+        fixture.cluster.pause_node(id).unwrap();
+    }
     until("no series is left", || Ok(fixture.series()?.is_empty().then_some(()))).unwrap();
-    let broker = fixture.running[0];
-    let behind = fixture.cluster.metric(broker, "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms");
-    assert!((9e3..1e6).contains(&behind.unwrap()));
-    fixture.cluster.resume_node(CONTROLLER).unwrap();
+    for id in others.into_iter().chain([CONTROLLER]) {
+        fixture.cluster.resume_node(id).unwrap();
+        fixture.running.push(id);
+    }
     fixture.expect(OF_GROUPS);
 }
 

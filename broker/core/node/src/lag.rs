@@ -15,13 +15,17 @@ use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{BoxFuture, Disk, Work, all, before};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
+use ottla_wire::{DescribeClusterRequest, DescribeClusterResponse, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
 use crate::broker::Broker;
 use crate::node::Node;
 
 /// How long a round waits for a coordinator or a leader. One that hangs delays the figures of all groups by this much.
 const WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// The age of the metadata from which a broker asks the others about itself, and how long it waits for them. With the
+/// default session timeout, it has their answers before its metadata stops counting as current.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// The partitions in one request, which keeps it far below a leader's limits.
 const PARTITIONS_MAX: usize = 2000;
@@ -65,6 +69,38 @@ impl Node {
             publish(report);
             next_round.await;
         }
+    }
+
+    /// Keeps publishing whether the controllers are silent while the other brokers confirm that this one is not fenced.
+    /// The quorum is then down, and this broker has no successor.
+    pub async fn watch_quorum_outage(&self, mut publish: impl FnMut(bool)) {
+        let peers = Arc::new(self.broker.heartbeat_peers.another());
+        loop {
+            let is_silent = Some(SILENCE_MAX) < self.view().image_age(self.runtime().now().instant);
+            let is_outage = is_silent && self.is_confirmed(&peers).await;
+            publish(is_outage);
+            self.broker.disks.sleep(SILENCE_MAX / 2).await;
+        }
+    }
+
+    /// Returns whether most brokers list this one as active, and none denies it. A minority may be cut off together.
+    async fn is_confirmed(&self, peers: &Arc<Peers>) -> bool {
+        let own = self.identity().node_id;
+        let image = self.image();
+        let mut asked: Vec<BoxFuture<Option<bool>>> = Vec::new();
+        for broker in image.cluster.brokers.values().filter(|broker| !broker.fenced && broker.id != own) {
+            let address = self.view().address_of(broker.id);
+            let peers = Arc::clone(peers);
+            asked.push(Box::pin(async move {
+                let address = address?;
+                let answer = peers.send(&address, &DescribeClusterRequest::default(), SILENCE_MAX).await.ok()?;
+                let response: DescribeClusterResponse<'_> = answer.read().ok()?;
+                Some(response.brokers.iter().any(|listed| listed.broker_id == own.0))
+            }));
+        }
+        let mut votes = all(asked).await;
+        votes.push(Some(self.view().is_registered(&image)));
+        !votes.contains(&Some(false)) && votes.len() < 2 * votes.iter().flatten().count()
     }
 
     /// Returns how far the groups that are coordinated here have read.

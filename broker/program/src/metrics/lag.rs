@@ -4,6 +4,7 @@
 //! leader, and the others from the active controller. A scrape reads only memory.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_config::HostPort;
 use ottla_config::lag::LagConfig;
@@ -20,11 +21,12 @@ use super::Page;
 pub(super) struct Lag {
     live: watch::Receiver<OttlaConfig>,
     report: Mutex<Option<Arc<Report>>>,
+    is_quorum_down: AtomicBool,
 }
 
 impl Lag {
     pub(super) fn new(live: watch::Receiver<OttlaConfig>) -> Lag {
-        Lag { live, report: Mutex::new(None) }
+        Lag { live, report: Mutex::new(None), is_quorum_down: AtomicBool::new(false) }
     }
 
     /// Measures while the metrics are on, and starts over when their settings change.
@@ -34,7 +36,10 @@ impl Lag {
             let config = live.borrow_and_update().lag.clone();
             let measuring = async {
                 if let Some(config) = config.clone().filter(|_| node.config().roles.broker) {
-                    node.measure_lag(config, |report| drop(self.report.lock().replace(Arc::new(report)))).await;
+                    let rounds = node.measure_lag(config, |report| drop(self.report.lock().replace(Arc::new(report))));
+                    let outages =
+                        node.watch_quorum_outage(|is_down| self.is_quorum_down.store(is_down, Ordering::Relaxed));
+                    tokio::join!(Box::pin(rounds), Box::pin(outages));
                 }
                 std::future::pending().await
             };
@@ -52,10 +57,11 @@ impl Lag {
     pub(super) fn render(&self, page: &mut Page, node: &Node) {
         let Some(config) = self.live.borrow().lag.clone() else { return };
         // A node that is cut off from the controllers may have successors, whose series it would double.
-        if !node.view().is_current(node.runtime().now().instant) {
+        let is_current = node.view().is_current(node.runtime().now().instant);
+        if !is_current && !self.is_quorum_down.load(Ordering::Relaxed) {
             return;
         }
-        let is_controller = matches!(node.controller.active(), ActiveController::Here);
+        let is_controller = is_current && matches!(node.controller.active(), ActiveController::Here);
         if is_controller {
             brokers(page, node);
         }
