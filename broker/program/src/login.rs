@@ -78,11 +78,11 @@ impl Client<'_> {
             return Ok(None);
         }
         if session.has_ended(now) {
-            self.shell.traffic.expired.fetch_add(1, Ordering::Relaxed);
+            *self.shell.traffic.expired.lock().entry(self.peer.listener.name.clone()).or_default() += 1;
             return Err(Some("its session has ended, and the client did not log in again".to_owned()));
         }
         if self.shell.apis.is_revoked(self.shell.clocks.now(), session) {
-            self.shell.traffic.expired.fetch_add(1, Ordering::Relaxed);
+            *self.shell.traffic.expired.lock().entry(self.peer.listener.name.clone()).or_default() += 1;
             return Err(Some("its delegation token has expired".to_owned()));
         }
         Ok(Some(frame))

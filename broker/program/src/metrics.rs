@@ -191,13 +191,19 @@ impl Open {
         cleaner::render(page, &measures.cleaner);
         moves::render(page, &node.replicas.move_metrics());
         transactions::render(page, node, measures);
-        queues::render(page, measures);
+        queues::render(page, node, measures);
         groups::render(page, node);
         self.rates.lock().render(page, node);
         controller::render_broker(page, node, measures);
         telemetry::render(page, node.telemetry(), self.shell.clocks.now().instant);
-        page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Fetch"], measures.waiting_fetches);
-        page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &["Produce"], measures.waiting_produces);
+        for (operation, count) in [
+            ("Fetch", measures.waiting_fetches),
+            ("Produce", measures.waiting_produces),
+            ("ShareFetch", measures.queues.waiting_fetches),
+        ] {
+            page.add("kafka_server_delayedoperationpurgatory_purgatorysize", &[operation], count);
+            page.add("kafka_server_delayedoperationpurgatory_numdelayedoperations", &[operation], count);
+        }
         let (sessions, places, evicted) = measures.sessions;
         page.add("kafka_server_fetchsessioncache_numincrementalfetchsessions", &[], sessions);
         page.add("kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", &[], places);
@@ -225,6 +231,9 @@ impl Open {
             for (role, _) in roles.into_iter().filter(|(_, has_role)| *has_role) {
                 history.render_handlers(page, &reading, role);
             }
+            if config.roles.broker {
+                history.render_broker(page, &reading);
+            }
             Arc::clone(&history.oldest().requests)
         };
         reading.requests.render(page, &earlier);
@@ -235,11 +244,18 @@ impl Open {
     }
 
     fn render_connections(&self, page: &mut Page) {
+        let expired = self.shell.traffic.expired.lock().clone();
+        for name in ["ottla_expired_sessions_total", "kafka_network_socketserver_expiredconnectionskilledcount"] {
+            page.add(name, &[], expired.values().sum::<u64>());
+        }
         // In Kafka each network thread serves one listener. Our threads serve all listeners, and are reported together
         // as processor 0.
         for served in self.listeners.borrow().iter() {
+            let labels = [served.listener.name.as_str(), "0"];
             let connections = served.connections.load(Ordering::Relaxed);
-            page.add("kafka_server_socket_server_metrics_connection_count", &[&served.listener.name, "0"], connections);
+            page.add("kafka_server_socket_server_metrics_connection_count", &labels, connections);
+            let killed = expired.get(&served.listener.name).copied().unwrap_or(0);
+            page.add("kafka_server_socket_server_metrics_expired_connections_killed_count", &labels, killed);
         }
         let (traffic, (allowed, denied)) = (&self.shell.traffic, self.shell.audit.counts());
         page.add("ottla_authorizations_total", &["allowed"], allowed);
@@ -248,8 +264,6 @@ impl Open {
             ("ottla_connections_refused_total", &traffic.refused),
             ("ottla_logins_total", &traffic.logins),
             ("ottla_failed_logins_total", &traffic.failed_logins),
-            ("ottla_expired_sessions_total", &traffic.expired),
-            ("kafka_network_socketserver_expiredconnectionskilledcount", &traffic.expired),
             ("ottla_handler_panics_total", &traffic.panics),
         ] {
             page.add(name, &[], count.load(Ordering::Relaxed));

@@ -1,6 +1,7 @@
 //! The state that all tasks of the server share: the node and its APIs, the clocks, the buffers and the connection
 //! counters.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,6 +13,7 @@ use ottla_node::Node;
 use ottla_objects::Monitored;
 use ottla_vocabulary::{Instant, Now, Timestamp};
 use ottla_waiting::Disks;
+use parking_lot::Mutex;
 
 use crate::audit::AuditLog;
 use crate::listings::Listings;
@@ -94,8 +96,8 @@ pub(crate) struct Traffic {
     pub(crate) logins: AtomicU64,
     /// Failed SASL logins.
     pub(crate) failed_logins: AtomicU64,
-    /// Connections closed because their session had ended.
-    pub(crate) expired: AtomicU64,
+    /// Connections closed because their session had ended, by listener.
+    pub(crate) expired: Mutex<BTreeMap<String, u64>>,
     /// Requests whose handling panicked; anything but 0 is a defect.
     pub(crate) panics: AtomicU64,
     /// Answered requests, by API.

@@ -321,10 +321,23 @@ impl FoundLog {
     /// # Errors
     /// On an I/O error.
     pub fn open(self, settings: Arc<LogSettings>, now: Now) -> Result<(Log, Recovery), FileError> {
+        self.open_reporting(settings, now, &mut |_| ())
+    }
+
+    /// Like [`FoundLog::open`], and reports the number of segments that are left before each one is scanned.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn open_reporting(
+        self,
+        settings: Arc<LogSettings>,
+        now: Now,
+        report: &mut dyn FnMut(usize),
+    ) -> Result<(Log, Recovery), FileError> {
         let FoundLog { files, partition, clean_stop, checkpoints } = self;
         let (checkpointed, directory) = (checkpoints.of(&partition, clean_stop), checkpoints.directory());
         let folder = directory.join(partition.to_string());
-        let (mut log, recovery) = Log::open(files.clone(), folder, settings, checkpointed, now)?;
+        let (mut log, recovery) = Log::open_reporting(files.clone(), folder, settings, checkpointed, now, report)?;
         if recovery.lost_synced {
             // This comes first, because the checkpoint is the only other evidence of the loss.
             let _refused = past_incarnations::forget(&*files, directory);

@@ -70,6 +70,18 @@ impl Log {
         checkpointed: Checkpointed,
         now: Now,
     ) -> Result<(Log, Recovery), FileError> {
+        Log::open_reporting(files, folder, settings, checkpointed, now, &mut |_| ())
+    }
+
+    /// Like [`Log::open`], and reports the number of segments that are left before each one is scanned.
+    pub(crate) fn open_reporting(
+        files: Arc<dyn Files>,
+        folder: PathBuf,
+        settings: Arc<LogSettings>,
+        checkpointed: Checkpointed,
+        now: Now,
+        report: &mut dyn FnMut(usize),
+    ) -> Result<(Log, Recovery), FileError> {
         let contents = leftovers::tidy(&*files, &folder)?;
         let segments = find_segments(&*files, &folder, &contents, now)?;
         let offloaded = contents.has_offloaded.then(|| Offloaded::read(&*files, &folder)).transpose()?;
@@ -119,7 +131,7 @@ impl Log {
         if had_failed {
             log.forget_cached(0)?;
         }
-        let recovery = log.load(checkpointed, now)?;
+        let recovery = log.load(checkpointed, now, report)?;
         log.load_compacted(contents.has_removals, checkpointed.cleaned, now.wall)?;
         if had_failed {
             log.files.remove(&sync_failed)?;
@@ -133,7 +145,12 @@ impl Log {
         Ok((log, recovery))
     }
 
-    fn load(&mut self, checkpointed: Checkpointed, now: Now) -> Result<Recovery, FileError> {
+    fn load(
+        &mut self,
+        checkpointed: Checkpointed,
+        now: Now,
+        report: &mut dyn FnMut(usize),
+    ) -> Result<Recovery, FileError> {
         let epochs_are_lost = !self.read_epochs()?;
         let stored_epochs = self.epochs.clone();
         let mut recovery = Recovery::default();
@@ -146,7 +163,7 @@ impl Log {
                 recovery.lost_synced = end < checkpointed.recovery_point;
                 self.forget_resume_points_after(end)?;
             }
-            None => recovery = self.recover(checkpointed, now)?,
+            None => recovery = self.recover(checkpointed, now, report)?,
         }
         if self.log_end < self.log_start {
             // The segments that the checkpoint refers to are gone, and all remaining records precede the log start.
@@ -228,7 +245,12 @@ impl Log {
     }
 
     /// Scans the segments from the recovery point on, and truncates the log at the first invalid batch.
-    fn recover(&mut self, checkpointed: Checkpointed, now: Now) -> Result<Recovery, FileError> {
+    fn recover(
+        &mut self,
+        checkpointed: Checkpointed,
+        now: Now,
+        report: &mut dyn FnMut(usize),
+    ) -> Result<Recovery, FileError> {
         let mut recovery = Recovery::default();
         // After a clean shutdown with a corrupt tail, the segments before the active one are still trusted.
         let synced = if checkpointed.clean_stop { self.active().1.base() } else { self.recovery_point };
@@ -257,6 +279,7 @@ impl Log {
                 self.log_end = base;
                 self.take_snapshot(base)?;
             }
+            report(self.segments.len() - index);
             let cut = self.recover_segment(index, point.take().as_ref(), synced, &mut recovery)?;
             index += 1;
             if cut > 0 {

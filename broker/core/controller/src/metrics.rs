@@ -63,6 +63,8 @@ pub struct ControllerMeters {
     pub queueing: Timer,
     /// The time that this work takes.
     pub processing: Timer,
+    /// The number of operations whose callers gave up before they started.
+    pub abandoned: AtomicU64,
     /// The number of epochs whose leader this node has learned.
     pub new_leaders: AtomicU64,
     /// The number of partition leaders that were elected from the eligible replicas.
@@ -75,6 +77,12 @@ pub struct ControllerMeters {
     pub snapshot_bytes: AtomicU64,
     /// When the last snapshot was written, or else the node started, as the nanoseconds of an [`Instant`].
     pub snapshot_nanos: AtomicU64,
+}
+
+impl ControllerMeters {
+    pub(crate) fn on_abandoned(&self) {
+        self.abandoned.fetch_add(1, Ordering::Relaxed);
+    }
 }
 
 /// The end offset and the append time of a leader's batches that are not committed yet.

@@ -96,7 +96,7 @@ pub(crate) struct Coordinator<S: Hosted> {
     load_state: Watched<LoadState>,
     /// The shard's next deadline.
     due: Due,
-    timers: Arc<CoordinatorTimers>,
+    pub(crate) timers: Arc<CoordinatorTimers>,
 }
 
 #[derive(Debug)]

@@ -135,11 +135,10 @@ impl<'c, S: Hosted> Journal<'c, S> {
         })?;
         let batch = batches(&bytes).next().and_then(Result::ok).ok_or(ErrorCode::UnknownServerError)?;
         let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        Ok(partition
-            .append_own(disks, new, *led_since, admission, self.now)
-            .map_err(coordinator_code)?
-            .written
-            .base_offset)
+        let began = disks.runtime().now().instant;
+        let appended = partition.append_own(disks, new, *led_since, admission, self.now).map_err(coordinator_code)?;
+        self.coordinator.timers.appending.record(began, disks.runtime().now().instant);
+        Ok(appended.written.base_offset)
     }
 }
 

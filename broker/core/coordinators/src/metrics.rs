@@ -13,6 +13,8 @@ pub struct CoordinatorTimers {
     pub queueing: Timer,
     /// The time that the shard takes for it.
     pub processing: Timer,
+    /// The time that the append of a batch takes.
+    pub appending: Timer,
     /// The time that a reply waits for its commit.
     pub committing: Timer,
     /// Each step that waits for its shard holds a clone.

@@ -10,7 +10,7 @@ mod messages;
 mod remote;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use ottla_config::memory::Part;
 use ottla_metadata::Image;
@@ -20,7 +20,7 @@ use ottla_replicas::partition::Partition;
 use ottla_share_state::{Reply, Request, ShareKey, ShareState};
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, TopicName};
-use ottla_waiting::{BoxFuture, Disks, before};
+use ottla_waiting::{BoxFuture, Disks, Timer, Timings, before};
 use ottla_wire::ErrorCode;
 
 use self::remote::Lane;
@@ -50,12 +50,12 @@ pub struct ShareStates {
 }
 
 /// The metrics of the share coordinators of this node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct ShareStateMetrics {
     /// The number of share partitions.
     pub share_partitions: usize,
-    /// The number of records written since startup.
-    pub writes: u64,
+    /// The time from the request to write a state until its commit.
+    pub writes: Timings,
 }
 
 #[derive(Debug)]
@@ -70,7 +70,7 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Gauges {
     share_partitions: AtomicUsize,
-    writes: AtomicU64,
+    writes: Timer,
 }
 
 impl ShareStates {
@@ -136,7 +136,7 @@ impl ShareStates {
         let Gauges { share_partitions, writes } = self.shared.gauges.as_ref();
         ShareStateMetrics {
             share_partitions: share_partitions.load(Ordering::Relaxed),
-            writes: writes.load(Ordering::Relaxed),
+            writes: writes.read(self.shared.disks.runtime().now().instant),
         }
     }
 
@@ -197,7 +197,15 @@ impl ShareStates {
 
     async fn submit(&self, index: PartitionIndex, key: ShareKey, request: Request) -> Reply {
         let coordinator = self.shared.coordinators.at(index).ok_or(ErrorCode::NotCoordinator)?;
-        coordinator.submit(move |shard, journal, to| journal.reply(to, shard.handle(journal, &key, &request))).await?
+        let is_write = matches!(request, Request::Write(_) | Request::Rewind(_));
+        let began = self.shared.disks.runtime().now().instant;
+        let reply = coordinator
+            .submit(move |shard, journal, to| journal.reply(to, shard.handle(journal, &key, &request)))
+            .await?;
+        if is_write {
+            self.shared.gauges.writes.record(began, self.shared.disks.runtime().now().instant);
+        }
+        reply
     }
 
     fn is_temporary(&self, key: &ShareKey, code: ErrorCode) -> bool {

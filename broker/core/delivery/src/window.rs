@@ -85,6 +85,11 @@ impl Window {
         Offset(self.runs[self.runs.len() - 1].offsets.start)
     }
 
+    /// Returns the number of runs between the start and the end.
+    pub fn runs_in_flight(&self) -> usize {
+        self.runs.len() - 1
+    }
+
     /// Returns the revision that includes all changes so far.
     pub fn revision(&self) -> Revision {
         self.revision

@@ -8,6 +8,7 @@ use ottla_config::broker::delivery::DeliveryRules;
 use ottla_coordinators::Need;
 use ottla_delivery::sessions::{Member, Place, Turn};
 use ottla_delivery::{Acquired, Batch, Demand};
+use ottla_replicas::counts::TopicCount;
 use ottla_replicas::partition::{Isolation, Outline};
 use ottla_vocabulary::{Duration, Instant, Offset, Principal};
 use ottla_waiting::{Disk, Inbox, MaybeReady, Ticket, before};
@@ -60,6 +61,8 @@ struct Source {
     queue: Arc<Queue>,
     /// The watches on the queue and on its log.
     tickets: Option<(Ticket, Ticket)>,
+    /// When the fetch first found the queue loaded, and with room for more records in flight.
+    ready_at: Option<Instant>,
 }
 
 /// A fetch in progress.
@@ -82,13 +85,14 @@ impl Queues {
         self.verify(&fetch.member.group, &fetch.turn.added).await;
         for place in &fetch.turn.places {
             match self.open(&fetch.member.group, *place, &fetch.user) {
-                Ok(queue) => sources.push(Source { queue, tickets: None }),
+                Ok(queue) => sources.push(Source { queue, tickets: None, ready_at: None }),
                 Err(code) => drop(fetched.insert(*place, Err(code))),
             }
         }
         if fetch.demand.records_max <= 0 || fetch.bytes_max == 0 {
             return fetched;
         }
+        let _waiting = Arc::clone(&self.fetches);
         let rules = self.rules(&fetch.member.group);
         let read_deadline = fetch.deadline.max(self.now()) + READ_MAX;
         let inbox = Arc::default();
@@ -106,6 +110,7 @@ impl Queues {
 impl Fetching<'_> {
     async fn run(mut self, is_allowed: impl Fn() -> bool) -> Fetched {
         let (queues, mut fruitless) = (self.queues, 0);
+        let began = queues.now();
         let mut changed: BTreeSet<usize> = (0..self.sources.len()).collect();
         // The sources with records, and their bytes, while these are too few.
         let mut waiting = BTreeMap::new();
@@ -141,7 +146,24 @@ impl Fetching<'_> {
             }
             changed.extend(self.inbox.take().into_iter().map(|key| key as usize));
         }
+        self.measure(began);
         self.fetched
+    }
+
+    /// Counts the fetch when it ends.
+    fn measure(&self, began: Instant) {
+        let Queues { replicas, counts, .. } = self.queues;
+        let now = self.queues.now();
+        replicas.count_topics(TopicCount::ShareFetches, self.fetch.turn.places.iter().copied());
+        let failed = self.fetched.iter().filter(|(_, result)| result.is_err());
+        replicas.count_topics(TopicCount::FailedShareFetches, failed.map(|(place, _)| *place));
+        if self.fetch.deadline <= now && (began < self.fetch.deadline || !self.fetch.demand.has_records) {
+            counts.with(|counts| counts.expired_fetches += 1);
+        }
+        let Some(meters) = self.sources.iter().find_map(|source| source.queue.meters.as_ref()) else { return };
+        let ready = || self.sources.iter().filter_map(|source| source.ready_at);
+        meters.group.ready_percent.record_value((100 * ready().count() / self.fetch.turn.places.len()) as u64, now);
+        meters.group.until_ready.record(began, ready().min().unwrap_or(now));
     }
 
     /// Returns roughly how many bytes a source could deliver.
@@ -152,6 +174,7 @@ impl Fetching<'_> {
 
     /// Acquires records from a source. Returns whether it had batches, but no records to deliver in them.
     async fn acquire(&mut self, index: usize) -> bool {
+        let began = self.queues.now();
         let Some((from, outline)) = self.read(index, self.fetch.demand.records_max).await else { return false };
         let batches =
             outline.batches.iter().map(|batch| Batch { offsets: batch.offsets.clone(), is_visible: batch.is_visible });
@@ -163,6 +186,9 @@ impl Fetching<'_> {
             demand.is_strict |= batches.last().is_some_and(|last| affordable < last.offsets.end - from.0);
         }
         let acquired = queue.change(&self.rules, |window| window.acquire(from, &batches, &demand, &self.rules, now));
+        if let Some(meters) = &queue.meters {
+            meters.on_acquired(&acquired, began, self.queues.now());
+        }
         let (Some(first), Some(last)) = (acquired.first(), acquired.last()) else { return true };
         let span = outline.into_span(&(first.offsets.start..last.offsets.end));
         queue.partition.on_delivered(span.length);
@@ -210,6 +236,9 @@ impl Fetching<'_> {
             queue.change(rules, |window| window.on_log_start(readable.offsets.start));
         }
         let wanted = queue.state.read(|state| state.window.wanted(records.min(self.queues.affordable(state)), rules));
+        if wanted.is_some() && source.ready_at.is_none() {
+            source.ready_at = Some(disks.runtime().now().instant);
+        }
         let Some(wanted) = wanted.filter(|wanted| wanted.start < readable.offsets.end.0) else { return Ok(None) };
         let from = Offset(wanted.start);
         let limits = ReadLimits {

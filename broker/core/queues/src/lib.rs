@@ -10,9 +10,11 @@
 mod dead_letters;
 mod fetch;
 mod letter;
+mod meters;
 mod queue;
 mod queues;
 mod upkeep;
 
 pub use fetch::{Delivered, Fetch, Fetched};
+pub use meters::{GroupMeters, MeteredQueue, QueueMeters};
 pub use queues::{QueueMetrics, Queues};

@@ -11,6 +11,8 @@ use ottla_vocabulary::{Instant, LeaderEpoch, Offset};
 use ottla_waiting::{Inbox, Watched, ranks};
 use ottla_wire::ErrorCode;
 
+use crate::meters::QueueMeters;
+
 pub(crate) struct Queue {
     pub(crate) group: Arc<str>,
     pub(crate) place: Place,
@@ -24,6 +26,7 @@ pub(crate) struct Queue {
     pub(crate) saved: Watched<Option<ErrorCode>>,
     /// Wakes the queue's task.
     pub(crate) work: Inbox,
+    pub(crate) meters: Option<Arc<QueueMeters>>,
 }
 
 pub(crate) struct State {
@@ -43,6 +46,7 @@ impl Queue {
         place: Place,
         partition: Arc<Partition>,
         lease: Lease,
+        meters: Option<Arc<QueueMeters>>,
         now: Instant,
     ) -> Result<Queue, ErrorCode> {
         let Readable { epoch, led_since, .. } = partition.readable(Isolation::ReadUncommitted)?;
@@ -55,7 +59,7 @@ impl Queue {
         };
         let state = Watched::new(ranks::PUBLISHED_STATE, state, Offset::ZERO);
         let saved = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
-        Ok(Queue { group, place, partition, epoch, led_since, state, saved, work: Inbox::default() })
+        Ok(Queue { group, place, partition, epoch, led_since, state, saved, work: Inbox::default(), meters })
     }
 
     /// Returns the readable offsets of the log, or why this queue can no longer be used.

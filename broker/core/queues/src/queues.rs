@@ -17,7 +17,7 @@ use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_replicas::partition::Isolation;
 use ottla_vocabulary::{Duration, Instant, Principal};
-use ottla_waiting::{BoxFuture, Charge, Disks, Lock, all, before, ranks};
+use ottla_waiting::{BoxFuture, Charge, Disks, Lock, Timer, all, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::queue::Queue;
@@ -39,7 +39,7 @@ const SESSIONS_PERCENT: u64 = 20;
 const DEAD_LETTERS: i16 = 2;
 
 /// The queues of one group.
-type Group = BTreeMap<Place, Arc<Queue>>;
+pub(crate) type Group = BTreeMap<Place, Arc<Queue>>;
 
 /// The part of share groups that runs on the leaders of their partitions.
 pub struct Queues {
@@ -56,6 +56,12 @@ pub struct Queues {
     groups: Lock<BTreeMap<Arc<str>, Group>>,
     pub(crate) counts: Lock<QueueMetrics>,
     pub(crate) loading_bytes: AtomicUsize,
+    /// The time that queues take to load their state.
+    pub loads: Timer,
+    /// Each queue with meters holds a clone.
+    pub(crate) metered_places: Arc<()>,
+    /// Each fetch in progress holds a clone.
+    pub(crate) fetches: Arc<()>,
 }
 
 /// The figures of a node's queues.
@@ -65,6 +71,12 @@ pub struct QueueMetrics {
     pub sessions: usize,
     /// The partitions in these sessions.
     pub partitions: usize,
+    /// The sessions that have ended with their connections, or have made room for others.
+    pub evictions: u64,
+    /// The fetches that are waiting.
+    pub waiting_fetches: usize,
+    /// The fetches that have waited until their deadline.
+    pub expired_fetches: u64,
     /// The records that are locked now.
     pub locks: i64,
     /// The locks that have expired.
@@ -114,6 +126,9 @@ impl Queues {
             groups,
             counts,
             loading_bytes: AtomicUsize::new(0),
+            loads: Timer::default(),
+            metered_places: Arc::default(),
+            fetches: Arc::default(),
         }
     }
 
@@ -164,6 +179,7 @@ impl Queues {
     /// Ends the sessions of a closed connection, and releases their locks.
     pub fn on_closed(&self, connection: &Connection) {
         for member in self.change_sessions(|sessions| sessions.on_closed(connection)) {
+            self.counts.with(|counts| counts.evictions += 1);
             self.release(&member);
         }
     }
@@ -171,6 +187,7 @@ impl Queues {
     /// Releases the locks of the members whose sessions have made room for those of other users.
     pub fn release_evicted(&self) {
         for member in self.change_sessions(Sessions::take_evicted) {
+            self.counts.with(|counts| counts.evictions += 1);
             self.release(&member);
         }
     }
@@ -194,9 +211,13 @@ impl Queues {
     /// Returns the current figures.
     pub fn metrics(&self) -> QueueMetrics {
         let (sessions, partitions) = self.sessions.with(|sessions| sessions.counts());
-        let queues: Vec<_> = self.groups.with(|groups| groups.values().flat_map(Group::values).cloned().collect());
-        let locks = queues.iter().map(|queue| queue.state.read(|state| state.window.locks())).sum();
-        QueueMetrics { sessions, partitions, locks, ..self.counts.with(|counts| *counts) }
+        let waiting_fetches = Arc::strong_count(&self.fetches) - 1;
+        let locks = self.all().iter().map(|queue| queue.state.read(|state| state.window.locks())).sum();
+        QueueMetrics { sessions, partitions, waiting_fetches, locks, ..self.counts.with(|counts| *counts) }
+    }
+
+    pub(crate) fn all(&self) -> Vec<Arc<Queue>> {
+        self.groups.with(|groups| groups.values().flat_map(Group::values).cloned().collect())
     }
 
     pub(crate) fn now(&self) -> Instant {
@@ -238,7 +259,8 @@ impl Queues {
             }
             let mut lease = self.pool.lease(Some(user));
             let fits = self.pool.grow(&mut lease, Queue::empty_bytes(group), Need::Growth, now);
-            let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, lease, now)?);
+            let meters = self.new_meters(groups.get(group));
+            let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, lease, meters, now)?);
             if !fits || LOADING_BYTES_MAX <= self.loading_bytes.load(Ordering::Relaxed) {
                 return Err(ErrorCode::UnknownTopicOrPartition); // clients retry it
             }

@@ -92,6 +92,9 @@ impl Upkeep {
         let expired = queue.change(&rules, |window| window.expire(&rules, now));
         if 0 < expired {
             queues.counts.with(|counts| counts.expired += expired);
+            if let Some(meters) = &queue.meters {
+                meters.expired.fetch_add(expired, Ordering::Relaxed);
+            }
         }
         let (changes, expiry, must_archive) = queue.state.update(|state| {
             let must_archive = !state.is_archiving && !state.window.dead_letters().is_empty();
@@ -135,6 +138,7 @@ impl Upkeep {
 
     async fn load(&mut self, rules: &DeliveryRules) -> Result<(), ErrorCode> {
         let (queues, queue) = (&self.queues, &self.queue);
+        let began = queues.now();
         let mut saved = queues.states.read(&self.key, queue.epoch, queues.now() + REQUEST_MAX).await?;
         queue.partition.opened().await;
         if saved.start_offset < Offset::ZERO {
@@ -162,6 +166,7 @@ impl Upkeep {
         });
         drop(woken.and(queue.saved.advance(Offset(revision.0), |_| ())));
         queues.loading_bytes.fetch_sub(queue.bytes(), Ordering::Relaxed);
+        queues.loads.record(began, queues.now());
         self.state_epoch = Some(saved.state_epoch);
         Ok(())
     }

@@ -1,10 +1,16 @@
 //! The counters of topics and of the broker. They are used only for metrics.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_records::validate::{Problem, RecordProblem};
 use ottla_records::{BatchError, Refusal};
+use ottla_vocabulary::{PartitionIndex, TopicId};
+use ottla_waiting::Histogram;
 use ottla_wire::ErrorCode;
+use parking_lot::Mutex;
+
+use crate::replicas::Replicas;
 
 /// A counter of a topic's use of tiered storage.
 #[derive(Clone, Copy, Debug)]
@@ -25,6 +31,8 @@ pub enum RemoteCount {
     Deletions,
     /// Failed deletions.
     FailedDeletions,
+    /// Searches by time that ended without a result.
+    ExpiredSearches,
     /// A follower's attempts to continue after the offloaded records.
     Skips,
     /// Failed ones among these.
@@ -32,6 +40,32 @@ pub enum RemoteCount {
 }
 
 const REMOTE_COUNTS: usize = RemoteCount::FailedSkips as usize + 1;
+
+/// A counter that most topics never use. Requests count once for each of their topics.
+#[derive(Clone, Copy, Debug)]
+pub enum TopicCount {
+    /// Fetches of share groups.
+    ShareFetches,
+    /// Failed ones among these.
+    FailedShareFetches,
+    /// Requests with acknowledgements.
+    Acknowledgements,
+    /// Failed ones among these.
+    FailedAcknowledgements,
+    /// Records that were converted to the topic's codec.
+    Conversions,
+}
+
+const TOPIC_COUNTS: usize = TopicCount::Conversions as usize + 1;
+
+/// The cost of the produced batches that were compressed or converted to another codec.
+#[derive(Clone, Debug, Default)]
+pub struct CodecCosts {
+    /// The uncompressed bytes that were read and written.
+    pub bytes: Histogram,
+    /// The microseconds of the conversions.
+    pub conversion_micros: Histogram,
+}
 
 /// A counter that Kafka keeps only for the whole broker.
 #[derive(Clone, Copy, Debug)]
@@ -56,7 +90,7 @@ pub enum BrokerCount {
 
 /// The values of [`BrokerCount`] since startup.
 #[derive(Debug, Default)]
-pub struct BrokerCounts([AtomicU64; BrokerCount::InvalidOffsets as usize + 1]);
+pub struct BrokerCounts([AtomicU64; BrokerCount::InvalidOffsets as usize + 1], Mutex<CodecCosts>);
 
 impl BrokerCounts {
     /// Returns a current value.
@@ -66,6 +100,17 @@ impl BrokerCounts {
 
     pub(crate) fn add(&self, count: BrokerCount, more: u64) {
         self.0[count as usize].fetch_add(more, Ordering::Relaxed);
+    }
+
+    /// Returns the cost of codecs since startup.
+    pub fn codec_costs(&self) -> CodecCosts {
+        self.1.lock().clone()
+    }
+
+    pub(crate) fn on_codec_used(&self, bytes: u64, conversion_micros: u64) {
+        let mut costs = self.1.lock();
+        costs.bytes.record(bytes);
+        costs.conversion_micros.record(conversion_micros);
     }
 
     pub(crate) fn on_invalid(&self, refusal: &Refusal) {
@@ -96,6 +141,7 @@ pub struct TrafficCounts {
     fetches: AtomicU64,
     failed_fetches: AtomicU64,
     remote: [AtomicU64; REMOTE_COUNTS],
+    rare: [AtomicU64; TOPIC_COUNTS],
 }
 
 /// A snapshot of the counters.
@@ -119,6 +165,8 @@ pub struct Traffic {
     pub failed_fetches: u64,
     /// The value of each [`RemoteCount`].
     pub remote: [u64; REMOTE_COUNTS],
+    /// The value of each [`TopicCount`].
+    pub rare: [u64; TOPIC_COUNTS],
 }
 
 impl TrafficCounts {
@@ -155,6 +203,10 @@ impl TrafficCounts {
         }
     }
 
+    pub(crate) fn add(&self, count: TopicCount, more: u64) {
+        self.rare[count as usize].fetch_add(more, Ordering::Relaxed);
+    }
+
     pub(crate) fn add_remote(&self, count: RemoteCount, more: u64) {
         self.remote[count as usize].fetch_add(more, Ordering::Relaxed);
     }
@@ -170,7 +222,7 @@ impl TrafficCounts {
         add(&self.failed_produces, gone.failed_produces);
         add(&self.fetches, gone.fetches);
         add(&self.failed_fetches, gone.failed_fetches);
-        for (count, more) in self.remote.iter().zip(gone.remote) {
+        for (count, more) in self.remote.iter().zip(gone.remote).chain(self.rare.iter().zip(gone.rare)) {
             add(count, more);
         }
     }
@@ -188,6 +240,20 @@ impl TrafficCounts {
             fetches: get(&self.fetches),
             failed_fetches: get(&self.failed_fetches),
             remote: self.remote.each_ref().map(get),
+            rare: self.rare.each_ref().map(get),
+        }
+    }
+}
+
+impl Replicas {
+    /// Counts a request once for each topic of these partitions.
+    pub fn count_topics(&self, count: TopicCount, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
+        let topics: BTreeMap<TopicId, PartitionIndex> = partitions.collect();
+        for (topic, index) in topics {
+            match self.get(topic, index) {
+                Ok(partition) => partition.counts.add(count, 1),
+                Err(_) => self.other_counts.add(count, 1),
+            }
         }
     }
 }
@@ -203,5 +269,6 @@ impl core::ops::AddAssign for Traffic {
         self.fetches += other.fetches;
         self.failed_fetches += other.failed_fetches;
         self.remote.iter_mut().zip(other.remote).for_each(|(count, more)| *count += more);
+        self.rare.iter_mut().zip(other.rare).for_each(|(count, more)| *count += more);
     }
 }

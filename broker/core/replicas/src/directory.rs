@@ -50,6 +50,8 @@ pub struct Directory {
     pub(crate) recovery_points: Option<RecoveryPoints>,
     /// The threads that open the logs found at startup.
     pub(crate) recovery: OnceLock<Arc<Team>>,
+    /// The number of segments that the running recoveries have yet to scan.
+    pub unscanned_segments: AtomicU64,
     /// A log has failed to open since the last retry.
     pub(crate) has_refused: AtomicBool,
     /// The usage of its volume at the last measurement; negative if that is unknown.
@@ -84,6 +86,7 @@ impl Directory {
             agenda: Agenda::new(),
             producers,
             recovery: OnceLock::new(),
+            unscanned_segments: AtomicU64::new(0),
             has_refused: AtomicBool::new(false),
             used_percent: AtomicI8::new(-1),
             replica_count: AtomicI64::new(0),

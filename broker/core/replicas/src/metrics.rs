@@ -97,6 +97,12 @@ pub struct TieredMetrics {
     pub fetch_throttles: Timings,
     /// The time that reads of chunks from the store have taken.
     pub reads: Timings,
+    /// The number of reads that wait for a turn.
+    pub queued_reads: usize,
+    /// The unused fraction of these turns.
+    pub readers_idle: f64,
+    /// The unused fraction of the turns for copying and deleting.
+    pub copiers_idle: f64,
 }
 
 /// The contents and state of a log directory.

@@ -8,13 +8,14 @@ use futures_channel::oneshot;
 use ottla_config::memory::{LIMIT, Part};
 use ottla_parcels::Pointer;
 use ottla_records::compression::memory::{QUICK_BYTES_MAX, USUAL_BYTES_MAX};
-use ottla_records::{BatchView, Decompressor};
+use ottla_records::{BatchView, Decompressor, HEADER_BYTES};
 use ottla_vocabulary::{Duration, Now, PartitionIndex, Principal, TopicId, TopicPartition};
 use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{BoxFuture, MaybeReady, Work, all, before};
 use ottla_wire::ErrorCode;
 use parking_lot::Mutex;
 
+use crate::counts::TopicCount;
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
 use crate::replicas::Replicas;
 
@@ -339,11 +340,29 @@ impl Replicas {
         }
         self.with_decompressor(|decompressor| {
             decompressor.set_cutoff(if work == Work::Decompress { u64::MAX } else { QUICK_BYTES_MAX });
+            let conversion = converted_records(partition, batch).map(|records| (records, self.disks.runtime().now()));
             let output_before = decompressor.output_bytes();
             let appended = partition.produce(self, batch, options, has_read_schemas, now, decompressor);
-            options.expansion.count(batch, decompressor.output_bytes() - output_before);
+            let output_bytes = decompressor.output_bytes() - output_before;
+            options.expansion.count(batch, output_bytes);
+            if matches!(appended, Ok(Some(_))) {
+                self.count_codecs(partition, batch, output_bytes, conversion);
+            }
             (!decompressor.is_cut_off()).then_some(appended)
         })
+    }
+
+    /// Counts the work of codecs on an appended batch. A conversion has its number of records and its start.
+    fn count_codecs(&self, partition: &Partition, batch: &[u8], output_bytes: u64, conversion: Option<(u64, Now)>) {
+        if let Some((records, began)) = conversion {
+            partition.counts.add(TopicCount::Conversions, records);
+            // Kafka counts the batch that it reads and the one that it writes. Our conversion decompresses twice.
+            let bytes = (output_bytes + 2 * HEADER_BYTES as u64).max(2 * batch.len() as u64);
+            let took = self.disks.runtime().now().instant.since(began.instant);
+            self.counts.on_codec_used(bytes, took.as_micros() as u64);
+        } else if 0 < output_bytes {
+            self.counts.on_codec_used(output_bytes + HEADER_BYTES as u64, 0);
+        }
     }
 
     /// Refuses a batch that could be neither validated nor compacted within the memory limit.
@@ -375,4 +394,12 @@ impl Replicas {
         }
         done
     }
+}
+
+/// Returns the number of a batch's records if its topic demands another codec.
+fn converted_records(partition: &Partition, batch: &[u8]) -> Option<u64> {
+    let settings = partition.settings.load();
+    let target = settings.rules.compression.filter(|_| !settings.imports)?;
+    let header = *BatchView::parse(batch).ok()?.header();
+    (header.attributes.codec() != Ok(target.codec)).then_some(header.records_count as u64)
 }

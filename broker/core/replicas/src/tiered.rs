@@ -70,6 +70,8 @@ pub(crate) struct Tier {
     copy_throttles: Timer,
     fetch_throttles: Timer,
     reads: Timer,
+    /// Each partition that is taking its turn holds a clone.
+    turns: Arc<()>,
     /// One entry for each job that has exceeded [`DISK_WAIT_MAX`] and has not finished.
     overdue: Mutex<Vec<(Disk, Work)>>,
 }
@@ -171,6 +173,7 @@ impl Replicas {
                 copy_throttles: Timer::default(),
                 fetch_throttles: Timer::default(),
                 reads: Timer::default(),
+                turns: Arc::default(),
                 overdue: Mutex::default(),
             })
         });

@@ -26,6 +26,7 @@
 pub mod account;
 pub mod backlog;
 mod blocking;
+mod cancel;
 mod due;
 mod entropy;
 mod histogram;
@@ -45,6 +46,7 @@ pub mod watched;
 
 pub use account::Account;
 pub use blocking::{HandOver, blocking, set_hand_over};
+pub use cancel::OnCancel;
 pub use due::Due;
 pub use entropy::Entropy;
 pub use histogram::Histogram;

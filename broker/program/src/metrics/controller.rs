@@ -36,6 +36,8 @@ pub(super) fn render_quorum(page: &mut Page, measures: &NodeMetrics, traffic: Pe
     page.add("kafka_server_raftchannelmetrics_response_total", &[], traffic.responses);
     page.add("kafka_server_raftchannelmetrics_outgoing_byte_total", &[], traffic.request_bytes);
     page.add("kafka_server_raftchannelmetrics_incoming_byte_total", &[], traffic.response_bytes);
+    // As in Kafka, the set of voters includes their addresses.
+    page.add("kafka_server_raftmetrics_number_unknown_voter_connections", &[], 0);
     page.add("ottla_metadata_log_bytes", &[], quorum.log_bytes);
 }
 
@@ -56,6 +58,8 @@ pub(super) fn render_controller(page: &mut Page, node: &Node, measures: &NodeMet
     let (timestamp, lag) = last_applied(node);
     page.add("kafka_controller_kafkacontroller_lastappliedrecordtimestamp", &[], timestamp);
     page.add("kafka_controller_kafkacontroller_lastappliedrecordlagms", &[], if quorum.is_active { 0 } else { lag });
+    let abandoned = meters.abandoned.load(Relaxed);
+    page.add("kafka_controller_kafkacontroller_eventqueueoperationstimedoutcount", &[], abandoned);
     let queueing = meters.queueing.read(now);
     page.add("kafka_controller_kafkacontroller_eventqueueoperationsstartedcount", &[], queueing.count);
     timings::histogram(page, "kafka_controller_controllereventmanager_eventqueuetimems", &queueing);

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use ottla_groups::meters::{Event, Meters};
 use ottla_node::Node;
 use ottla_vocabulary::{Duration, Instant};
+use ottla_waiting::Timings;
 
 use super::{Page, timings};
 
@@ -25,7 +26,7 @@ const EVENTS: [(&str, Event); 7] = [
 /// As in Kafka, a rate is never taken over less time, nor over more than twice as much.
 const WINDOW: Duration = Duration::from_secs(30);
 
-/// The coordinators' counters during the last minute.
+/// The coordinators' counters and the time that is exempt from quotas, during the last minute.
 #[derive(Debug, Default)]
 pub(super) struct Rates(VecDeque<Sample>);
 
@@ -34,12 +35,21 @@ struct Sample {
     at: Instant,
     events: [u64; EVENTS.len()],
     share_writes: u64,
+    appends: u64,
+    exempt_micros: u64,
 }
 
 impl Sample {
     fn take(node: &Node) -> Sample {
         let events = EVENTS.map(|(_, event)| node.groups.meters().count(event));
-        Sample { at: node.runtime().now().instant, events, share_writes: node.share_states.metrics().writes }
+        let at = node.runtime().now().instant;
+        Sample {
+            at,
+            events,
+            share_writes: node.share_states.metrics().writes.count,
+            appends: node.groups.coordinator_metrics().timers.appending.read(at).count,
+            exempt_micros: node.usage.exempt.read(at).sum,
+        }
     }
 }
 
@@ -61,6 +71,8 @@ impl Rates {
         }
         page.add(&format!("{SHARES}_write_total"), &[], now.share_writes);
         page.add(&format!("{SHARES}_write_rate"), &[], rate(now.share_writes, then.share_writes));
+        page.add(&format!("{GROUPS}_batch_flush_rate"), &[], rate(now.appends, then.appends));
+        page.add("kafka_server_request_exempt_request_time", &[], rate(now.exempt_micros, then.exempt_micros) / 1e4);
     }
 }
 
@@ -77,6 +89,10 @@ pub(super) fn render(page: &mut Page, node: &Node) {
     }
     page.add(&format!("{GROUPS}_event_queue_size"), &[], groups.queued);
     let timers = &groups.timers;
+    timings::mean_and_max(page, &format!("{SHARES}_write_latency"), &node.share_states.metrics().writes);
+    timings::percentiles(page, &format!("{GROUPS}_batch_flush_time_ms"), &timers.appending.read(now));
+    // Each request appends its own records at once.
+    timings::percentiles(page, &format!("{GROUPS}_batch_linger_time_ms"), &Timings::default());
     for (phase, timer) in
         [("queue", &timers.queueing), ("processing", &timers.processing), ("purgatory", &timers.committing)]
     {
@@ -101,6 +117,8 @@ fn group_counts(page: &mut Page, meters: &Meters) {
     page.add("kafka_coordinator_group_groupmetadatamanager_numoffsets", &[], meters.offsets());
     let older = "kafka_coordinator_group_groupmetadatamanager_numgroups";
     page.add(older, &[], classic.iter().map(|(_, count)| count).sum::<u64>());
+    // As in Kafka, a deleted group is forgotten at once.
+    page.add(&format!("{older}dead"), &[], 0);
     for (state, count) in classic {
         page.add(&format!("{older}{}", state.to_lowercase()), &[], count);
     }

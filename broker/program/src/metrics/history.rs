@@ -7,10 +7,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ottla_controller::LogCounts;
+use ottla_replicas::counts::CodecCosts;
+use ottla_wire::ApiKey;
 use tokio::runtime::Handle;
 
 use super::Page;
-use super::requests::Totals;
+use super::requests::{Totals, add_histogram};
 use crate::shell::Shell;
 
 /// The time between two readings.
@@ -25,6 +27,9 @@ pub(super) struct Reading {
     /// How long the threads that serve connections were busy, on average.
     busy: Duration,
     log: LogCounts,
+    /// The microseconds that the controller has worked.
+    controller_micros: u64,
+    codecs: Box<CodecCosts>,
     pub(super) requests: Arc<Totals>,
 }
 
@@ -43,6 +48,8 @@ impl Reading {
             at: Instant::now(),
             busy: shell.busy_time.mean(runtime),
             log: shell.node.controller.metrics().counts,
+            controller_micros: shell.node.controller.meters.processing.read(shell.clocks.now().instant).sum,
+            codecs: Box::new(shell.node.replicas.counts.codec_costs()),
             requests: Arc::new(shell.traffic.requests.totals()),
         }
     }
@@ -71,6 +78,26 @@ impl History {
         page.add(&format!("{name}_percent"), &[], self.idle_fraction(now));
     }
 
+    /// Adds the idle time of the coordinators, which run on the same threads, and the cost of codecs.
+    pub(super) fn render_broker(&self, page: &mut Page, now: &Reading) {
+        page.add("kafka_server_group_coordinator_metrics_thread_idle_ratio_avg", &[], self.idle_fraction(now));
+        page.add("kafka_server_share_coordinator_metrics_thread_idle_ratio_avg", &[], self.idle_fraction(now));
+        let then = self.oldest();
+        let none = CodecCosts::default();
+        for (api, costs, earlier) in [(ApiKey::Produce, &*now.codecs, &*then.codecs), (ApiKey::Fetch, &none, &none)] {
+            let count = now.requests.count(api);
+            for (name, unit, all, earlier) in [
+                ("temporarymemorybytes", 1.0, &costs.bytes, &earlier.bytes),
+                ("messageconversionstimems", 1e3, &costs.conversion_micros, &earlier.conversion_micros),
+            ] {
+                // The requests that needed no codec are added only here, so that they cost nothing.
+                let mut recent = all.since(earlier);
+                recent.pad(count.saturating_sub(then.requests.count(api)));
+                add_histogram(page, (name, unit), api.name(), (count, all.sum), &recent);
+            }
+        }
+    }
+
     fn idle_fraction(&self, now: &Reading) -> f64 {
         let then = self.oldest();
         let seconds = (now.at - then.at).as_secs_f64().max(1e-3);
@@ -87,6 +114,8 @@ impl History {
 
         let then = self.oldest();
         let seconds = (now.at - then.at).as_secs_f64().max(1e-3);
+        let controller_seconds = now.controller_micros.saturating_sub(then.controller_micros) as f64 / 1e6;
+        page.add("kafka_server_raftmetrics_poll_idle_ratio_avg", &[], (1.0 - controller_seconds / seconds).max(0.0));
         let growth = |count: fn(&LogCounts) -> u64| count(&now.log).saturating_sub(count(&then.log)) as f64;
         page.add("kafka_server_raftmetrics_append_records_rate", &[], growth(|log| log.appended_records) / seconds);
         page.add("kafka_server_raftmetrics_fetch_records_rate", &[], growth(|log| log.fetched_records) / seconds);
@@ -112,7 +141,14 @@ mod tests {
             let log =
                 LogCounts { appended_records: 5 * active, fetched_records: active, commits: 2 * active, commit_time };
             let busy = Duration::from_millis(250 * active);
-            Reading { at: start + Duration::from_secs(second), busy, log, requests: Arc::default() }
+            Reading {
+                at: start + Duration::from_secs(second),
+                busy,
+                log,
+                controller_micros: 500_000 * active,
+                codecs: Box::default(),
+                requests: Arc::default(),
+            }
         };
         let (mut history, mut page) = (History::new(reading(0)), Page::new(Process::Node, Spelling::Default));
         history.render(&mut page, &reading(5));
@@ -125,6 +161,7 @@ mod tests {
                 "networkprocessoravgidle_percent 0.75\n",
                 "requesthandleravgidle_percent 0.75\n",
                 "requesthandleravgidlepercent_count_total 142000000000\n",
+                "poll_idle_ratio_avg 0.5\n",
                 "append_records_rate 5\n",
                 "fetch_records_rate 1\n",
                 "commit_latency_avg 1.5\n",

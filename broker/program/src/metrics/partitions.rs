@@ -1,7 +1,9 @@
 //! The metrics of this broker's partitions: their replication, their logs and their traffic.
 
+use std::sync::atomic::Ordering;
+
 use ottla_node::{Node, NodeMetrics};
-use ottla_replicas::counts::{BrokerCount, Traffic};
+use ottla_replicas::counts::{BrokerCount, TopicCount, Traffic};
 use ottla_replicas::metrics::PartitionMetrics;
 
 use super::{Page, timings};
@@ -27,6 +29,9 @@ pub(super) fn render(page: &mut Page, node: &Node, measures: &NodeMetrics) {
     ] {
         page.add(name, &[], node.replicas.counts.get(count));
     }
+    // As in Kafka 4, older message formats are refused before validation, and are never sent.
+    page.add("kafka_server_brokertopicmetrics_invalidmagicnumberrecords_total", &[], 0);
+    page.add("kafka_server_brokertopicmetrics_fetchmessageconversions_total", &[], 0);
     logs(page, node);
 }
 
@@ -39,6 +44,8 @@ fn logs(page: &mut Page, node: &Node) {
         let path = directory.path.to_string_lossy();
         page.add("kafka_log_logmanager_logdirectoryoffline", &[&path], directory.failure().is_some());
         page.add("kafka_log_logmanager_remaininglogstorecover", &[&path], opening);
+        let segments = directory.unscanned_segments.load(Ordering::Relaxed);
+        page.add("kafka_log_logmanager_remainingsegmentstorecover", &[&path, "0"], segments);
     }
 }
 
@@ -81,6 +88,9 @@ fn one_partition(page: &mut Page, one: &PartitionMetrics) {
     page.add("kafka_log_log_logstartoffset", &labels, one.log_start.0);
     page.add("kafka_log_log_logendoffset", &labels, one.log_end.0);
     page.add("kafka_log_log_numlogsegments", &labels, one.segments);
+    if one.is_leader && labels[0] == "__share_group_state" && 0 < one.log_start.0 {
+        page.add("kafka_server_share_coordinator_metrics_last_pruned_offset", &labels, one.log_start.0);
+    }
     if let Some(lag) = one.lag {
         let fetcher = format!("ReplicaFetcherThread-{}-{}", lag.fetcher, lag.leader.0);
         page.add("kafka_server_fetcherlagmetrics_consumerlag", &[&fetcher, labels[0], labels[1]], lag.offsets);
@@ -99,6 +109,21 @@ fn traffic(page: &mut Page, topic: &str, traffic: &Traffic) {
         ("kafka_server_brokertopicmetrics_failedfetchrequests_total", traffic.failed_fetches),
     ] {
         page.add(name, &[topic], count);
+    }
+    for (name, count) in [
+        ("kafka_server_brokertopicmetrics_producemessageconversions_total", TopicCount::Conversions),
+        ("kafka_server_brokertopicmetrics_totalsharefetchrequests_total", TopicCount::ShareFetches),
+        ("kafka_server_brokertopicmetrics_failedsharefetchrequests_total", TopicCount::FailedShareFetches),
+        ("kafka_server_brokertopicmetrics_totalshareacknowledgementrequests_total", TopicCount::Acknowledgements),
+        (
+            "kafka_server_brokertopicmetrics_failedshareacknowledgementrequests_total",
+            TopicCount::FailedAcknowledgements,
+        ),
+    ] {
+        // As in Kafka, a topic's series begins with its first event.
+        if topic.is_empty() || 0 < traffic.rare[count as usize] {
+            page.add(name, &[topic], traffic.rare[count as usize]);
+        }
     }
 }
 

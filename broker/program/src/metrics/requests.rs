@@ -12,7 +12,7 @@ use ottla_api::ErrorCounts;
 use ottla_wire::{ApiKey, Reader, RequestHeader};
 use parking_lot::Mutex;
 
-pub(super) use self::totals::Totals;
+pub(super) use self::totals::{Totals, add_histogram};
 
 /// Each shard takes about 3.5 KiB for each API in use.
 const SHARDS: usize = 8;

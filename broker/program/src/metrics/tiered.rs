@@ -34,6 +34,12 @@ pub(super) fn render(page: &mut Page, node: &Node, measures: &NodeMetrics) {
             page.add(name, &[topic.as_str()], traffic.remote[count as usize]);
         }
     }
+    let expired = measures.all.remote[RemoteCount::ExpiredSearches as usize];
+    page.add("kafka_server_delayedremotelistoffsetsmetrics_expires_total", &[], expired);
+    page.add("kafka_log_remote_remotelogmanager_remotelogmanagertasksavgidle_percent", &[], tiered.copiers_idle);
+    let pool = "org_apache_kafka_storage_internals_log_remotestoragethreadpool";
+    page.add(&format!("{pool}_remotelogreadertaskqueuesize"), &[], tiered.queued_reads);
+    page.add(&format!("{pool}_remotelogreaderavgidle_percent"), &[], tiered.readers_idle);
     let mut gauge = |name: &str, value: fn(&RemoteSegments) -> u64| {
         page.add(name, &[""], tiered.topics.values().map(value).fold(0, u64::saturating_add));
         tiered.topics.iter().for_each(|(topic, segments)| page.add(name, &[topic.as_str()], value(segments)));

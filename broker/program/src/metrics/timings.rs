@@ -22,10 +22,16 @@ pub(super) fn mean_and_max(page: &mut Page, name: &str, timings: &Timings) {
 
 /// Adds the quantiles and the count of a histogram.
 pub(super) fn histogram(page: &mut Page, name: &str, timings: &Timings) {
-    for (label, share) in QUANTILES {
-        page.add(name, &[label], timings.quantile(share).map_or(0.0, millis));
+    labeled_histogram(page, name, &[], 1e3, timings);
+}
+
+/// Adds a histogram with labels, whose values are divided by `unit`.
+pub(super) fn labeled_histogram(page: &mut Page, name: &str, labels: &[&str], unit: f64, timings: &Timings) {
+    for (quantile, share) in QUANTILES {
+        let labels: Vec<&str> = labels.iter().copied().chain([quantile]).collect();
+        page.add(name, &labels, timings.value_at(share).unwrap_or(0) as f64 / unit);
     }
-    page.add(&format!("{name}_count_total"), &[], timings.count);
+    page.add(&format!("{name}_count_total"), labels, timings.count);
 }
 
 /// Adds a metric for each percentile that Kafka's coordinators report.

@@ -9,8 +9,13 @@ use ottla_wire::create_topics_request::CreatableTopic;
 use super::*;
 
 /// The metrics that need a feature that this test does not use.
-const ELSEWHERE: [&str; 4] =
-    ["strimzi_oauth_", "ottla_service_", "ottla_compaction_backlog", "kafka_server_fetcherlagmetrics_"];
+const ELSEWHERE: [&str; 5] = [
+    "strimzi_oauth_",
+    "ottla_service_",
+    "ottla_compaction_backlog",
+    "kafka_server_fetcherlagmetrics_",
+    "kafka_server_share_coordinator_metrics_last_pruned",
+];
 
 pub(super) fn value(page: &str, series: &str) -> Option<f64> {
     page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
@@ -43,7 +48,9 @@ async fn a_node_with_a_topic_serves_the_metrics_of_the_table() {
     let page = page_with(&broker, "kafka_server_replicamanager_leadercount 1\n").await;
 
     let is_due = |metric: &&table::Metric| {
-        !["Quotas", "Topics and lag", "Tiered storage"].iter().any(|heading| metric.heading.starts_with(heading))
+        !["Quotas", "Topics and lag", "Tiered storage", "Share partitions"]
+            .iter()
+            .any(|heading| metric.heading.starts_with(heading))
             && !ELSEWHERE.iter().any(|prefix| metric.name.starts_with(prefix))
     };
     let names = table::metrics(Process::Node).iter().filter(is_due).map(|metric| metric.name);

@@ -32,11 +32,16 @@ pub(super) fn charged<'a>(
             context.head = context.head.throttled(quota.charge(body.frame.len() as f64, arrival));
         }
     }
-    let Some(quota) = context.quota(Kind::Request).filter(|_| !is_exempt(&context, &body)) else {
+    let Some(quota) = context.quota(Kind::Request) else {
         return handle(&context, body);
     };
-    context.head = context.head.throttled(quota.charge(0.0, arrival));
-    let account = account(apis, &context);
+    let account = if is_exempt(&context, &body) {
+        let node = Arc::clone(&apis.node);
+        Account::new(move |start| node.usage.exempt.record(start, node.runtime().now().instant))
+    } else {
+        context.head = context.head.throttled(quota.charge(0.0, arrival));
+        account(apis, &context)
+    };
     let Handled { answer, may_overlap, weight, is_internal } =
         Account::within(Some(&account), || handle(&context, body));
     account.charge(arrival);

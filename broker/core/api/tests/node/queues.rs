@@ -3,10 +3,12 @@
 pub(crate) mod client;
 
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use ottla_api::zones::{self, Cause};
 use ottla_config::memory::Part;
 use ottla_records::{Decompressor, batches};
+use ottla_replicas::counts::TopicCount;
 use ottla_vocabulary::{Principal, Timestamp};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -96,6 +98,13 @@ fn a_waiting_member_gets_records_that_are_produced_released_expired_or_abandoned
     assert_eq!(gets(&mut world, &mut |world| world.apis.on_closed(&anns_connection)), "b2");
     let metrics = world.node.queues.metrics();
     assert_eq!((metrics.sessions, metrics.locks, metrics.expired, metrics.acknowledged), (1, 4, 1, [0, 0, 1, 0, 1]));
+    assert_eq!((metrics.evictions, metrics.waiting_fetches), (1, 0));
+    let queue = world.node.queues.metered().remove(0);
+    assert_eq!((queue.records, queue.meters.expired.load(Ordering::Relaxed)), (4, 1));
+    let batches = queue.meters.batch_records.read(world.node.runtime().now().instant);
+    assert_eq!((batches.count, batches.sum), (2, 4));
+    let counts = [TopicCount::Acknowledgements, TopicCount::FailedAcknowledgements];
+    assert_eq!(counts.map(|count| world.node.replicas.traffic().1.rare[count as usize]), [3, 2]);
 }
 
 #[test]

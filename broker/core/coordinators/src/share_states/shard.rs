@@ -79,7 +79,6 @@ impl HostedShard {
             for (offset, record) in (first.0..).zip(batch) {
                 let Ok(()) = self.shard.replay(Offset(offset), record);
             }
-            self.gauges.writes.fetch_add(batch.len() as u64, Ordering::Relaxed);
             self.count(self.shard.count());
         }
         Ok(())

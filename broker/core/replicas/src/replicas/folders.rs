@@ -48,7 +48,14 @@ impl Replicas {
     fn recover(&self, partition: &Partition, log: FoundLog) {
         partition.open_with(|| {
             let settings = Arc::clone(&partition.settings.load().log);
-            let (log, recovery) = log.open(settings, self.disks.runtime().now())?;
+            let mut counted = 0;
+            let mut report = |left: usize| {
+                let change = left.wrapping_sub(std::mem::replace(&mut counted, left));
+                partition.directory().unscanned_segments.fetch_add(change as u64, Ordering::Relaxed);
+            };
+            let opened = log.open_reporting(settings, self.disks.runtime().now(), &mut report);
+            report(0);
+            let (log, recovery) = opened?;
             if recovery.lost_synced {
                 self.note_loss(&partition.name);
             }

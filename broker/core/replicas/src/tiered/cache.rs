@@ -82,6 +82,11 @@ struct Entry {
 const FULL: u64 = 1 << 20;
 
 impl Cache {
+    /// Returns the number of running loads, and that of the readers that wait beyond these.
+    pub(super) fn loads(&self) -> (usize, usize) {
+        (self.loading.len(), self.waiters.len().saturating_sub(self.loading.len()))
+    }
+
     pub(super) fn new(bytes_max: u64, budget: &Budget) -> Cache {
         Cache {
             bytes_max,

@@ -1,6 +1,7 @@
 //! Measures tiered storage. As in Kafka, only the leader reports on a partition's segments.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Log;
@@ -19,7 +20,12 @@ impl Replicas {
             tiered.add_segments(topics.entry(tiered.partition.name.topic.clone()).or_default());
         }
         let now = tier.now().instant;
+        let idle = |busy: usize, all: usize| (1.0 - busy as f64 / all as f64).max(0.0);
+        let (loads, queued_reads) = tier.cache.lock().loads();
         TieredMetrics {
+            queued_reads,
+            readers_idle: idle(loads, tier.config(|config| config.reads_max)),
+            copiers_idle: idle(Arc::strong_count(&tier.turns) - 1, tier.config(|config| config.copies_max)),
             copied_bytes: tier.copying.bytes(),
             fetched_bytes: tier.fetching.bytes(),
             failures: tier.failures.load(Ordering::Relaxed),

@@ -9,11 +9,12 @@ use ottla_commit_log::{Span, TimestampOffset};
 use ottla_records::{Codec, Decompressor};
 use ottla_tiering::{Lineage, Piece};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
-use ottla_waiting::{Inbox, Work, before};
+use ottla_waiting::{Inbox, OnCancel, Work, before};
 use ottla_wire::ErrorCode;
 
 use super::cache::CachedChunk;
 use super::{Miss, Notify, Tiered};
+use crate::counts::RemoteCount;
 use crate::partition::{Isolation, ListedOffset, OffsetSpec};
 
 /// The state of a search for the first record from some time on, or for the first with the highest timestamp.
@@ -92,7 +93,11 @@ impl Tiered {
             ))
         };
         let deadline = self.tier.disks.sleep(self.tier.config(|config| config.search_timeout));
-        before(deadline, searched).await.unwrap_or(Err(ErrorCode::RequestTimedOut))
+        // The request's own timeout drops this future.
+        let expired = OnCancel::new(|| self.count(RemoteCount::ExpiredSearches, 1));
+        let found = before(deadline, searched).await.ok_or(ErrorCode::RequestTimedOut)?;
+        expired.disarm();
+        found
     }
 
     async fn search_offloaded(

@@ -68,6 +68,7 @@ impl Replicas {
     async fn take_turns(self: Arc<Self>, queue: Arc<Mutex<Queue>>) {
         let next = || queue.lock().pop();
         while let Some(tiered) = next() {
+            let _turn = Arc::clone(&tiered.tier.turns);
             let now = tiered.tier.now();
             let log_end = tiered.partition.status().log_end;
             if tiered.take_turn(self.wall_clock.is_trusted(now).then_some(now.wall)).await {

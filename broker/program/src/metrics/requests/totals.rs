@@ -121,6 +121,10 @@ impl Totals {
         kinds.into_iter().filter_map(describe).collect()
     }
 
+    pub(crate) fn count(&self, api: ApiKey) -> u64 {
+        self.sum(api, Origin::Any).map_or(0, |counters| counters.total.count())
+    }
+
     fn entry(&mut self, key: usize, place: usize) -> &mut Counters {
         if self.0.len() <= key {
             self.0.resize_with(key + 1, Default::default);
@@ -157,13 +161,7 @@ impl Counters {
 
     fn render(&self, page: &mut Page, request: &str, earlier: &Counters) {
         let mut add = |name: &str, unit: f64, now: &Histogram, then: &Histogram| {
-            let name = format!("kafka_network_requestmetrics_{name}");
-            page.add(&format!("{name}_count_total"), &[request], now.count());
-            page.add(&format!("{name}_sum"), &[request], now.sum as f64 / unit);
-            let recent = now.since(then);
-            for (label, share) in QUANTILES {
-                page.add(&name, &[request, label], recent.quantile(share) / unit);
-            }
+            add_histogram(page, (name, unit), request, (now.count(), now.sum), &now.since(then));
         };
         for (place, phase) in PHASES.iter().enumerate() {
             add(&format!("{phase}timems"), 1e3, &self.phases[place], &earlier.phases[place]);
@@ -174,6 +172,22 @@ impl Counters {
         for (version, count) in self.versions.into_iter().enumerate().filter(|(_, count)| 0 < *count) {
             page.add("kafka_network_requestmetrics_requests_total", &[request, &version.to_string()], count);
         }
+    }
+}
+
+/// Adds the count and the sum of all values of a kind of request, and the quantiles of the recent ones.
+pub(crate) fn add_histogram(
+    page: &mut Page,
+    (name, unit): (&str, f64),
+    request: &str,
+    (count, sum): (u64, u64),
+    recent: &Histogram,
+) {
+    let name = format!("kafka_network_requestmetrics_{name}");
+    page.add(&format!("{name}_count_total"), &[request], count);
+    page.add(&format!("{name}_sum"), &[request], sum as f64 / unit);
+    for (label, share) in QUANTILES {
+        page.add(&name, &[request, label], recent.quantile(share) / unit);
     }
 }
 

@@ -15,8 +15,9 @@ use ottla_metrics::{AllowList, Page, Rules, Spelling};
 
 const RULES: [&str; 2] = ["features.yaml", "empty.yaml"];
 const REPORTER: &str = "reporter";
-/// The beans that exist only in a worker, during recovery, or after a transfer to or from tiered storage.
-const NOT_IN_ORACLE: [&str; 3] = ["kafka.connect", "ToRecover", "RemoteLogManager remote-"];
+/// The beans that exist only in a worker, during recovery, after pruning or a share fetch, or after a transfer to or from tiered storage.
+const NOT_IN_ORACLE: [&str; 5] =
+    ["kafka.connect", "ToRecover", "last-pruned", "DelayedShareFetch", "RemoteLogManager remote-"];
 
 fn file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/metrics/apache_kafka").join(name)
@@ -27,7 +28,9 @@ fn example(metric: &str, label: &str) -> &'static str {
     match label {
         // Kafka creates these for a topic only when something fails. Without a topic, the last one tests an exact object name.
         "topic" if ["failed", "rejected", "bytesout", "remote"].iter().any(|word| metric.contains(word)) => "",
+        "topic" if metric.contains("_totalshare") || metric.contains("conversions") => "",
         "topic" => "t",
+        "group" => "g",
         "partition" | "networkProcessor" => "0",
         "request" | "delayedOperation" => "Produce",
         "error" => "NONE",

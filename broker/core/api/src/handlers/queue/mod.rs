@@ -6,11 +6,13 @@ pub(crate) mod acknowledge;
 pub(crate) mod fetch;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ottla_delivery::sessions::{Member, Place};
 use ottla_delivery::{AcknowledgeError, Acknowledgements};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::features::SHARE_VERSION;
+use ottla_replicas::counts::TopicCount;
 use ottla_stand_ins::choice;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_wire::{Array, Budget, ErrorCode};
@@ -110,20 +112,26 @@ impl Named {
         rights: &Rights,
     ) -> impl Future<Output = Acknowledged> + Send + use<> {
         let (mut results, mut saves) = (Acknowledged::new(), Vec::new());
+        let mut tried: Vec<Place> = Vec::new();
         for (place, named) in self.0 {
             let applied = named.map_err(|error| Refusal::new(error.code(), error.to_string())).and_then(|named| {
                 rights.resolve(context, place).map_err(Refusal::silent)?;
                 if !named.is_empty() {
+                    tried.push(place);
                     saves.push((place, apis.node.queues.acknowledge(member, place, &named)?));
                 }
                 Ok(())
             });
             results.insert(place, applied);
         }
+        let replicas = Arc::clone(&apis.node.replicas);
+        replicas.count_topics(TopicCount::Acknowledgements, tried.iter().copied());
         async move {
             for (place, saved) in saves {
                 results.insert(place, saved.await);
             }
+            let failed = tried.into_iter().filter(|place| results[place].is_err());
+            replicas.count_topics(TopicCount::FailedAcknowledgements, failed);
             results
         }
     }

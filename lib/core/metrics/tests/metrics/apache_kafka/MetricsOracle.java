@@ -54,6 +54,14 @@ public class MetricsOracle {
         use(client);
         // A single node follows no leader.
         new kafka.server.FetcherLagMetrics(new kafka.server.ClientIdTopicPartition("Replica", new TopicPartition("t", 0)));
+        Class.forName("org.apache.kafka.server.purgatory.DelayedRemoteListOffsets");
+        // Kafka creates these when a share group is first used.
+        var shareGroups = new org.apache.kafka.server.share.metrics.ShareGroupMetrics(Time.SYSTEM);
+        shareGroups.recordTopicPartitionsFetchRatio("g", 100);
+        shareGroups.recordTopicPartitionsAcquireTimeMs("g", 0);
+        var sharePartition = new org.apache.kafka.server.share.metrics.SharePartitionMetrics("g", "t", 0);
+        sharePartition.registerInFlightBatchCount(() -> 0);
+        sharePartition.registerInFlightMessageCount(() -> 0);
 
         if (rules.isEmpty()) {
             write(PrometheusRegistry.defaultRegistry, "reporter");
