@@ -11,7 +11,7 @@ use ottla_wire::{ApiVersionsRequest, ApiVersionsResponse, DescribeQuorumRequest,
 
 use crate::peer::{Peer, TIMEOUT};
 
-const NO_REBALANCE_DELAY: &str = "group.initial.rebalance.delay.ms=0";
+pub(crate) const NO_REBALANCE_DELAY: &str = "group.initial.rebalance.delay.ms=0";
 
 /// A running broker.
 #[derive(Debug)]
@@ -57,35 +57,6 @@ impl Broker {
         separate::ottla(folder, &properties).map(Broker::Ottla)
     }
 
-    /// Waits until the broker knows all committed metadata. Needs a plaintext listener.
-    ///
-    /// # Errors
-    /// When it does not catch up.
-    pub fn await_metadata(&self) -> Result<()> {
-        let mut peer = Peer::connect(self.bootstrap())?;
-        let topic =
-            TopicData { topic_name: "__cluster_metadata".into(), partitions: vec![PartitionData::default()].into() };
-        let answer = peer.ask(&DescribeQuorumRequest { topics: vec![topic].into() }, 0)?;
-        let quorum: DescribeQuorumResponse<'_> = peer.read(&answer);
-        let end = quorum.topics.iter().find_map(|topic| topic.partitions.iter().next().map(|log| log.high_watermark));
-        let end = end.context("describe the quorum")?;
-        let request = ApiVersionsRequest {
-            client_software_name: "peer".into(),
-            client_software_version: "1".into(),
-            ..Default::default()
-        };
-        let deadline = Instant::now() + TIMEOUT;
-        loop {
-            let answer = peer.ask(&request, 3)?;
-            // The epoch of the features is the offset of the last record in the image.
-            if end - 1 <= peer.read::<ApiVersionsResponse<'_>>(&answer).finalized_features_epoch {
-                return Ok(());
-            }
-            ensure!(Instant::now() < deadline, "the broker has not reached offset {end} of the metadata log");
-            std::thread::sleep(Duration::from_millis(5));
-        }
-    }
-
     /// Where clients bootstrap.
     pub fn bootstrap(&self) -> &str {
         match self {
@@ -100,6 +71,35 @@ impl Broker {
             Broker::Ottla(broker) => broker.process.output(),
             Broker::Apache(broker) => broker.process.output(),
         }
+    }
+}
+
+/// Waits until the broker knows all committed metadata. Needs a plaintext listener.
+///
+/// # Errors
+/// When it does not catch up.
+pub fn await_metadata(bootstrap: &str) -> Result<()> {
+    let mut peer = Peer::connect(bootstrap)?;
+    let topic =
+        TopicData { topic_name: "__cluster_metadata".into(), partitions: vec![PartitionData::default()].into() };
+    let answer = peer.ask(&DescribeQuorumRequest { topics: vec![topic].into() }, 0)?;
+    let quorum: DescribeQuorumResponse<'_> = peer.read(&answer);
+    let end = quorum.topics.iter().find_map(|topic| topic.partitions.iter().next().map(|log| log.high_watermark));
+    let end = end.context("describe the quorum")?;
+    let request = ApiVersionsRequest {
+        client_software_name: "peer".into(),
+        client_software_version: "1".into(),
+        ..Default::default()
+    };
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        let answer = peer.ask(&request, 3)?;
+        // The epoch of the features is the offset of the last record in the image.
+        if end - 1 <= peer.read::<ApiVersionsResponse<'_>>(&answer).finalized_features_epoch {
+            return Ok(());
+        }
+        ensure!(Instant::now() < deadline, "the broker has not reached offset {end} of the metadata log");
+        std::thread::sleep(Duration::from_millis(5));
     }
 }
 

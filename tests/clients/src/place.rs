@@ -1,26 +1,39 @@
-//! A node's fixed directory, `server.properties` and ports, on which Ottla and Apache Kafka are started in turn.
+//! A cluster's fixed directories, properties and ports, on which Ottla and Apache Kafka are started in turn.
 //! `ottla_harness` picks new ports at every start, so a client could not reconnect.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use ottla_harness::apache_kafka::{CLUSTER_ID, Setup, render_properties};
 use ottla_harness::java::{self, Jars};
 use ottla_harness::process::Process;
+use ottla_harness::separate::{self, Node};
 use ottla_harness::{OttlaBroker, ports};
 
-/// How long a start may take; the machine may be busy.
-const START_MAX: Duration = Duration::from_secs(60);
+use crate::broker::{NO_REBALANCE_DELAY, await_metadata};
 
-/// A directory with its configuration; nothing runs there until it is started.
+/// How long a start may take; the machine may be busy.
+const START_MAX: Duration = Duration::from_secs(120);
+
+/// The configuration of a cluster with one broker; nothing runs there until it is started.
 #[derive(Debug)]
 pub struct Place {
-    folder: PathBuf,
-    broker: u16,
-    http: u16,
+    broker: Node,
+    /// The controller, unless the broker has that role too.
+    controller: Option<Node>,
     quorum: Quorum,
+}
+
+/// [`Place::new`] or [`Place::separate`], for a scenario that runs on both.
+pub type Layout = fn(&Path, &[&str]) -> Result<Place>;
+
+/// The processes that run on a [`Place`]. Dropping this kills them.
+#[derive(Debug)]
+pub struct Running {
+    broker: Process,
+    controller: Option<Process>,
 }
 
 /// How the configuration names the voters of the metadata log.
@@ -41,21 +54,27 @@ impl Place {
         Place::over(folder, &folder.join("data"), properties)
     }
 
-    /// Like [`Place::new`], with a static quorum.
+    /// Like [`Place::new`], with a [separate] controller. Both nodes must be formatted before they start.
     ///
     /// # Errors
     /// When the folder cannot be written or no ports are free.
-    pub fn with_static_voters(folder: &Path, properties: &[&str]) -> Result<Place> {
-        let mut place = Place::new(folder, properties)?;
-        let path = place.properties();
-        let text = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
-        let lines = text.lines().map(|line| match line.strip_prefix("controller.quorum.bootstrap.servers=") {
-            Some(address) => format!("controller.quorum.voters=1@{address}\n"),
-            None => format!("{line}\n"),
-        });
-        std::fs::write(&path, lines.collect::<String>()).with_context(|| format!("write {}", path.display()))?;
-        place.quorum = Quorum::Static;
-        Ok(place)
+    pub fn separate(folder: &Path, properties: &[&str]) -> Result<Place> {
+        let [broker, controller] = separate::configure(folder, &without_rebalance_delay(properties))?;
+        Ok(Place { broker, controller: Some(controller), quorum: Quorum::InTheLog })
+    }
+
+    /// Changes the configuration to a static quorum.
+    ///
+    /// # Errors
+    /// When the folder cannot be written.
+    pub fn with_static_voters(self) -> Result<Place> {
+        let voter = if self.controller.is_some() { separate::CONTROLLER_ID } else { 1 };
+        for Node { file, .. } in self.nodes() {
+            let text = std::fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
+            let text = text.replace("quorum.bootstrap.servers=", &format!("quorum.voters={voter}@"));
+            std::fs::write(file, text).with_context(|| format!("write {}", file.display()))?;
+        }
+        Ok(Place { quorum: Quorum::Static, ..self })
     }
 
     /// Like [`Place::new`], on another node's data directory, to test that both cannot run at once.
@@ -63,55 +82,71 @@ impl Place {
     /// # Errors
     /// When the folder cannot be written or no ports are free.
     pub fn over(folder: &Path, data: &Path, properties: &[&str]) -> Result<Place> {
-        let [broker, controller, http] = ports::free()?;
+        let [port, controller] = ports::free()?;
         std::fs::create_dir_all(folder).with_context(|| format!("make {}", folder.display()))?;
-        let mut properties: Vec<String> = properties.iter().map(|&line| line.to_owned()).collect();
-        properties.push("group.initial.rebalance.delay.ms=0".to_owned());
-        let setup = Setup { properties, ..Setup::default() };
-        let place = Place { folder: folder.to_owned(), broker, http, quorum: Quorum::InTheLog };
-        std::fs::write(place.properties(), render_properties(broker, controller, data, &setup))
-            .with_context(|| format!("write {}", place.properties().display()))?;
-        Ok(place)
+        let setup = Setup { properties: without_rebalance_delay(properties), ..Setup::default() };
+        let file = folder.join("server.properties");
+        std::fs::write(&file, render_properties(port, controller, data, &setup))
+            .with_context(|| format!("write {}", file.display()))?;
+        let broker = Node { file, data: data.to_owned(), port, is_controller: true };
+        Ok(Place { broker, controller: None, quorum: Quorum::InTheLog })
     }
 
     /// Where clients bootstrap.
     pub fn bootstrap(&self) -> String {
-        format!("127.0.0.1:{}", self.broker)
+        self.broker.address()
     }
 
-    /// Returns Ottla's address for health and metrics.
-    pub fn http(&self) -> String {
-        format!("127.0.0.1:{}", self.http)
+    /// Waits until the broker knows all committed metadata. Needs a plaintext listener.
+    ///
+    /// # Errors
+    /// When it does not catch up.
+    pub fn await_metadata(&self) -> Result<()> {
+        await_metadata(&self.bootstrap())
     }
 
-    /// The configuration's file.
-    pub fn properties(&self) -> PathBuf {
-        self.folder.join("server.properties")
-    }
-
-    /// The data directory of [`Place::new`].
+    /// The data directory of the broker.
     pub fn data(&self) -> PathBuf {
-        self.folder.join("data")
+        self.broker.data.clone()
+    }
+
+    /// Returns the broker, and its controller if that is separate.
+    pub fn nodes(&self) -> impl Iterator<Item = &Node> {
+        std::iter::once(&self.broker).chain(&self.controller)
     }
 
     /// Starts ours; it serves when this returns.
     ///
     /// # Errors
     /// When it does not; with the end of its log.
-    pub fn start_ottla(&self) -> Result<Process> {
-        let mut process = Process::start("ottla-broker", &mut self.ottla()?, &self.folder.join("ottla.log"))?;
-        process.wait_for_port(self.broker, START_MAX)?;
-        Ok(process)
+    pub fn start_ottla(&self) -> Result<Running> {
+        self.start(|node| {
+            let (mut command, http) = ottla(node)?;
+            let mut process = Process::start("ottla-broker", &mut command, &node.file.with_extension("ottla.log"))?;
+            process.wait_for_port(node.port, START_MAX)?;
+            if self.controller.is_some() {
+                separate::wait_until_ready(&mut process, &http)?;
+            }
+            Ok(process)
+        })
     }
 
     /// Starts Apache Kafka 4.4; it serves when this returns.
     ///
     /// # Errors
     /// When it does not; with the end of its log.
-    pub fn start_kafka(&self) -> Result<Process> {
-        let mut process = Process::start("Apache Kafka", &mut self.kafka()?, &self.folder.join("kafka.log"))?;
-        process.wait_for_port(self.broker, START_MAX)?;
-        Ok(process)
+    pub fn start_kafka(&self) -> Result<Running> {
+        self.start(|node| {
+            let mut process =
+                Process::start("Apache Kafka", &mut kafka(node)?, &node.file.with_extension("kafka.log"))?;
+            process.wait_for_port(node.port, START_MAX)?;
+            Ok(process)
+        })
+    }
+
+    fn start(&self, start: impl Fn(&Node) -> Result<Process>) -> Result<Running> {
+        let controller = self.controller.as_ref().map(&start).transpose()?;
+        Ok(Running { broker: start(&self.broker)?, controller })
     }
 
     /// Runs Ottla where it must refuse to start, and returns its output.
@@ -119,7 +154,7 @@ impl Place {
     /// # Errors
     /// When it cannot be started, or starts.
     pub fn refused_ottla(&self) -> Result<Output> {
-        refused(&mut self.ottla()?)
+        refused(&mut ottla(&self.broker)?.0)
     }
 
     /// Runs Apache Kafka where it must refuse to start, and returns its output.
@@ -127,34 +162,88 @@ impl Place {
     /// # Errors
     /// When it cannot be started, or starts.
     pub fn refused_kafka(&self) -> Result<Output> {
-        refused(&mut self.kafka()?)
+        refused(&mut kafka(&self.broker)?)
     }
 
-    /// Formats the directory by Kafka's storage tool, with further arguments.
+    /// Formats the directories by Kafka's storage tool, with further arguments.
     ///
     /// # Errors
     /// When the tool fails. The error includes its output.
     pub fn format_by_kafka(&self, arguments: &[&str]) -> Result<()> {
-        let mut tool = java::java(Jars::Kafka)?;
-        tool.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID]);
-        if self.quorum == Quorum::InTheLog {
+        self.nodes().try_for_each(|node| {
+            let mut tool = java::java(Jars::Kafka)?;
+            self.format(node, tool.args(["kafka.tools.StorageTool", "format"]).args(arguments), CLUSTER_ID)
+        })
+    }
+
+    /// Formats the directories by `ottla-broker`, with a cluster id that it generates.
+    ///
+    /// # Errors
+    /// When it fails. The error includes its output.
+    pub fn format_by_ottla(&self) -> Result<()> {
+        let program = OttlaBroker::binary()?;
+        let id = said(Command::new(&program).arg("random-uuid"))?;
+        self.nodes().try_for_each(|node| self.format(node, Command::new(&program).arg("format"), id.trim()))
+    }
+
+    fn format(&self, node: &Node, tool: &mut Command, cluster_id: &str) -> Result<()> {
+        if node.is_controller && self.quorum == Quorum::InTheLog {
             tool.arg("--standalone");
         }
-        tool.arg("-c");
-        said(tool.arg(self.properties()).args(arguments)).map(drop)
+        said(tool.args(["--cluster-id", cluster_id, "--config"]).arg(&node.file)).map(drop)
+    }
+}
+
+impl Running {
+    /// Kills all nodes.
+    ///
+    /// # Errors
+    /// When the system refuses.
+    pub fn kill(&mut self) -> Result<()> {
+        self.broker.kill()?;
+        self.controller.iter_mut().try_for_each(Process::kill)
     }
 
-    fn ottla(&self) -> Result<Command> {
-        let mut command = Command::new(OttlaBroker::binary()?);
-        command.arg("--config").arg(self.properties()).args(["--metrics", &self.http()]);
-        Ok(command)
+    /// Stops the broker and then the controller, which its shutdown needs. Returns the broker's exit status.
+    ///
+    /// # Errors
+    /// When a node has not ended after `timeout`; with the end of its log.
+    pub fn terminate(&mut self, timeout: Duration) -> Result<ExitStatus> {
+        let status = self.broker.terminate(timeout)?;
+        if let Some(controller) = &mut self.controller {
+            controller.terminate(timeout)?;
+        }
+        Ok(status)
     }
 
-    fn kafka(&self) -> Result<Command> {
-        let mut command = java::java(Jars::Kafka)?;
-        command.args(["-Xmx512m", "kafka.Kafka"]).arg(self.properties());
-        Ok(command)
+    /// Returns whether all nodes still run.
+    pub fn is_alive(&mut self) -> bool {
+        self.controller.iter_mut().chain([&mut self.broker]).all(|process| matches!(process.ended(), Ok(None)))
     }
+
+    /// Returns the logs of all nodes.
+    pub fn output(&self) -> String {
+        self.controller.iter().chain([&self.broker]).map(Process::output).collect()
+    }
+}
+
+fn without_rebalance_delay(properties: &[&str]) -> Vec<String> {
+    properties.iter().copied().chain([NO_REBALANCE_DELAY]).map(str::to_owned).collect()
+}
+
+/// Returns the command that starts our node, and its address for health and metrics.
+fn ottla(node: &Node) -> Result<(Command, String)> {
+    let [port] = ports::free()?;
+    let http = format!("127.0.0.1:{port}");
+    let mut command = Command::new(OttlaBroker::binary()?);
+    command.arg("--config").arg(&node.file).args(["--metrics", &http]);
+    Ok((command, http))
+}
+
+fn kafka(node: &Node) -> Result<Command> {
+    let mut command = java::java(Jars::Kafka)?;
+    command.args(["-Xmx512m", "kafka.Kafka"]).arg(&node.file);
+    Ok(command)
 }
 
 /// Runs a program to completion and returns its standard output.

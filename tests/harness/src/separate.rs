@@ -3,6 +3,8 @@
 //! Clients do not share the listener between brokers, their changes are forwarded, and the broker learns of each change
 //! after the controller has answered. A combined node with one listener hides all three.
 
+use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -24,7 +26,14 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// # Errors
 /// When a node does not start; with the end of its log.
 pub fn ottla(folder: &Path, properties: &[String]) -> Result<OttlaBroker> {
-    let [broker, controller] = configure(folder, properties)?;
+    start_ottla(&configure(folder, properties)?)
+}
+
+/// Like [`ottla`], with the nodes of [`configure`].
+///
+/// # Errors
+/// When a node does not start; with the end of its log.
+pub fn start_ottla([broker, controller]: &[Node; 2]) -> Result<OttlaBroker> {
     let start = |node: &Node| -> Result<(Process, String)> {
         node.format(Command::new(OttlaBroker::binary()?))?;
         let [port] = ports::free()?;
@@ -32,24 +41,33 @@ pub fn ottla(folder: &Path, properties: &[String]) -> Result<OttlaBroker> {
         let mut command = Command::new(OttlaBroker::binary()?);
         command.arg("--config").arg(&node.file).args(["--metrics", &http]);
         let mut process = Process::start("ottla-broker", &mut command, &node.file.with_extension("log"))?;
-        let deadline = Instant::now() + START_TIMEOUT;
-        while !http::get(&http, "/readyz").is_ok_and(|response| response.starts_with("HTTP/1.1 200")) {
-            let is_starting = process.ended()?.is_none() && Instant::now() < deadline;
-            ensure!(is_starting, "the node did not become ready:\n{}", process.last_lines());
-            std::thread::sleep(Duration::from_millis(20));
-        }
+        wait_until_ready(&mut process, &http)?;
         Ok((process, http))
     };
-    let controller_process = Some(start(&controller)?.0);
-    let (process, http) = start(&broker)?;
+    let controller_process = Some(start(controller)?.0);
+    let (process, http) = start(broker)?;
     Ok(OttlaBroker {
         bootstrap: broker.address(),
         controller: controller.address(),
         http,
-        data: folder.join("data"),
+        data: broker.data.clone(),
         process,
         controller_process,
     })
+}
+
+/// Waits until our node reports at its HTTP address that it is ready.
+///
+/// # Errors
+/// When it ends or takes too long; with the end of its log.
+pub fn wait_until_ready(process: &mut Process, http: &str) -> Result<()> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    while !http::get(http, "/readyz").is_ok_and(|response| response.starts_with("HTTP/1.1 200")) {
+        let is_starting = process.ended()?.is_none() && Instant::now() < deadline;
+        ensure!(is_starting, "the node did not become ready:\n{}", process.last_lines());
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    Ok(())
 }
 
 /// Like [`ottla`], with Apache Kafka.
@@ -73,20 +91,37 @@ pub fn apache_kafka(folder: &Path, properties: &[String]) -> Result<ApacheKafka>
     Ok(ApacheKafka {
         bootstrap: broker.address(),
         controller: controller.address(),
-        data: folder.join("data"),
+        data: broker.data.clone(),
         process,
         controller_process: Some(controller_process),
     })
 }
 
-struct Node {
-    file: PathBuf,
-    port: u16,
-    is_controller: bool,
+/// A node that is configured, and need not run.
+#[derive(Debug)]
+pub struct Node {
+    /// The file with its properties.
+    pub file: PathBuf,
+    /// Its data directory.
+    pub data: PathBuf,
+    /// The port for clients, or that of the controller listener on a node that is no broker.
+    pub port: u16,
+    /// True if it has the controller role.
+    pub is_controller: bool,
 }
 
 impl Node {
-    fn address(&self) -> String {
+    /// Adds properties for this node alone. They override earlier ones.
+    ///
+    /// # Errors
+    /// When its file cannot be written.
+    pub fn set(&self, lines: &str) -> Result<()> {
+        let file = File::options().append(true).open(&self.file);
+        file.and_then(|mut file| writeln!(file, "{lines}")).with_context(|| format!("write {}", self.file.display()))
+    }
+
+    /// Returns the address of its port.
+    pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
 
@@ -100,7 +135,10 @@ impl Node {
 }
 
 /// Writes the files of the broker and the controller. Each is that of a combined node, followed by lines that override it.
-fn configure(folder: &Path, properties: &[String]) -> Result<[Node; 2]> {
+///
+/// # Errors
+/// When the folder cannot be written or no ports are free.
+pub fn configure(folder: &Path, properties: &[String]) -> Result<[Node; 2]> {
     let [clients, controller, replication] = ports::free()?;
     let setup = Setup { properties: properties.to_vec(), ..Setup::default() };
     let combined = render_properties(clients, controller, &folder.join("data"), &setup);
@@ -111,12 +149,14 @@ fn configure(folder: &Path, properties: &[String]) -> Result<[Node; 2]> {
     let shared = format!("{combined}{protocols},REPLICATION:{between_nodes}\ninter.broker.listener.name=REPLICATION\n");
     let control_plane = format!("CONTROLLER://127.0.0.1:{controller}");
     let listeners = line("listeners=")?.replace(&control_plane, &format!("REPLICATION://127.0.0.1:{replication}"));
+    let data = folder.join("data-of-controller");
     let of_controller = format!(
         "{shared}process.roles=controller\nnode.id={CONTROLLER_ID}\nlisteners={control_plane}\nlog.dirs={}\n",
-        folder.join("data-of-controller").display()
+        data.display()
     );
-    let broker = Node { file: folder.join("server.properties"), port: clients, is_controller: false };
-    let controller = Node { file: folder.join("controller.properties"), port: controller, is_controller: true };
+    let broker =
+        Node { file: folder.join("server.properties"), data: folder.join("data"), port: clients, is_controller: false };
+    let controller = Node { file: folder.join("controller.properties"), data, port: controller, is_controller: true };
     std::fs::create_dir_all(folder).with_context(|| format!("make {}", folder.display()))?;
     std::fs::write(&broker.file, format!("{shared}process.roles=broker\n{listeners}\n"))?;
     std::fs::write(&controller.file, of_controller)?;

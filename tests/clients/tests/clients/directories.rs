@@ -6,15 +6,17 @@ use std::time::{Duration, Instant};
 use ottla_harness::OttlaBroker;
 use ottla_harness::process::Process;
 use ottla_test_clients::Broker;
+use ottla_test_clients::broker::await_metadata;
 use ottla_test_clients::tool::Tools;
 
 #[test]
 fn a_replica_moves_to_another_disk() {
     let folder = tempfile::tempdir().unwrap();
     let disks = ["one", "two"].map(|name| folder.path().join(name).display().to_string());
-    let broker = Broker::start_configured(folder.path(), &[format!("log.dirs={}", disks.join(","))]).unwrap();
+    let broker = Broker::start_separate(folder.path(), &[format!("log.dirs={}", disks.join(","))]).unwrap();
     let mut tools = Tools::start().unwrap();
     let mut run = |tool: &str, arguments: &[&str]| {
+        await_metadata(broker.bootstrap()).unwrap();
         tools.said(tool, &[&["--bootstrap-server", broker.bootstrap()], arguments].concat()).unwrap()
     };
     run("topics", &["--create", "--topic", "flights", "--partitions", "1"]);

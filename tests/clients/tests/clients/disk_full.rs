@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use ottla_harness::small_disk::SmallDisk;
 use ottla_records::{BatchBuilder, BatchOptions, Decompressor};
+use ottla_test_clients::place::Layout;
 use ottla_test_clients::{Client, Peer, Place};
 use ottla_vocabulary::Timestamp;
 use ottla_wire::*;
@@ -153,6 +154,16 @@ fn fetch(peer: &mut Peer, offset: i64) -> Option<Vec<String>> {
 
 #[test]
 fn a_full_disk_refuses_writes_and_loses_nothing() {
+    fill_and_grow(Place::separate);
+}
+
+/// Only on a combined node can partitions fill the controller's disk.
+#[test]
+fn a_combined_node_keeps_room_for_its_controller() {
+    fill_and_grow(Place::new);
+}
+
+fn fill_and_grow(layout: Layout) {
     let folder = tempfile::tempdir().unwrap();
     let disk = SmallDisk::mount(&folder.path().join("data"), "16m").unwrap();
     let properties = [
@@ -161,7 +172,8 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
         "log.index.size.max.bytes=4096",
         "log.retention.ms=-1",
     ];
-    let place = Place::new(folder.path(), &properties).unwrap();
+    let place = layout(folder.path(), &properties).unwrap();
+    place.format_by_ottla().unwrap();
     let mut process = place.start_ottla().unwrap();
     let mut peer = Peer::connect(&place.bootstrap()).unwrap();
     assert_eq!(create(&mut peer, "log"), ErrorCode::None);
@@ -188,10 +200,12 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     for number in 0..40 {
         assert_eq!(create(&mut peer, &format!("more-{number}")), ErrorCode::None, "the metadata log has a reserve");
     }
+    // A broker needs that reserve for its copy of the log too.
+    place.await_metadata().unwrap();
     assert!((2..40).any(|offset| refused(commit(&mut peer, offset))), "offsets need room");
     assert!(committed(&mut peer).unwrap() >= 1);
     all_is_there(&place, &acknowledged, "after more was refused");
-    assert!(process.ended().unwrap().is_none());
+    assert!(process.is_alive());
 
     disk.resize("32m").unwrap();
     in_time("write again", &ErrorCode::None, || acknowledged.write(&mut peer, "log", -1, 100));
@@ -220,6 +234,16 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
 
 #[test]
 fn a_node_starts_on_a_full_disk_and_frees_it_when_retention_is_lowered() {
+    restart_and_lower_retention(Place::separate);
+}
+
+/// Its controller must write to the full disk before the broker can register.
+#[test]
+fn a_combined_node_elects_itself_on_a_full_disk() {
+    restart_and_lower_retention(Place::new);
+}
+
+fn restart_and_lower_retention(layout: Layout) {
     let folder = tempfile::tempdir().unwrap();
     let _disk = SmallDisk::mount(&folder.path().join("data"), "16m").unwrap();
     let properties = [
@@ -229,7 +253,8 @@ fn a_node_starts_on_a_full_disk_and_frees_it_when_retention_is_lowered() {
         "log.initial.task.delay.ms=0",
         "log.segment.delete.delay.ms=0",
     ];
-    let place = Place::new(folder.path(), &properties).unwrap();
+    let place = layout(folder.path(), &properties).unwrap();
+    place.format_by_ottla().unwrap();
     let mut process = place.start_ottla().unwrap();
     let (mut peer, mut acknowledged) = (Peer::connect(&place.bootstrap()).unwrap(), Acknowledged::default());
     assert_eq!(create(&mut peer, "log"), ErrorCode::None);

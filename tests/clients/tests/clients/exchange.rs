@@ -1,4 +1,4 @@
-//! A data directory moves from Apache Kafka 4.4 to Ottla and back, and one that Ottla created moves to Apache Kafka.
+//! Data directories move from Apache Kafka 4.4 to Ottla and back, and ones that Ottla created move to Apache Kafka.
 //! Each broker serves the same topics, configs, records, offsets and groups as the previous one, and Kafka's dump tool
 //! finds no errors in the files.
 
@@ -13,9 +13,7 @@ use std::time::{Duration, Instant};
 
 use idempotent::Idempotent;
 use look::{look, same};
-use ottla_harness::OttlaBroker;
-use ottla_harness::process::Process;
-use ottla_test_clients::place::said;
+use ottla_test_clients::place::{Layout, Running, said};
 use ottla_test_clients::tool::Tools;
 use ottla_test_clients::{Client, Peer, Place, Record, dump, install};
 use ottla_wire::*;
@@ -92,6 +90,7 @@ fn create(place: &Place, name: &str, partitions: i32, configs: &[(&'static str, 
     let answer: CreateTopicsResponse<'_> = peer.read(&answer);
     let made = answer.topics.iter().next().unwrap();
     assert_eq!(made.error_code, 0, "{name}: {:?}", made.error_message);
+    place.await_metadata().unwrap();
 }
 
 fn delete(place: &Place, name: &str) {
@@ -100,15 +99,16 @@ fn delete(place: &Place, name: &str) {
     let answer = peer.ask(&DeleteTopicsRequest { topic_names, timeout_ms: 20_000, ..Default::default() }, 5).unwrap();
     let answer: DeleteTopicsResponse<'_> = peer.read(&answer);
     assert_eq!(answer.responses.iter().next().unwrap().error_code, 0, "delete {name}");
+    place.await_metadata().unwrap();
 }
 
-fn stop(mut process: Process, data: &Path) {
+fn stop(mut process: Running, data: &Path) {
     process.terminate(STOP_MAX).unwrap();
     assert!(data.join(".kafka_cleanshutdown").exists(), "it says that it stopped cleanly");
 }
 
 /// Returns the errors in a broker's log, each with the next line, where Java prints the exception.
-fn complaints(process: &Process) -> Vec<String> {
+fn complaints(process: &Running) -> Vec<String> {
     let output = process.output();
     let pairs = output.lines().zip(output.lines().skip(1).chain([""]));
     let errors = pairs.filter(|(line, _)| ["ERROR", "FATAL", "panicked"].iter().any(|word| line.contains(word)));
@@ -119,9 +119,11 @@ fn complaints(process: &Process) -> Vec<String> {
     errors.map(|(line, next)| format!("{line}\n{next}")).filter(|error| !is_wanted(error) && !is_early(error)).collect()
 }
 
-fn no_fault_in(tools: &mut Tools, data: &Path) {
-    let faults = dump::faults(tools, data, &[COMPACTED]).unwrap();
-    assert!(faults.is_empty(), "the dump tool found: {faults:#?}");
+fn no_fault_in(tools: &mut Tools, place: &Place) {
+    for node in place.nodes() {
+        let faults = dump::faults(tools, &node.data, &[COMPACTED]).unwrap();
+        assert!(faults.is_empty(), "the dump tool found: {faults:#?}");
+    }
 }
 
 /// Checks that the dump tool reports corruption. Otherwise its silence would prove nothing.
@@ -243,6 +245,7 @@ fn fill_by_kafka(tools: &mut Tools, place: &Place) -> BTreeMap<String, usize> {
     set(&["--entity-type", "groups", "--entity-name", "sharers"], "share.auto.offset.reset=earliest");
     set(&["--entity-type", "users", "--entity-name", "bob"], "producer_byte_rate=123456");
     set(&["--entity-type", "brokers", "--entity-default"], "log.retention.ms=777777777");
+    place.await_metadata().unwrap();
     share(tools, place, "of-snappy");
     counts
 }
@@ -312,7 +315,7 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
     assert_ne!(shared_by_ours, shared_by_kafka);
     assert_eq!(complaints(&ours), Vec::<String>::new());
     stop(ours, &place.data());
-    no_fault_in(&mut tools, &place.data());
+    no_fault_in(&mut tools, place);
 
     let kafka = place.start_kafka().unwrap();
     same(&look(place, &groups, &counts), &by_ours, "Apache Kafka serves what ours did");
@@ -337,24 +340,40 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
 #[test]
 fn a_directory_of_apache_kafka_as_it_formats_by_default_comes_and_goes() {
     let folder = tempfile::tempdir().unwrap();
-    from_kafka_to_ours_and_back(&Place::new(folder.path(), &PROPERTIES).unwrap(), "1");
+    from_kafka_to_ours_and_back(&Place::separate(folder.path(), &PROPERTIES).unwrap(), "1");
 }
 
 #[test]
 fn a_directory_of_apache_kafka_with_static_voters_comes_and_goes() {
     let folder = tempfile::tempdir().unwrap();
-    from_kafka_to_ours_and_back(&Place::with_static_voters(folder.path(), &PROPERTIES).unwrap(), "0");
+    let place = Place::separate(folder.path(), &PROPERTIES).unwrap();
+    from_kafka_to_ours_and_back(&place.with_static_voters().unwrap(), "0");
+}
+
+/// The directory of a combined node holds a voter's state beside the partitions.
+#[test]
+fn a_combined_node_of_apache_kafka_comes_and_goes() {
+    let folder = tempfile::tempdir().unwrap();
+    let place = Place::new(folder.path(), &PROPERTIES).unwrap();
+    from_kafka_to_ours_and_back(&place.with_static_voters().unwrap(), "0");
 }
 
 #[test]
 fn a_directory_that_ours_began_is_served_by_apache_kafka_whoever_is_killed() {
+    from_ours_to_kafka_with_kills(Place::separate);
+}
+
+/// Each program recovers both roles from one directory that the other left.
+#[test]
+fn a_combined_node_of_ours_is_served_by_apache_kafka_whoever_is_killed() {
+    from_ours_to_kafka_with_kills(Place::new);
+}
+
+fn from_ours_to_kafka_with_kills(layout: Layout) {
     let folder = tempfile::tempdir().unwrap();
-    let place = Place::new(folder.path(), &PROPERTIES).unwrap();
+    let place = layout(folder.path(), &PROPERTIES).unwrap();
     let mut tools = Tools::start().unwrap();
-    let id = said(Command::new(OttlaBroker::binary().unwrap()).arg("random-uuid")).unwrap();
-    let mut format = Command::new(OttlaBroker::binary().unwrap());
-    format.args(["format", "--standalone", "--cluster-id", id.trim(), "--config"]);
-    said(format.arg(place.properties())).unwrap();
+    place.format_by_ottla().unwrap();
 
     let ours = place.start_ottla().unwrap();
     let mut counts = BTreeMap::new();
@@ -373,7 +392,7 @@ fn a_directory_that_ours_began_is_served_by_apache_kafka_whoever_is_killed() {
     let by_ours = look(&place, &["workers"], &counts);
     assert_eq!(complaints(&ours), Vec::<String>::new());
     stop(ours, &place.data());
-    no_fault_in(&mut tools, &place.data());
+    no_fault_in(&mut tools, &place);
 
     let mut kafka = place.start_kafka().unwrap();
     same(&look(&place, &["workers"], &counts), &by_ours, "Apache Kafka serves what ours began");
@@ -401,6 +420,6 @@ fn a_directory_that_ours_began_is_served_by_apache_kafka_whoever_is_killed() {
     let ours = place.start_ottla().unwrap();
     same(&look(&place, &["workers"], &counts), &by_kafka, "ours serves it at last");
     stop(ours, &place.data());
-    no_fault_in(&mut tools, &place.data());
+    no_fault_in(&mut tools, &place);
     a_fault_is_found(&mut tools, &place.data());
 }

@@ -11,6 +11,7 @@ use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_test_clients::place::Layout;
 use ottla_test_clients::{Client, Peer, Place, Record};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::*;
@@ -254,13 +255,25 @@ fn produce_by_librdkafka(course: &Course) -> usize {
 
 #[test]
 fn what_was_acknowledged_outlives_kills_under_load() {
+    kill_under_load(Place::separate);
+}
+
+/// A combined node recovers its partitions and the only copy of the metadata log in one start.
+#[test]
+fn a_combined_node_recovers_both_roles_after_kills_under_load() {
+    kill_under_load(Place::new);
+}
+
+fn kill_under_load(layout: Layout) {
     let folder = tempfile::tempdir().unwrap();
     let place =
-        Place::new(folder.path(), &["num.partitions=3", "log.segment.bytes=1048576", "log.retention.ms=-1"]).unwrap();
+        layout(folder.path(), &["num.partitions=3", "log.segment.bytes=1048576", "log.retention.ms=-1"]).unwrap();
+    place.format_by_ottla().unwrap();
     let mut process = place.start_ottla().unwrap();
     let course = Course { address: place.bootstrap(), over: AtomicBool::new(false), acknowledged: AtomicUsize::new(0) };
     let mut peer = course.connect();
     assert_eq!((create(&mut peer, "load", 3).unwrap(), create(&mut peer, "library", 1).unwrap()), (0, 0));
+    place.await_metadata().unwrap();
     // The first FindCoordinator creates the offsets topic.
     let find = FindCoordinatorRequest { key: "by-hand".into(), ..Default::default() };
     peer.ask(&find, 3).unwrap();
@@ -289,14 +302,6 @@ fn what_was_acknowledged_outlives_kills_under_load() {
     process.kill().unwrap();
     let _process = place.start_ottla().unwrap();
 
-    println!(
-        "{ROUNDS} kills under load: {} of {} records acknowledged, {library} by librdkafka, offset {} of {}, {} topics",
-        written.iter().map(|(acknowledged, _)| acknowledged.len()).sum::<usize>(),
-        written.iter().map(|(_, sent)| sent).sum::<i32>(),
-        offsets.0,
-        offsets.1,
-        topics.len(),
-    );
     everything_acknowledged_is_there(&read("load", &place), &written);
     let library_values: Vec<String> = read("library", &place).into_iter().map(|record| record.value.unwrap()).collect();
     let sent: Vec<String> = (0..library).map(|number| number.to_string()).collect();
@@ -365,7 +370,8 @@ fn topics_are_there(peer: &mut Peer, names: &[String]) {
 #[test]
 fn a_data_directory_has_one_owner() {
     let folder = tempfile::tempdir().unwrap();
-    let first = Place::new(&folder.path().join("first"), &[]).unwrap();
+    let first = Place::separate(&folder.path().join("first"), &[]).unwrap();
+    first.format_by_ottla().unwrap();
     let second = Place::over(&folder.path().join("second"), &first.data(), &[]).unwrap();
 
     let mut ours = first.start_ottla().unwrap();

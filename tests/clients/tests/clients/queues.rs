@@ -5,8 +5,7 @@ mod queue;
 
 use std::time::Duration;
 
-use ottla_harness::apache_kafka::Setup;
-use ottla_harness::{ApacheKafka, OttlaBroker};
+use ottla_harness::separate;
 use ottla_records::BatchOptions;
 use ottla_test_clients::Client;
 use ottla_test_clients::share::{self, Delivery, Mode, Program};
@@ -16,16 +15,16 @@ use crate::queues::queue::{Stage, accept, expect, receive, until};
 #[test]
 fn every_library_works_with_our_queues() {
     let folder = tempfile::tempdir().unwrap();
-    let broker = OttlaBroker::start_configured(folder.path(), &properties()).unwrap();
+    let broker = separate::ottla(folder.path(), &properties()).unwrap();
     play_all(&broker.bootstrap);
-    let log = broker.process.output();
+    let log = broker.logs();
     assert!(!log.contains("ERROR"), "{log}");
 }
 
 #[test]
 fn apache_kafka_meets_the_same_expectations() {
     let folder = tempfile::tempdir().unwrap();
-    let kafka = ApacheKafka::start(folder.path(), &Setup { properties: properties(), ..Setup::default() }).unwrap();
+    let kafka = separate::apache_kafka(folder.path(), &properties()).unwrap();
     play_all(&kafka.bootstrap);
 }
 

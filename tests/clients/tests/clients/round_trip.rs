@@ -4,7 +4,8 @@
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use ottla_harness::OttlaBroker;
+use ottla_harness::separate;
+use ottla_test_clients::broker::await_metadata;
 use ottla_test_clients::{Broker, Client, Peer, Record, client, install};
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
@@ -103,7 +104,7 @@ fn platformatic_commits_and_aborts_with_the_versions_that_are_meant_for_brokers(
 fn metrics_that_java_pushes_appear_on_the_metrics_page() {
     const CLIENT_METRICS: i8 = 16;
     let folder = tempfile::tempdir().unwrap();
-    let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
+    let broker = separate::ottla(folder.path(), &[]).unwrap();
     let configs = [("metrics", "org.apache.kafka.producer."), ("interval.ms", "100")]
         .map(|(name, value)| AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) });
     let configs = configs.into_iter().collect();
@@ -112,6 +113,7 @@ fn metrics_that_java_pushes_appear_on_the_metrics_page() {
     let request = IncrementalAlterConfigsRequest { resources: resources.into(), validate_only: false };
     let answer = peer.ask(&request, 1).unwrap();
     assert!(peer.read::<IncrementalAlterConfigsResponse<'_>>(&answer).responses.iter().all(|one| one.error_code == 0));
+    await_metadata(&broker.bootstrap).unwrap();
 
     // The producer runs, and pushes, until its input is closed.
     let mut command = Client::Java.command().unwrap();

@@ -5,7 +5,7 @@
 //! `< text` lines before it are its standard input, and `= status` after it is a non-zero exit status. A space within
 //! an argument is written `\_`. `--bootstrap-server` is added unless it or a controller is given.
 //!
-//! Values that change between runs are masked as `BOOTSTRAP`, `CONTROLLER`, `DATA` and `UUID`. `$~` also masks all
+//! Values that change between runs are masked as `BOOTSTRAP`, `CONTROLLER`, `INTER_BROKER`, `DATA` and `UUID`. `$~` also masks all
 //! numbers as `N`, and `$%` sorts the lines. `$&` starts a tool in the background, and `$^ number` stops it (counted
 //! from 0). `$!` marks output in which Ottla differs from Apache Kafka, with the reason in a `#` line above it.
 //!
@@ -16,6 +16,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use ottla_harness::process::Process;
+use ottla_test_clients::broker::await_metadata;
 use ottla_test_clients::tool::{self, Ran, Tools};
 use ottla_test_clients::{Broker, install};
 
@@ -84,14 +85,17 @@ struct Stage {
 }
 
 impl Stage {
-    fn words(&self) -> [(&'static str, String); 6] {
+    fn words(&self) -> [(&'static str, String); 7] {
         let (controller, data) = match &self.broker {
             Broker::Ottla(broker) => (&broker.controller, &broker.data),
             Broker::Apache(broker) => (&broker.controller, &broker.data),
         };
+        let properties = std::fs::read_to_string(self.folder.join("server.properties")).unwrap();
+        let replication = properties.split([',', '\n']).find_map(|entry| entry.strip_prefix("REPLICATION://")).unwrap();
         [
             ("BOOTSTRAP", self.broker.bootstrap().to_owned()),
             ("CONTROLLER", controller.clone()),
+            ("INTER_BROKER", replication.to_owned()),
             ("DATA", data.display().to_string()),
             // With the host, because a bare port also occurs within other numbers.
             ("127.0.0.1 PORT_OF_BROKER", self.broker.bootstrap().replace(':', " ")),
@@ -222,10 +226,8 @@ fn check_with(name: &str, properties: &[&str]) {
     let first_two = r#"{"partitions": [{"topic": "orders", "partition": 0, "offset": 2}], "version": 1}"#;
     std::fs::write(&records_to_delete, first_two).unwrap();
     let properties: Vec<String> = properties.iter().copied().chain(["num.partitions=1"]).map(str::to_owned).collect();
-    // That transcript prints the roles and settings of a combined node.
-    let start = if name == "cluster" { Broker::start_configured } else { Broker::start_separate };
     let mut stage = Stage {
-        broker: start(folder.path(), &properties).unwrap(),
+        broker: Broker::start_separate(folder.path(), &properties).unwrap(),
         tools: Tools::start().unwrap(),
         beside: Vec::new(),
         folder: folder.path().to_owned(),
@@ -235,7 +237,7 @@ fn check_with(name: &str, properties: &[&str]) {
     let (mut written, mut wrong) = (Vec::new(), Vec::new());
     for case in cases {
         let deadline = Instant::now() + TIMEOUT;
-        stage.broker.await_metadata().unwrap();
+        await_metadata(stage.broker.bootstrap()).unwrap();
         let mut printed = stage.run(&case);
         if is_transcribed {
             // Nothing is expected yet, so there is no answer to wait for.

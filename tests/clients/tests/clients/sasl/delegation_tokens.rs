@@ -1,5 +1,5 @@
 //! Kafka's own `kafka-delegation-tokens` tool and Java client get the same answers from Apache Kafka and from Ottla. Both brokers run
-//! on one data directory in turn, so each also has to accept a token that the other one issued.
+//! on the same data directories in turn, so each also has to accept a token that the other one issued.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -87,7 +87,7 @@ impl Stage<'_> {
         output.split_whitespace().chain(errors.split_whitespace()).collect::<Vec<_>>().join(" ")
     }
 
-    /// Repeats a command until its output has a text: Kafka's broker learns of a change after the controller has answered.
+    /// Repeats a command until its output has a text: a broker learns of a change after the controller has answered.
     fn expect(&mut self, tool: &str, who: &str, arguments: &str, expected: &str) -> String {
         let expected = expected.replace("ID HMAC", &format!("{} {}", self.token.0, self.token.1));
         let deadline = Instant::now() + Duration::from_secs(30);
@@ -131,7 +131,8 @@ impl Stage<'_> {
 #[test]
 fn tokens_behave_as_in_apache_kafka_and_each_broker_accepts_those_of_the_other() {
     let folder = tempfile::tempdir().unwrap();
-    let place = Place::new(folder.path(), &PROPERTIES.lines().collect::<Vec<_>>()).unwrap();
+    let place = Place::separate(folder.path(), &PROPERTIES.lines().collect::<Vec<_>>()).unwrap();
+    place.format_by_ottla().unwrap();
     let tools = Tools::start().unwrap();
     let mut stage = Stage { tools, folder: folder.path(), bootstrap: place.bootstrap(), token: Default::default() };
     let timeout = Duration::from_secs(60);

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use ottla_harness::kdc::{Kdc, REALM};
 use ottla_harness::process::Process;
-use ottla_harness::{OttlaBroker, ports};
+use ottla_harness::{OttlaBroker, ports, separate};
 use ottla_test_clients::place::said;
 use ottla_test_clients::{Client, Record, client};
 
@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// A broker on which only `User:alice` may do anything. Her Kerberos name is `Alice/laptop`.
 struct Stage {
     kdc: Kdc,
-    broker: Process,
+    broker: OttlaBroker,
     bootstrap: String,
     alice: PathBuf,
     folder: tempfile::TempDir,
@@ -47,30 +47,23 @@ impl Stage {
         kdc.add("http/localhost", "broker.keytab").unwrap();
         let (keytab, alice) =
             (kdc.add(SERVICE, "broker.keytab").unwrap(), kdc.add("Alice/laptop", "alice.keytab").unwrap());
-        let [port, controller, brokers] = ports::free().unwrap();
+        let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+        let [broker, controller] = separate::configure(folder.path(), &[authorizer.to_owned()]).unwrap();
+        // The broker does not log in to its controller.
+        controller.set("super.users=User:alice;User:ANONYMOUS").unwrap();
+        let port = broker.port;
+        let [replication] = ports::free().unwrap();
         let properties = format!(
-            "process.roles=broker,controller
-            node.id=1
-            log.dirs={}/data
-            listeners=CLIENTS://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller},BROKERS://127.0.0.1:{brokers}
-            advertised.listeners=CLIENTS://localhost:{port},BROKERS://127.0.0.1:{brokers}
-            listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,BROKERS:PLAINTEXT
-            inter.broker.listener.name=BROKERS
-            controller.listener.names=CONTROLLER
-            controller.quorum.bootstrap.servers=127.0.0.1:{controller}
-            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            "listeners=CLIENTS://127.0.0.1:{port},REPLICATION://127.0.0.1:{replication}
+            advertised.listeners=CLIENTS://localhost:{port},REPLICATION://127.0.0.1:{replication}
+            listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT
             super.users=User:alice
             sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](.*@{REALM})s/@.*///L
             listener.name.clients.gssapi.{}",
-            folder.path().display(),
             jaas(&keytab, SERVICE)
         );
-        let (file, [http]) = (folder.path().join("server.properties"), ports::free().unwrap());
-        std::fs::write(&file, properties).unwrap();
-        let mut command = Command::new(OttlaBroker::binary().unwrap());
-        command.arg("--config").arg(file).args(["--metrics", &format!("127.0.0.1:{http}")]);
-        let mut broker = Process::start("ottla-broker", &mut command, &folder.path().join("broker.log")).unwrap();
-        broker.wait_for_port(port, TIMEOUT).unwrap();
+        broker.set(&properties).unwrap();
+        let broker = separate::start_ottla(&[broker, controller]).unwrap();
         Stage { kdc, broker, bootstrap: format!("localhost:{port}"), alice, folder }
     }
 
@@ -96,7 +89,7 @@ impl Stage {
         }
         let records = [Record { value: Some(format!("{who:?}")), ..Record::default() }];
         let produced = client::produce(command, &self.bootstrap, "flights", "none", &records);
-        produced.unwrap_or_else(|error| panic!("{who:?}: {error:#}\n{}", self.broker.output()));
+        produced.unwrap_or_else(|error| panic!("{who:?}: {error:#}\n{}", self.broker.logs()));
     }
 
     fn consumer(&self, keytab: &Path, service: &str) -> Command {
@@ -107,13 +100,13 @@ impl Stage {
 
     fn consume(&self) -> String {
         said(&mut self.consumer(&self.alice, "kafka"))
-            .unwrap_or_else(|error| panic!("{error:#}\n{}", self.broker.output()))
+            .unwrap_or_else(|error| panic!("{error:#}\n{}", self.broker.logs()))
     }
 
     fn refuses(&mut self, keytab: &Path, service: &str, reason: &str) {
         let _kcat =
             Process::start("kcat", &mut self.consumer(keytab, service), &self.folder.path().join("kcat.log")).unwrap();
-        self.broker.wait_for_output(reason, TIMEOUT).unwrap();
+        self.broker.process.wait_for_output(reason, TIMEOUT).unwrap();
     }
 }
 
@@ -127,14 +120,14 @@ fn clients_log_in_with_kerberos_while_the_service_key_changes() {
     for (changes, encryption) in ["aes128-sha1", "aes128-sha2", "aes256-sha2"].into_iter().enumerate() {
         stage.kdc.change_key(SERVICE, "broker.keytab", encryption).unwrap();
         let deadline = Instant::now() + TIMEOUT;
-        while stage.broker.output().matches("loaded a changed keytab").count() <= changes {
-            assert!(Instant::now() < deadline, "{}", stage.broker.output());
+        while stage.broker.logs().matches("loaded a changed keytab").count() <= changes {
+            assert!(Instant::now() < deadline, "{}", stage.broker.logs());
             std::thread::sleep(Duration::from_millis(50));
         }
         assert_eq!(stage.consume(), written, "{encryption}");
     }
     std::fs::write(stage.folder.path().join("broker.keytab"), "damaged").unwrap();
-    stage.broker.wait_for_output("the previous keys stay in use", TIMEOUT).unwrap();
+    stage.broker.process.wait_for_output("the previous keys stay in use", TIMEOUT).unwrap();
     stage.produce(Client::Java);
 }
 
