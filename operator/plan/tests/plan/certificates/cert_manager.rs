@@ -8,7 +8,7 @@ use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 
 use super::*;
-use crate::support::NOW;
+use crate::support::{NOW, annotate};
 
 const LONG_AGO: Timestamp = Timestamp(NOW.0 - 400 * DAY_MS);
 const POOL: &str = "my-cluster-dual-node-certs";
@@ -133,6 +133,23 @@ fn a_new_cluster_waits_for_its_certificates_and_has_no_key_of_the_ca() {
         namespace.converge(&mut kafka, &mut []);
         check_said(&kafka, &format!("Secret my-cluster-kafka-0-cm, entry tls.crt: {expected}"));
         assert_eq!((state(kafka.status.json()).as_str(), &namespace.data(NODES)), ("Ready", &held));
+    }
+}
+
+#[test]
+fn isolated_keys_follow_the_issuer_without_a_restart() {
+    let mut namespace = Namespace::default();
+    let mut kafka = with(&smallest(), "/clusterCa", settings());
+    annotate(&mut kafka, ottla_model::names::ISOLATE_KEYS, "true");
+    let issuer = Issuer::new();
+    publish(&mut namespace, &[&issuer]);
+    namespace.reconcile(&mut kafka, &mut []);
+    for _first_and_renewed in 0..2 {
+        issuer.issue(&mut namespace);
+        assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 0);
+        let mounted = namespace.entry("my-cluster-kafka-node-keys", "my-cluster-kafka-0.pem");
+        assert!(mounted.ends_with(&namespace.entry("my-cluster-kafka-0-cm", "tls.crt")));
+        isolation::check(&namespace);
     }
 }
 

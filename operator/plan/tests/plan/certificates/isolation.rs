@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
-use ottla_model::names::ISOLATE_KEYS;
+use ottla_model::names::{self, ISOLATE_KEYS};
 use ottla_pki::{FORCE_RENEW, PrivateKey, Problem};
 use serde_json::json;
 
@@ -30,19 +30,21 @@ fn roll(namespace: &mut Namespace, kafka: &mut Kafka, pools: &mut [KafkaNodePool
 }
 
 /// Asserts that each pod can mount a password of its own, and its current certificate with an encrypted key.
-fn check(namespace: &Namespace) {
-    let passwords = namespace.data(PASSWORDS);
-    assert_eq!(BTreeSet::from_iter(passwords.values()).len(), passwords.len());
+pub(super) fn check(namespace: &Namespace) {
+    assert_ne!(namespace.world.pods().count(), 0);
     for (name, pod) in namespace.world.pods() {
+        let [source, of_passwords, keys] = names::pool_secrets("my-cluster", pod.label(names::POOL_NAME).unwrap());
+        let passwords = namespace.data(&of_passwords);
+        assert_eq!(BTreeSet::from_iter(passwords.values()).len(), passwords.len());
         let volumes = pod.body()["spec"]["volumes"].as_array().unwrap();
         let volume = |secret: &str| volumes.iter().find(|volume| volume["secret"]["secretName"] == secret);
-        assert!(volume(PLAIN).is_none() && volume(KEYS).is_some(), "{name}");
-        let items = volume(PASSWORDS).unwrap()["secret"]["items"].as_array().unwrap();
+        assert!(volume(&source).is_none() && volume(&keys).is_some(), "{name}");
+        let items = volume(&of_passwords).unwrap()["secret"]["items"].as_array().unwrap();
         assert!(items.iter().all(|item| passwords.contains_key(item["key"].as_str().unwrap())), "{name}");
         let mounts = pod.body()["spec"]["containers"][0]["volumeMounts"].as_array().unwrap();
         let path = mounts.iter().find_map(|mount| mount["subPathExpr"].as_str()).unwrap().replace("$(POD_NAME)", name);
         assert!(items.contains(&json!({"key": name, "path": path})), "{name}");
-        let [plain, encrypted] = [PLAIN, KEYS].map(|secret| namespace.entry(secret, &format!("{name}.pem")));
+        let [plain, encrypted] = [&source, &keys].map(|secret| namespace.entry(secret, &format!("{name}.pem")));
         assert!(matches!(PrivateKey::read(&encrypted), Err(Problem::EncryptedKey)), "{name}");
         assert_eq!(parsed(&encrypted)[0].fingerprint(), parsed(&plain)[0].fingerprint());
     }
@@ -64,6 +66,22 @@ fn scaling_renewals_and_lost_keys_restart_no_pod() {
         check(&namespace);
     }
     assert_eq!(namespace.data(PASSWORDS), passwords);
+}
+
+#[test]
+fn a_scale_down_restarts_no_pod_and_a_detached_pod_gets_its_password() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    namespace.may_create_pods = true;
+    pools[0].metadata.annotations = Some(names::keys([(names::REMOVE_NODE_IDS, "[1]")]));
+    pools[0].spec.json_mut()["replicas"] = json!(2);
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    assert!(!namespace.data(KEYS).contains_key("my-cluster-dual-1.pem"));
+    // The remaining pods still list the password of the removed node.
+    check(&namespace);
+    namespace.world.remove(&ObjectKind::Pod.named("my-cluster-dual-2")).unwrap();
+    namespace.converge(&mut kafka, &mut pools);
+    assert_eq!(namespace.world.pod("my-cluster-dual-2").unwrap().label("ottla.io/detached"), Some("true"));
+    check(&namespace);
 }
 
 #[test]
@@ -102,7 +120,7 @@ fn the_secrets_of_a_deleted_pool_are_deleted() {
     let mut pools = [dual, pool("extra", 1, &json!(["broker"]))];
     for (count, exists) in [(2, true), (1, false)] {
         namespace.converge(&mut kafka, &mut pools[..count]);
-        let names = ottla_model::names::pool_secrets("my-cluster", "extra");
+        let names = names::pool_secrets("my-cluster", "extra");
         assert_eq!(names.map(|name| namespace.world.get(&secret(&name)).is_some()), [exists; 3]);
     }
 }

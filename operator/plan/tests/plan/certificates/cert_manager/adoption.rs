@@ -56,6 +56,28 @@ fn nodes_wait_for_their_certificates_and_can_return_or_be_confirmed() {
 }
 
 #[test]
+fn adopted_nodes_have_isolated_keys_and_a_return_deletes_them() {
+    let (mut cluster, issuer) = cluster();
+    cluster.annotate(ottla_model::names::ISOLATE_KEYS, "true");
+    cluster.ask("true");
+    issuer.issue(&mut cluster.namespace);
+    let progress = cluster.ask("true");
+    assert!(progress.starts_with("Adopted 5 of 5"), "{progress}");
+    isolation::check(&cluster.namespace);
+
+    let mut back = cluster.clone();
+    assert_eq!(back.ask("false"), "");
+    for name in ottla_model::names::pool_secrets("my-cluster", "b") {
+        assert!(back.namespace.world.get(&secret(&name)).is_none(), "{name}");
+    }
+
+    let passwords = cluster.namespace.data("my-cluster-b-node-passwords");
+    cluster.finish();
+    isolation::check(&cluster.namespace);
+    assert_eq!(cluster.namespace.data("my-cluster-b-node-passwords"), passwords);
+}
+
+#[test]
 fn a_clients_ca_is_adopted_with_its_user_operator() {
     let mut cluster = Strimzi::new();
     let bundle = cluster.namespace.data("my-cluster-clients-ca-cert")["ca.crt"].clone();
