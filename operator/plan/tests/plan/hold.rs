@@ -133,6 +133,15 @@ fn a_held_cluster_keeps_its_pods_and_their_template() {
 }
 
 #[test]
+fn a_held_cluster_isolates_its_keys_even_if_the_operator_changes_at_the_same_time() {
+    let mut rig = Rig::of("1.0.0", Namespace::default());
+    assert_eq!(rig.ask(RELEASE, "hold"), NONE);
+    rig.install("1.1.0");
+    assert_eq!(rig.ask(ottla_model::names::ISOLATE_KEYS, "true"), PODS);
+    rig.assert_runs("1.0.0");
+}
+
+#[test]
 fn the_operators_own_version_holds_a_cluster_against_its_settings() {
     let mut rig = Rig::of("1.0.0", Namespace::default());
     rig.namespace.settings.image = "rebuilt:1".to_owned();
