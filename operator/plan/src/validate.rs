@@ -260,7 +260,10 @@ fn kafka_part<'a>(spec: &Place<'a>, findings: &mut Findings) -> Option<Place<'a>
 /// Returns the fingerprint of the specs and labels of a cluster's resources.
 fn fingerprint_of_specs(kafka: &Kafka, pools: &[&KafkaNodePool]) -> String {
     let of_pools: Vec<Value> = pools.iter().map(|pool| json!([pool.spec, pool.metadata.labels])).collect();
-    fingerprint::of_value(&json!([kafka.spec, kafka.metadata.labels, of_pools]))
+    let mut parts = vec![json!(kafka.spec), json!(kafka.metadata.labels), json!(of_pools)];
+    // This annotation changes the pods. Without it, the result must equal the one that earlier operators have stored.
+    parts.extend(names::is_true(kafka.annotation(names::ISOLATE_KEYS)).then(|| json!(names::ISOLATE_KEYS)));
+    fingerprint::of_value(&Value::Array(parts))
 }
 
 /// Returns the owner reference that makes Kubernetes delete an object together with its resource.
