@@ -63,12 +63,22 @@ impl Authority {
     ) -> Result<Authority, Fault> {
         let bundle = entry(bundle, name, |text| read_bundle(text, now))?
             .ok_or_else(|| fault(&bundle.name, name, Problem::NoCertificate))?;
-        let mut authority = Authority::read(role, copy, &Secret::default(), pods)?;
-        (authority.key_generation, authority.is_external) = (copy.generation(KEY_GENERATION), true);
+        let mut authority = Authority::read_copy(role, copy, pods)?;
         if authority.chain != bundle || authority.key_generation.is_none() {
             authority.follow(bundle);
         }
         Ok(authority.without_outdated(now))
+    }
+
+    /// Reads the operator's copy of an external authority as it is.
+    ///
+    /// # Errors
+    /// When an entry cannot be read.
+    pub fn read_copy(role: Role, copy: &Secret, pods: Vec<Carried>) -> Result<Authority, Fault> {
+        let mut authority = Authority::read(role, copy, &Secret::default(), pods)?;
+        authority.key_generation = copy.generation(KEY_GENERATION);
+        authority.is_external = true;
+        Ok(authority)
     }
 
     fn follow(&mut self, bundle: Vec<Certificate>) {

@@ -307,7 +307,7 @@ fn credentials(
     let unusable = |why| refusal(Reason::CertificateAuthority, why);
     let contents = match &asked.authentication {
         Authentication::Certificate(term) => Some(match issuance {
-            Some(issuance) => secret::with_issued(resource.name(), issuance, &stored, around).map_err(unusable)?,
+            Some(issuance) => secret::with_issued(resource.name(), issuance, &stored, around, now).map_err(unusable)?,
             None => secret::with_certificate(&login_of(resource), *term, &stored, around, now).map_err(unusable)?,
         }),
         Authentication::Password(source) => {
@@ -330,7 +330,8 @@ fn credentials(
         return Err(foreign_secret(resource, &key));
     }
     if let Some(problem) = &contents.complaint {
-        let message = format!("the certificate in {key} is due, and cannot be renewed: {problem}");
+        let due = if issuance.is_some() { "" } else { " is due, and" };
+        let message = format!("the certificate in {key}{due} cannot be renewed: {problem}");
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
     }
     if is_borrowed {

@@ -1,7 +1,7 @@
 //! The clients CA, read once for a batch of users.
 
 use ottla_model::{Object, names};
-use ottla_pki::{Authority, Identity, Role, Secret, Term};
+use ottla_pki::{Authority, Identity, Role, Term};
 use ottla_vocabulary::Timestamp;
 
 use super::Fresh;
@@ -36,11 +36,13 @@ impl ClientsCa {
             certificates::secret(&names[place], body)
         };
         let authority = || {
-            // The key of an earlier CA may be left over after a move to cert-manager.
-            let key = if controller.issuer.is_some() { Secret::default() } else { read(0)? };
             let mut certificate = read(1)?;
-            let authority =
-                Authority::read(Role::Clients, &certificate, &key, controller.trust.iter().copied().collect());
+            let pods = Vec::from_iter(controller.trust.iter().copied());
+            let authority = if controller.issuer.is_some() {
+                Authority::read_copy(Role::Clients, &certificate, pods)
+            } else {
+                Authority::read(Role::Clients, &certificate, &read(0)?, pods)
+            };
             let authority = authority.map_err(|fault| fault.to_string())?;
             Ok(Readable { authority, certificates: certificate.data.remove(CERTIFICATES).unwrap_or_default() })
         };

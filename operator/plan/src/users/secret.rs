@@ -86,16 +86,22 @@ pub(super) fn with_certificate(
 }
 
 /// Decides the contents of the Secret of a user whose certificate cert-manager issues. The user keeps its certificate
-/// until there is a usable new one.
+/// until there is a usable new one that all brokers trust.
 pub(super) fn with_issued(
     name: &str,
     issuance: &Issuance,
     stored: &Secret,
     around: &Inputs<'_>,
+    now: Timestamp,
 ) -> Result<Contents, String> {
     let held = Identity::read(Role::Clients, stored, IDENTITY).ok();
     let identity = issuance.issued.as_ref().or_else(|why| held.as_ref().ok_or_else(|| why.clone()))?;
     let is_new = held.as_ref().is_none_or(|held| held.chain != identity.chain);
+    let is_early = is_new && around.clients_ca.authority().is_some_and(|ca| ca.awaits_trust(now));
+    if let Some(held) = held.as_ref().filter(|held| is_early && now < held.chain[0].expires) {
+        let complaint = Some("caCert has a new CA, which some brokers have not loaded yet".to_owned());
+        return with_identity(name, held, Contents { complaint, ..Contents::default() }, stored, around);
+    }
     let issued = is_new.then(|| format!("a new certificate for user {name} because cert-manager has issued one"));
     let request =
         (!is_new && is_renewal_requested(stored)).then(|| format!("only cert-manager can; run cmctl renew {name}"));

@@ -51,6 +51,29 @@ fn a_user_gets_each_usable_certificate_and_its_request_goes_with_its_type() {
 }
 
 #[test]
+fn a_user_keeps_its_certificate_until_all_brokers_trust_the_ca_of_the_next() {
+    let (mut cluster, issuer, mut alice) = start();
+    cluster.settle(&mut alice);
+    let held = issue(&mut cluster, &issuer, "alice");
+    cluster.settle(&mut alice);
+
+    let next = Issuer::new();
+    let copy = cluster.stored("my-cluster-clients-ca-cert");
+    let trusting = |generation| ottla_pki::Carried { trusts: Some(generation), uses: None };
+    let bundle = next.0.certificate_secret();
+    let changed = Authority::external(Role::Clients, &copy, (&bundle, "ca.crt"), vec![trusting(0)], NOW).unwrap();
+    cluster.store(&changed.certificate_secret(), &json!({}));
+    let renewed = issue(&mut cluster, &next, "alice");
+    cluster.controller.trust = [trusting(0), trusting(1)].into();
+    expect_status(&mut cluster, &mut alice, "some brokers have not loaded yet");
+    assert_eq!(cluster.entry("alice", "user.crt"), held);
+
+    cluster.controller.trust = [trusting(1)].into();
+    cluster.settle(&mut alice);
+    assert_eq!(cluster.entry("alice", "user.crt"), renewed);
+}
+
+#[test]
 fn only_a_certificate_that_the_user_owns_is_taken_over() {
     let (mut cluster, issuer, mut alice) = start();
     let issued = issue(&mut cluster, &issuer, "alice");
