@@ -20,7 +20,7 @@ const LOGINS_MAX: u32 = 2;
 const LOGIN_PAUSE_MS: i64 = 180_000;
 /// The phrases of common databases for a refused login. Connect has no error code for it. Single words would also match a
 /// login that has timed out, which must be tried again.
-const LOGIN_PHRASES: [&str; 10] = [
+pub(super) const LOGIN_PHRASES: [&str; 10] = [
     "authentication failed",
     "failed to authenticate",
     "access denied for user",

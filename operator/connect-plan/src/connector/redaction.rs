@@ -5,14 +5,23 @@
 
 use std::cmp::Reverse;
 
-use ottla_model::ObjectKind;
+use ottla_model::{ObjectKey, ObjectKind};
 use serde_json::Value;
 
+use super::deferred::LOGIN_PHRASES;
 use super::{Call, Context, RestError};
 use crate::references;
 
 /// Kafka's text in place of a password.
 const HIDDEN: &str = "[hidden]";
+/// The phrases by which a pass or a user recognizes the cause of a worker's error.
+const CAUSES: [&str; 5] = [
+    "Connector configuration is invalid",
+    "Failed to find any class that implements Connector",
+    "Failed to retrieve",
+    "VersionedPluginLoadingException",
+    "already exists",
+];
 
 /// Redacts the reply to a call. `accepted` lists the configurations that the workers have had during the pass.
 pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: &[&Value], context: &Context) {
@@ -34,7 +43,12 @@ pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted
                 Call::Update(config) => Some(config),
                 _ => None,
             };
-            hide(message, &[accepted, sent.as_slice()].concat(), context);
+            // A validation resolves only the configuration that was sent.
+            let resolved = if sent.is_some() { sent.as_slice() } else { accepted };
+            match unread_secret(resolved, context) {
+                Some(secret) => *message = only_causes(message, &secret),
+                None => hide(message, &[accepted, sent.as_slice()].concat(), context),
+            }
         }
         _ => {}
     }
@@ -44,11 +58,24 @@ fn settings_of(config: &Value) -> impl Iterator<Item = &str> {
     config.as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str())
 }
 
-/// A trace outlives a Secret and its grant. If the values are no longer known, only the exception's class stays.
-fn hide_in_trace(trace: &mut String, configs: &[&Value], context: &Context) {
+/// Returns a Secret that the configurations name, and whose values the operator does not know.
+fn unread_secret(configs: &[&Value], context: &Context) -> Option<ObjectKey> {
     let settings: Vec<String> = configs.iter().copied().flat_map(settings_of).map(str::to_owned).collect();
     let mut secrets = context.sources.secrets(settings.iter()).into_iter().map(|name| ObjectKind::Secret.named(name));
-    match secrets.find(|secret| context.objects.iter().all(|object| object.key != *secret)) {
+    secrets.find(|secret| context.objects.iter().all(|object| object.key != *secret))
+}
+
+/// Reduces an error to its known phrases. Without them, a refused login would be repeated until the account is locked.
+fn only_causes(message: &str, secret: &ObjectKey) -> String {
+    let message = message.to_lowercase();
+    let phrases = CAUSES.into_iter().chain(LOGIN_PHRASES);
+    let kept: Vec<&str> = phrases.filter(|phrase| message.contains(&phrase.to_lowercase())).chain([HIDDEN]).collect();
+    format!("{}, because it may quote {secret}, which the operator has not read", kept.join(": "))
+}
+
+/// A trace outlives a Secret and its grant. If the values are no longer known, only the exception's class stays.
+fn hide_in_trace(trace: &mut String, configs: &[&Value], context: &Context) {
+    match unread_secret(configs, context) {
         Some(secret) => {
             let class = trace.split([':', ' ', '\n']).next().unwrap_or_default();
             *trace = format!("{class}: {HIDDEN}, because it may quote {secret}; see the worker's log");

@@ -100,3 +100,21 @@ fn a_connector_waits_until_all_workers_have_the_provider() {
     bench.pass();
     assert_eq!(bench.writes(), "create the connector");
 }
+
+#[test]
+fn an_error_that_may_quote_an_unread_secret_keeps_only_its_cause() {
+    for (code, message, expected, is_deferred) in [
+        (400, "Connector configuration is invalid: got hunter2", "is invalid: [hidden]", true),
+        (500, "Login failed with hunter2", "login failed: [hidden]", true),
+        (500, "hunter2", "[hidden], because it may quote Secret db", false),
+    ] {
+        let mut bench = bench(PASSWORD);
+        bench.context.objects.clear();
+        bench.context.withheld = vec![("db".to_owned(), "the right cannot be checked".to_owned())];
+        bench.worker.errors.insert("create the connector", refused(code, message));
+        let status = bench.pass().status.to_string();
+        assert_has(&status, expected);
+        assert!(!status.contains("hunter2"), "{status}");
+        assert_eq!(status.contains("The next attempt is at"), is_deferred, "{status}");
+    }
+}
