@@ -2,9 +2,9 @@
 //!
 //! A pod whose resize fails keeps a revision that matches no template, and so is restarted like any outdated pod.
 
-use ottla_model::view::{Meta, Pod};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names, quantity};
-use ottla_plan::rules::resources::{BASE, BOUNDS, RESIZABLE, UNKNOWN, has_failed};
+use ottla_plan::rules::resources::{BASE, BOUNDS, RESIZABLE, UNKNOWN, are_same, has_failed};
 use ottla_plan::{Action, World};
 use serde_json::{Value, json};
 
@@ -34,31 +34,36 @@ pub(crate) fn decide(workers: &Workers, template: &Value, world: &World) -> Vec<
     let base = Meta::of(template).annotation(BASE);
     let mut actions = Vec::new();
     for name in (0..workers.replicas).map(|ordinal| workers.names().pod(ordinal)) {
-        let is_candidate = |pod: &Pod<'_>| !pod.is_terminating() && pod.annotation(names::REVISION) != Some(UNKNOWN);
-        let Some(pod) = world.pod(&name).filter(is_candidate) else { continue };
+        let Some(pod) = world.pod(&name).filter(|pod| !pod.is_terminating()) else { continue };
         let annotate = |annotation, value: &str| Action::Annotate {
             key: ObjectKind::Pod.named(&name),
             annotation,
             value: Some(value.to_owned()),
         };
         let has_base = base.is_some() && pod.annotation(BASE) == base;
-        if pod.annotation(BASE).is_some() && has_failed(pod, workers.waits_for_room) {
-            actions.push(annotate(names::REVISION, UNKNOWN));
+        let is_settled = pod.annotation(names::REVISION) != Some(UNKNOWN);
+        if pod.annotation(BASE).is_some() && has_failed(pod, &workers.names().component(), workers.waits_for_room) {
+            actions.extend(is_settled.then(|| annotate(names::REVISION, UNKNOWN)));
         } else if pod.annotation(names::REVISION) == Some(revision) {
             actions.extend(base.filter(|_| !has_base).map(|base| annotate(BASE, base)));
         } else if has_base
             && pod.is_ready()
-            && let Some(resources) = new_resources(template, pod.body())
+            && let Some([present, wanted]) = possible_change(template, pod.body())
         {
-            let resize = Action::Resize { pod: name.clone(), resources };
-            actions.extend([annotate(names::REVISION, UNKNOWN), resize, annotate(names::REVISION, revision)]);
+            if are_same(&present, &wanted) {
+                // A refused resize was reverted, or the operator stopped before the last step of one.
+                actions.push(annotate(names::REVISION, revision));
+            } else if is_settled {
+                let resize = Action::Resize { pod: name.clone(), resources: wanted };
+                actions.extend([annotate(names::REVISION, UNKNOWN), resize, annotate(names::REVISION, revision)]);
+            }
         }
     }
     actions
 }
 
-/// Returns the wanted resources of a pod's worker, if they take effect without a restart.
-fn new_resources(template: &Value, pod: &Value) -> Option<Value> {
+/// Returns the present and the wanted resources of a pod's worker, if the change takes effect without a restart.
+fn possible_change(template: &Value, pod: &Value) -> Option<[Value; 2]> {
     let amount = |value: &Value| value.as_str().and_then(quantity::parse);
     // Webhooks may have added containers.
     let both = |list: &str, wanted: &Value| {
@@ -78,7 +83,7 @@ fn new_resources(template: &Value, pod: &Value) -> Option<Value> {
     // A worker may already hold more memory than a lower limit allows.
     let [before, after] = [&present, &wanted].map(|all| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY));
     let is_possible = wanted.is_object() && before <= after && !RESIZABLE.into_iter().any(loses);
-    is_possible.then_some(wanted)
+    is_possible.then_some([present, wanted])
 }
 
 /// Returns a container's resources as a pod has them: a missing request equals the limit.

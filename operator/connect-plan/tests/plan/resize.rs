@@ -1,7 +1,8 @@
 //! Changes of CPU and memory under `strimzi.io/in-place-resizing`.
 
 use ottla_crds::raw::WorkerResource;
-use ottla_model::ObjectKind;
+use ottla_model::{ObjectKind, names};
+use ottla_plan::rules::resources::UNKNOWN;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, annotate, assert_state, change, connect, mirror, running};
@@ -56,4 +57,30 @@ fn a_worker_without_room_restarts_unless_it_may_wait() {
         namespace.converge(&mut connect);
         assert_eq!(namespace.restarted.len(), restarts, "{reason} {waits}");
     }
+}
+
+#[test]
+fn an_unfinished_resize_restarts_only_a_worker_that_lacks_the_wanted_resources() {
+    for (cpu, restarts) in [("2", 0), ("3", 1)] {
+        let (mut namespace, mut connect) = resizable(connect(&json!({})));
+        let mark = json!({"metadata": {"annotations": {(names::REVISION): UNKNOWN}}});
+        namespace.patch(&ObjectKind::Pod.named("my-connect-1"), &mark);
+        change(&mut connect, &limit("cpu", Some(cpu)));
+        namespace.converge(&mut connect);
+        assert_eq!(namespace.restarted.len(), restarts, "{cpu}");
+    }
+}
+
+#[test]
+fn the_condition_of_an_earlier_resize_restarts_no_worker() {
+    let (mut namespace, mut connect) = resizable(connect(&json!({})));
+    let resources = &namespace.get(ObjectKind::Pod, "my-connect-1")["spec"]["containers"][0]["resources"];
+    let pending = json!({"type": "PodResizePending", "status": "True", "reason": "Infeasible"});
+    let status = json!({
+        "conditions": [{"type": "Ready", "status": "True"}, pending],
+        "containerStatuses": [{"name": "my-connect", "resources": resources}],
+    });
+    namespace.patch(&ObjectKind::Pod.named("my-connect-1"), &json!({"status": status}));
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, [""; 0]);
 }

@@ -50,7 +50,9 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object]) -> 
         let wanted = wanted_resources(pool);
         for node in pool.nodes.iter().take(pool.started) {
             let Some(pod) = pass.world.pod(&node.pod).filter(|pod| !pod.is_terminating()) else { continue };
-            if pod.annotation(BASE).is_some() && has_failed(pod, is_set(pass, pool, WAIT_FOR_DEFERRED)) {
+            if pod.annotation(BASE).is_some()
+                && has_failed(pod, names::CONTAINER, is_set(pass, pool, WAIT_FOR_DEFERRED))
+            {
                 resizes.failed.insert(node.pod.clone());
             }
             let Some(base) = base.as_deref() else { continue };
@@ -63,7 +65,7 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object]) -> 
             let present = pod.annotation(names::REVISION);
             if present == Some(revision) {
                 actions.extend((is_exact && !has_base).then(|| annotate(BASE, base)));
-            } else if has_base && are_same(requested(pod), &wanted) {
+            } else if has_base && are_same(requested(pod, names::CONTAINER), &wanted) {
                 // A refused resize was reverted, or the operator stopped before the last step of one.
                 actions.push(annotate(names::REVISION, revision));
                 resizes.begun.insert(node.pod.clone());
@@ -108,27 +110,29 @@ fn wanted_resources(pool: &Pool) -> Value {
     wanted
 }
 
-/// Returns the resources in the spec of a node's container.
-fn requested(pod: Pod<'_>) -> &Value {
-    render::container_of(pod).map_or(&Value::Null, |container| &container["resources"])
+/// Returns the resources in the spec of a container.
+fn requested<'a>(pod: Pod<'a>, name: &str) -> &'a Value {
+    let mut containers = pod.body()["spec"]["containers"].as_array().into_iter().flatten();
+    containers.find(|container| container["name"] == name).map_or(&Value::Null, |container| &container["resources"])
 }
 
 /// Returns the resources that the container runs with, if its kubelet reports them.
-fn actual(pod: Pod<'_>) -> Option<&Value> {
-    pod.containers().find(|status| status["name"] == names::CONTAINER)?.get("resources")
+fn actual<'a>(pod: Pod<'a>, name: &str) -> Option<&'a Value> {
+    pod.containers().find(|status| status["name"] == name)?.get("resources")
 }
 
 fn amount(value: &Value) -> Option<f64> {
     value.as_str().and_then(quantity::parse)
 }
 
-fn are_same(one: &Value, other: &Value) -> bool {
+/// Returns whether two sets of resources have equal amounts of CPU and memory.
+pub fn are_same(one: &Value, other: &Value) -> bool {
     BOUNDS.iter().all(|bound| RESIZABLE.iter().all(|name| amount(&one[bound][name]) == amount(&other[bound][name])))
 }
 
 /// Returns whether the wanted resources take effect without a restart.
 fn can_resize(pod: Pod<'_>, wanted: &Value) -> bool {
-    let present = requested(pod);
+    let present = requested(pod, names::CONTAINER);
     let mut init_containers = pod.body()["spec"]["initContainers"].as_array().into_iter().flatten();
     let Some(init) = init_containers.find(|container| container["name"] == names::INIT_CONTAINER) else { return false };
     for name in RESIZABLE {
@@ -140,14 +144,14 @@ fn can_resize(pod: Pod<'_>, wanted: &Value) -> bool {
     }
     // A node derives its memory budgets from the limit when it starts, and would outgrow a lower one.
     let limit = |all: &Value| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY);
-    pod.is_ready() && limit(actual(pod).unwrap_or(present)) <= limit(wanted)
+    pod.is_ready() && limit(actual(pod, names::CONTAINER).unwrap_or(present)) <= limit(wanted)
 }
 
 /// Returns whether the kubelet reports that it does not carry out the latest resize.
-pub fn has_failed(pod: Pod<'_>, waits_for_room: bool) -> bool {
+pub fn has_failed(pod: Pod<'_>, container: &str, waits_for_room: bool) -> bool {
     // The conditions may describe a resize that was since corrected or reverted. Kubernetes 1.33 reports no generation.
     let is_behind = pod.body()["status"]["observedGeneration"].is_number() && !pod.is_observed();
-    if is_behind || actual(pod).is_some_and(|actual| are_same(actual, requested(pod))) {
+    if is_behind || actual(pod, container).is_some_and(|actual| are_same(actual, requested(pod, container))) {
         return false;
     }
     let mut holding = pod.status().conditions().filter(|condition| condition.is_true());
