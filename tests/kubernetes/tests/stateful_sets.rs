@@ -38,6 +38,14 @@ impl Cluster<'_> {
         self.server.try_run(&arguments, input).unwrap_or_else(|error| panic!("kubectl {arguments:?}: {error}"))
     }
 
+    /// Changes an observed object. The controller may have deleted a pod since, which the next reconciliation notices.
+    fn change(&self, arguments: &[&str]) {
+        let arguments = [&["--namespace", &self.namespace], arguments].concat();
+        if let Err(error) = self.server.try_run(&arguments, "") {
+            assert!(error.contains("(NotFound): pods"), "kubectl {arguments:?}: {error}");
+        }
+    }
+
     fn observe(&self) -> World {
         let objects = self.server.list(&self.namespace, KINDS, "strimzi.io/cluster=my-cluster");
         let mut world = World::default();
@@ -100,30 +108,30 @@ impl Cluster<'_> {
             }
             Action::Create(object) => drop(self.kubectl(&["create", "-f", "-"], &object.body.to_string())),
             Action::Patch { key, patch, .. } => {
-                self.kubectl(
-                    &["patch", key.kind.plural(), &key.name, "--type=merge", "--patch", &patch.to_string()],
-                    "",
-                );
+                self.change(&["patch", key.kind.plural(), &key.name, "--type=merge", "--patch", &patch.to_string()]);
             }
             Action::Annotate { key, annotation, value: Some(value) } => {
-                self.kubectl(
-                    &["annotate", "--overwrite", key.kind.plural(), &key.name, &format!("{annotation}={value}")],
-                    "",
-                );
+                self.change(&[
+                    "annotate",
+                    "--overwrite",
+                    key.kind.plural(),
+                    &key.name,
+                    &format!("{annotation}={value}"),
+                ]);
             }
             Action::Resize { pod, resources } => {
                 let patch = json!({"spec": {"containers": [{"name": "kafka", "resources": resources}]}}).to_string();
-                self.kubectl(&["patch", "pod", pod, "--subresource=resize", "--patch", &patch], "");
+                self.change(&["patch", "pod", pod, "--subresource=resize", "--patch", &patch]);
             }
             Action::RemoveVoter { node, .. } => self.retired.set(Some(*node)),
             Action::Unregister { .. } => {}
             Action::Replace { key, .. } => {
                 self.kubectl(&["delete", key.kind.plural(), &key.name, "--cascade=orphan", "--timeout=60s"], "");
             }
-            Action::RestartPod { pod, .. } => drop(self.kubectl(&["delete", "pod", pod, "--timeout=60s"], "")),
+            Action::RestartPod { pod, .. } => self.change(&["delete", "pod", pod, "--timeout=60s"]),
             Action::Relabel { pod, labels, annotations } => {
                 let patch = json!({"metadata": {"labels": labels, "annotations": annotations}}).to_string();
-                self.kubectl(&["patch", "pod", pod, "--type=merge", "--patch", &patch], "");
+                self.change(&["patch", "pod", pod, "--type=merge", "--patch", &patch]);
             }
             other => panic!("nothing asks for this: {other}"),
         }
