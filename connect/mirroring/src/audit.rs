@@ -30,7 +30,11 @@ pub struct Scope {
 
 /// Hashes of keys that have a value in the target and were not found in the source yet, with the value's writer and offset.
 #[derive(Debug, Default)]
-pub struct Suspects(BTreeMap<u64, (ProducerId, Offset)>);
+pub struct Suspects {
+    missing: BTreeMap<u64, (ProducerId, Offset)>,
+    /// The keys that were found, but that a missed tombstone may still follow.
+    found: BTreeMap<u64, (ProducerId, Offset)>,
+}
 
 /// Returns whether some offsets of a fetch from `offset` have no record, not even an aborted one.
 pub fn has_holes<'a>(mut batches: impl Iterator<Item = BatchView<'a>>, mut offset: Offset) -> bool {
@@ -91,29 +95,45 @@ impl Suspects {
             let record = record?;
             let key = hash(|hasher| record.key.hash(hasher));
             if record.key.and(record.value).is_some() && scope.contains(batch.header().producer_id, record.offset) {
-                self.0.insert(key, (batch.header().producer_id, record.offset));
+                self.missing.insert(key, (batch.header().producer_id, record.offset));
             } else {
-                self.0.remove(&key);
+                self.missing.remove(&key);
             }
         }
-        Ok(self.0.len())
+        Ok(self.missing.len())
     }
 
-    /// Removes the keys of a batch of the source, or of a later one of the target. Returns whether any are left.
+    /// Removes the keys of a batch of the source, or of a later one of the target. Returns whether later batches matter.
+    ///
+    /// The target should have all tombstones before `copied`, so those keep their keys suspect. The mirror may have fetched
+    /// from a former leader, which had removed them already.
     ///
     /// # Errors
     /// If the batch is corrupt.
-    pub fn remove(&mut self, batch: &BatchView<'_>, decompressor: &mut Decompressor) -> Result<bool, BatchError> {
+    pub fn remove(
+        &mut self,
+        batch: &BatchView<'_>,
+        copied: Offset,
+        decompressor: &mut Decompressor,
+    ) -> Result<bool, BatchError> {
         for record in records(batch, decompressor)? {
-            let key = record?.key;
-            self.0.remove(&hash(|hasher| key.hash(hasher)));
+            let record = record?;
+            self.on_record(hash(|hasher| record.key.hash(hasher)), record.value.is_none() && record.offset < copied);
         }
-        Ok(!self.0.is_empty())
+        Ok(!self.missing.is_empty() || (!self.found.is_empty() && batch.header().next_offset() < copied))
+    }
+
+    fn on_record(&mut self, key: u64, is_passed_tombstone: bool) {
+        if is_passed_tombstone {
+            self.missing.extend(self.found.remove_entry(&key));
+        } else {
+            self.found.extend(self.missing.remove_entry(&key));
+        }
     }
 
     /// Returns the number of keys and the lowest offset, if any are left in a scope.
     pub fn conclude(&self, scope: &Scope) -> Option<(usize, Offset)> {
-        let left = self.0.values().filter(|(producer, offset)| scope.contains(*producer, *offset));
+        let left = self.missing.values().filter(|(producer, offset)| scope.contains(*producer, *offset));
         Some((left.clone().count(), left.map(|(_, offset)| *offset).min()?))
     }
 }
@@ -124,6 +144,16 @@ mod tests {
     use crate::recovery::{Logs, begin_run};
     use crate::runs::{Page, Run, TopicIds};
     use crate::sharing::Foreign;
+
+    #[test]
+    fn a_key_stays_suspect_if_its_last_record_is_a_tombstone_that_the_mirror_has_passed() {
+        let missing = [1, 2, 3].map(|key| (key, (ProducerId(1), Offset::ZERO))).into();
+        let mut suspects = Suspects { missing, ..Suspects::default() };
+        for (key, is_passed_tombstone) in [(1, true), (2, false), (2, true), (3, true), (3, false), (4, true)] {
+            suspects.on_record(key, is_passed_tombstone);
+        }
+        assert_eq!(Vec::from_iter(suspects.missing.into_keys()), [1, 2]);
+    }
 
     #[test]
     fn expired_records_and_those_that_the_source_never_had_are_not_audited() {
@@ -153,7 +183,8 @@ mod tests {
         let after_kill =
             Scope::new(&cursor, (&name, &name), (&pages(&[[0, 0], [10, 4]]), &Pages::default()), Offset(9));
         assert!(!after_kill.contains(cursor.producer, Offset(3)), "no run covers this copy");
-        let suspects = Suspects([1, 5].map(|key| (key, (cursor.producer, Offset(key as i64)))).into());
+        let missing = [1, 5].map(|key| (key, (cursor.producer, Offset(key as i64)))).into();
+        let suspects = Suspects { missing, ..Suspects::default() };
         assert_eq!(suspects.conclude(&after_kill), Some((1, Offset(5))), "one original has expired during the audit");
         let mut shared = pages(&[[10, 4]]);
         let is_audited = |own: &Pages| {

@@ -45,8 +45,8 @@ static TURNS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(budget::slot
 pub(super) struct Schedule {
     /// The start of the last fetch with holes.
     holes: Option<Offset>,
-    /// The latest fetch had no holes.
-    is_past_holes: bool,
+    /// The offset from which fetches have had no holes, or `None` if the latest had some.
+    holes_end: Option<Offset>,
     /// When the target was empty, if the mirror has not caught up since.
     empty_at: Option<Instant>,
     not_before: Option<Instant>,
@@ -57,6 +57,8 @@ pub(super) struct Audit {
     pub(super) source: PartitionName,
     pub(super) target: PartitionName,
     pub(super) cursor: Cursor,
+    /// The source's offset before which nothing was left to write.
+    pub(super) copied: Offset,
     pub(super) schedule: Schedule,
     pub(super) began: Instant,
 }
@@ -86,20 +88,21 @@ impl Schedule {
     /// Looks for holes in a fetch, before the copier accepts it.
     pub(super) fn on_fetched(&mut self, copier: &mut Copier, fetched: &Fetched) {
         let offset = copier.fetch_offset();
-        self.is_past_holes = !has_holes(fetched.batches(), offset);
-        if !self.is_past_holes {
+        if has_holes(fetched.batches(), offset) {
             self.holes = Some(offset);
-            copier.request_audit();
-        } else if fetched.end == Some(offset) && !copier.cursor().needs_audit {
+            self.holes_end = None;
+            return copier.request_audit();
+        }
+        self.holes_end = Some(self.holes_end.map_or(offset, |end| end.min(offset)));
+        if fetched.end == Some(offset) && !copier.cursor().needs_audit {
             self.empty_at = None;
         }
     }
 
-    /// Returns whether an audit should begin. The target must have all records from before the holes.
+    /// Returns whether an audit should begin. The target must have all records up to the end of the holes.
     pub(super) fn is_due(&self, copier: &Copier) -> bool {
         copier.cursor().needs_audit
-            && self.is_past_holes
-            && copier.first().is_none_or(|batch| self.holes <= Some(batch.sources[0].0))
+            && self.holes_end.is_some_and(|end| copier.first().is_none_or(|batch| end <= batch.sources[0].0))
             && self.not_before <= Some(Instant::now())
     }
 
@@ -149,6 +152,10 @@ impl Auditor {
         let Some(mut scope) = self.scope(audit, attempt).await? else { return Ok(None) };
         let source = (&audit.source, isolation(&self.context));
         let target = (&audit.target, Isolation::ReadCommitted);
+        // Another writer's open transaction may hide tombstones that were copied.
+        let is_visible = audit.cursor.target_end <= bounds(&mut self.target, target, attempt).await?.1;
+        // A failback skips the tombstones that came from the target on purpose.
+        let copied = if is_visible && !self.context.settings.policy.fails_back() { audit.copied } else { Offset::ZERO };
         let mut next = Offset::ZERO;
         let keys_max = KEYS_MAX.min(budget::slots(KEYS_PERCENT, KEY_BYTES));
         loop {
@@ -160,8 +167,11 @@ impl Auditor {
             })
             .await?;
             // The rest of the target comes last, so that it has the keys that were written during the audit.
-            for (relay, log, from) in [(&mut self.source, source, Offset::ZERO), (&mut self.target, target, next)] {
-                scan(relay, log, from, attempt, |batch, decompressor| suspects.remove(batch, decompressor)).await?;
+            for (relay, log, from, copied) in
+                [(&mut self.source, source, Offset::ZERO, copied), (&mut self.target, target, next, Offset::ZERO)]
+            {
+                scan(relay, log, from, attempt, |batch, decompressor| suspects.remove(batch, copied, decompressor))
+                    .await?;
             }
             if suspects.conclude(&scope).is_some() {
                 // Retention may have deleted the originals while the target was read.
@@ -209,10 +219,20 @@ async fn scan(
     visit: impl FnMut(&BatchView<'_>, &mut Decompressor) -> Result<bool, BatchError>,
 ) -> Result<bool, Failure> {
     let failure = |error| Failure::of(attempt, &error);
-    let start = log_start(relay, name, attempt).await?;
-    let end = edge(&relay.edges([name], Edge::End, isolation).await, name, attempt)?;
+    let (start, end) = bounds(relay, (name, isolation), attempt).await?;
     let route = relay.route(name).map_err(failure)?;
     read(relay, (&route, isolation), (from.max(start), end), visit).await.map_err(failure)
+}
+
+/// Returns the start and the end of a log.
+async fn bounds(
+    relay: &mut Relay,
+    (name, isolation): (&PartitionName, Isolation),
+    attempt: &str,
+) -> Result<(Offset, Offset), Failure> {
+    let start = log_start(relay, name, attempt).await?;
+    let end = edge(&relay.edges([name], Edge::End, isolation).await, name, attempt)?;
+    Ok((start, end))
 }
 
 async fn log_start(relay: &mut Relay, name: &PartitionName, attempt: &str) -> Result<Offset, Failure> {

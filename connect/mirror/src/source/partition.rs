@@ -434,6 +434,7 @@ impl Partition {
             source: self.source.name.clone(),
             target: self.target.name.clone(),
             cursor: copier.cursor(),
+            copied: copier.first().map_or(copier.fetch_offset(), |batch| batch.sources[0].0),
             schedule: self.schedule,
             began: Instant::now(),
         })

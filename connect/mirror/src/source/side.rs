@@ -3,8 +3,8 @@
 //! With `client.rack`, the source's leader may name a follower to fetch from. A follower is trusted only for batches: one
 //! that lags may call a valid position out of range or diverged, and acting on that would skip or repeat records.
 //!
-//! Batches with holes are fetched again from the leader. A follower that compacts first may lack a tombstone, and the
-//! audit would not notice that, because it still finds the key on the leader.
+//! Batches with holes are fetched again from the leader. A follower that compacts first may lack a tombstone that the
+//! leader still has, and the audit could only report that loss.
 
 use std::time::Duration;
 
