@@ -11,13 +11,13 @@ use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_quotas::{Kind, Limit, Meters, Reading, Totals, Windows};
 use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::{Charge, Lock, Timer, Usage, ranks};
+use ottla_waiting::{Charge, Lock, Usage, ranks};
 
 /// The meters of all kinds of quotas. A client without a quota has no meter and takes no lock.
 #[derive(Debug)]
 pub struct ClientUsage {
     /// The running time of the requests that are exempt from their request quota.
-    pub exempt: Timer,
+    pub exempt_nanos: AtomicU64,
     meters: [CountedMeters; Kind::ALL.len()],
     shared: SharedQuotaConfig,
     /// The bits of the factor for the shared produce rate, which follows from the cluster's free space.
@@ -69,7 +69,7 @@ impl ClientUsage {
         });
         let (produce_factor, low_volumes) = (AtomicU64::new(1.0_f64.to_bits()), AtomicU64::new(0));
         ClientUsage {
-            exempt: Timer::default(),
+            exempt_nanos: AtomicU64::new(0),
             meters,
             shared: config.shared_quotas.clone(),
             produce_factor,

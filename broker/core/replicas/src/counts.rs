@@ -6,9 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_records::validate::{Problem, RecordProblem};
 use ottla_records::{BatchError, Refusal};
 use ottla_vocabulary::{PartitionIndex, TopicId};
-use ottla_waiting::Histogram;
+use ottla_waiting::{Histogram, Shards};
 use ottla_wire::ErrorCode;
-use parking_lot::Mutex;
 
 use crate::replicas::Replicas;
 
@@ -90,7 +89,7 @@ pub enum BrokerCount {
 
 /// The values of [`BrokerCount`] since startup.
 #[derive(Debug, Default)]
-pub struct BrokerCounts([AtomicU64; BrokerCount::InvalidOffsets as usize + 1], Mutex<CodecCosts>);
+pub struct BrokerCounts([AtomicU64; BrokerCount::InvalidOffsets as usize + 1], Shards<CodecCosts>);
 
 impl BrokerCounts {
     /// Returns a current value.
@@ -104,7 +103,12 @@ impl BrokerCounts {
 
     /// Returns the cost of codecs since startup.
     pub fn codec_costs(&self) -> CodecCosts {
-        self.1.lock().clone()
+        let mut all = CodecCosts::default();
+        for costs in self.1.each() {
+            all.bytes.merge(&costs.bytes);
+            all.conversion_micros.merge(&costs.conversion_micros);
+        }
+        all
     }
 
     pub(crate) fn on_codec_used(&self, bytes: u64, conversion_micros: u64) {
@@ -270,5 +274,22 @@ impl core::ops::AddAssign for Traffic {
         self.failed_fetches += other.failed_fetches;
         self.remote.iter_mut().zip(other.remote).for_each(|(count, more)| *count += more);
         self.rare.iter_mut().zip(other.rare).for_each(|(count, more)| *count += more);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn codec_costs_include_every_thread() {
+        let counts = BrokerCounts::default();
+        std::thread::scope(|scope| {
+            for _ in 0..3 {
+                scope.spawn(|| counts.on_codec_used(100, 7));
+            }
+        });
+        let costs = counts.codec_costs();
+        assert_eq!((costs.bytes.count(), costs.bytes.sum, costs.conversion_micros.sum), (3, 300, 21));
     }
 }

@@ -54,7 +54,7 @@ pub use join::all;
 pub use lock::{Lock, Rank};
 pub use log_limit::{LogLimit, clipped};
 pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
-pub use shelves::Shelves;
+pub use shelves::{Shards, Shelves};
 pub use team::Team;
 pub use timer::{Timer, Timings};
 pub use usage::{Charge, Usage};

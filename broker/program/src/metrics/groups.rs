@@ -1,6 +1,7 @@
 //! The metrics of the group and share coordinators.
 
 use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
 
 use ottla_groups::meters::{Event, Meters};
 use ottla_node::Node;
@@ -36,7 +37,7 @@ struct Sample {
     events: [u64; EVENTS.len()],
     share_writes: u64,
     appends: u64,
-    exempt_micros: u64,
+    exempt_nanos: u64,
 }
 
 impl Sample {
@@ -48,7 +49,7 @@ impl Sample {
             events,
             share_writes: node.share_states.metrics().writes.count,
             appends: node.groups.coordinator_metrics().timers.appending.read(at).count,
-            exempt_micros: node.usage.exempt.read(at).sum,
+            exempt_nanos: node.usage.exempt_nanos.load(Ordering::Relaxed),
         }
     }
 }
@@ -72,7 +73,7 @@ impl Rates {
         page.add(&format!("{SHARES}_write_total"), &[], now.share_writes);
         page.add(&format!("{SHARES}_write_rate"), &[], rate(now.share_writes, then.share_writes));
         page.add(&format!("{GROUPS}_batch_flush_rate"), &[], rate(now.appends, then.appends));
-        page.add("kafka_server_request_exempt_request_time", &[], rate(now.exempt_micros, then.exempt_micros) / 1e4);
+        page.add("kafka_server_request_exempt_request_time", &[], rate(now.exempt_nanos, then.exempt_nanos) / 1e7);
     }
 }
 

@@ -6,6 +6,7 @@
 
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_quotas::Kind;
 use ottla_waiting::{Account, MaybeReady};
@@ -37,7 +38,10 @@ pub(super) fn charged<'a>(
     };
     let account = if is_exempt(&context, &body) {
         let node = Arc::clone(&apis.node);
-        Account::new(move |start| node.usage.exempt.record(start, node.runtime().now().instant))
+        Account::new(move |start| {
+            let took = node.runtime().now().instant.since(start);
+            node.usage.exempt_nanos.fetch_add(took.as_nanos() as u64, Ordering::Relaxed);
+        })
     } else {
         context.head = context.head.throttled(quota.charge(0.0, arrival));
         account(apis, &context)

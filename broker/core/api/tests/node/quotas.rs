@@ -2,6 +2,7 @@
 //! the client id `test`.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_api::audit::AuditEvent;
 use ottla_api::{Apis, Audit, Hooks, Listener, ListenerRole};
@@ -302,6 +303,8 @@ fn request_time_is_throttled_by_at_most_a_window_and_never_between_nodes() {
     assert_eq!(world.mute_ms, HELD_MS, "neither waiting nor replication counts");
 
     ask_slowly(&mut world, &metadata, 12, 500);
+    let exempt = Duration::from_nanos(world.node.usage.exempt_nanos.load(Ordering::Relaxed));
+    assert_eq!(exempt.as_millis(), 500, "only the follower's fetch is exempt");
     assert_eq!(read::<MetadataResponse<'_>>(&world.ask(&metadata, 12), 12).throttle_time_ms, 1000);
     assert_eq!((values(&reply(world.fetch("flights", 0, (0, -1), 0))), world.mute_ms), (Ok(vec![]), 1000));
     assert_eq!((world.produce("flights", &batch(&["b"], None), 0), world.mute_ms), (None, HELD_MS));
