@@ -84,7 +84,9 @@ const FULL: u64 = 1 << 20;
 impl Cache {
     /// Returns the number of running loads, and that of the readers that wait beyond these.
     pub(super) fn loads(&self) -> (usize, usize) {
-        (self.loading.len(), self.waiters.len().saturating_sub(self.loading.len()))
+        // Readers that have given up stay listed until a load ends.
+        let readers = self.waiters.iter().filter(|(inbox, _)| 0 < inbox.strong_count()).count();
+        (self.loading.len(), readers.saturating_sub(self.loading.len()))
     }
 
     pub(super) fn new(bytes_max: u64, budget: &Budget) -> Cache {

@@ -3,6 +3,8 @@
 use std::io::IoSlice;
 
 use ottla_commit_log::Files;
+use ottla_replicas::counts::RemoteCount;
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 
 use super::*;
 
@@ -90,6 +92,31 @@ fn retention_works_after_a_restart_while_the_store_hangs() {
         archive.pass(20_000);
         assert!(archive.first_stored().is_none_or(|first| start <= first));
     }
+}
+
+#[test]
+fn the_metrics_show_a_hanging_store() {
+    let properties = "remote.log.reader.threads=1\nremote.log.manager.copier.thread.pool.size=1";
+    let mut archive = Archive::start(1, "", properties);
+    let metrics = |archive: &Archive| archive.cluster.node(1).unwrap().replicas.tiered_metrics();
+    archive.write(60);
+    assert_eq!(metrics(&archive).readers_idle, 1.0);
+    archive.store.bucket().hanging_percent = 100;
+    for _ in 0..3 {
+        let partitions = vec![ListOffsetsPartition { timestamp: 0, ..Default::default() }].into();
+        let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }].into();
+        archive.ask(&ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: 1000 }, 11).unwrap();
+    }
+    assert_eq!((metrics(&archive).readers_idle, metrics(&archive).queued_reads), (0.0, 0));
+    archive.write(20);
+    archive.until(|archive| metrics(archive).copiers_idle == 0.0);
+
+    archive.store.bucket().heal();
+    archive.until(|archive| metrics(archive).copiers_idle == 1.0 && metrics(archive).readers_idle == 1.0);
+    archive.pass(5000);
+    assert_eq!(archive.offset(0), 0);
+    let (_, traffic) = archive.cluster.node(1).unwrap().replicas.traffic();
+    assert_eq!(traffic.remote[RemoteCount::ExpiredSearches as usize], 3);
 }
 
 #[test]
