@@ -92,6 +92,19 @@ fn an_invalid_allow_list_leaves_the_previous_one_in_force() {
     }
 }
 
+/// A later operator knows more metrics, so it expands the same entry to other names.
+#[test]
+fn other_names_for_an_entry_with_lookaround_restart_no_node() {
+    let reporter = |entry| json!({"type": "strimziMetricsReporter", "values": {"allowList": [entry]}});
+    let (mut namespace, kafka) =
+        built(&with(&smallest(), "/kafka/metricsConfig", reporter("kafka_log_log_(?!size).*")));
+    assert!(!settings(&namespace.plan(&kafka, &[])).0.contains("kafka_log_log_size"));
+    let mut kafka = with(&kafka, "/kafka/metricsConfig", reporter("kafka_log_log_(?!other).*"));
+    let plans = namespace.converge(&mut kafka, &mut []);
+    assert!(settings(&plans[0]).0.contains("kafka_log_log_size"));
+    assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
+}
+
 #[test]
 fn both_authorities_expire_in_a_year() {
     let (namespace, kafka) = built(&smallest());
