@@ -19,9 +19,9 @@ env:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    # The images connect and kafka are made of Debian's packages.
+    # The images connect and kafka are made of Debian's packages. Debian 12 lacks Java 21.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.95-trixie
       # buildah creates mount namespaces to unpack layers.
       options: --privileged
     environment: release
@@ -55,7 +55,7 @@ jobs:
   publish:
     needs: build
     runs-on: ubuntu-24.04
-    container: rust:1.95-bookworm
+    container: rust:1.95-trixie
     environment: release
     timeout-minutes: 60
     steps:

@@ -105,7 +105,15 @@ pub const SSLSCAN: Package = package("sslscan", "sslscan --help | grep -e --tls1
 pub const TESTSSL: Package = package("testssl.sh", "testssl --help");
 
 /// For images, here and in `cargo xtask images`.
-pub const IMAGES: &[Package] = &[package("buildah", "buildah push --help | grep -e --compression-level")];
+pub const IMAGES: &[Package] = &[
+    package("buildah", "buildah push --help | grep -e --compression-level"),
+    // Debian 13 only recommends this package, but its buildah creates no container without it.
+    package(
+        "netavark",
+        r#"buildah --version && folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT &&
+        ! buildah --root "$folder/root" --runroot "$folder/run" --storage-driver vfs from scratch 2>&1 | grep netavark"#,
+    ),
+];
 
 /// For building programs for amd64 on another machine.
 pub const FOR_AMD64: &[Package] = &[

@@ -111,7 +111,7 @@ const DIFFERENCES: &[Difference] = &[
     (
         "Connect",
         |cluster| cluster.followers.contains(&Kind::KafkaConnect),
-        "The default image has Kafka Connect 4.3, and on arm64 may have only Java 17. Workers run in group 1001, \
+        "The default image has Kafka Connect 4.3. Workers run in group 1001, \
          and write only to /tmp and volumes. Their templatedVolumes need rbac.createPods, and resizing in place \
          rbac.resizePods. Workers need a Role from you for connectors' Secrets. spec.build is built again.",
     ),
