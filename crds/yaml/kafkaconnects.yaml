@@ -1653,7 +1653,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'Kafka nodes only: volumes of single pods'
+                        description: 'nodes and workers only: volumes of single pods'
                         items:
                           properties:
                             configMap:
@@ -2659,7 +2659,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'Kafka nodes only: volumes of single pods'
+                        description: 'nodes and workers only: volumes of single pods'
                         items:
                           properties:
                             configMap:

@@ -988,7 +988,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'Kafka nodes only: volumes of single pods'
+                        description: 'nodes and workers only: volumes of single pods'
                         items:
                           properties:
                             configMap:

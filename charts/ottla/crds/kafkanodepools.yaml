@@ -990,7 +990,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
-                        description: 'Kafka nodes only: volumes of single pods'
+                        description: 'nodes and workers only: volumes of single pods'
                         items:
                           properties:
                             configMap:

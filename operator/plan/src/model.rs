@@ -406,7 +406,7 @@ pub struct UserController {
     /// The keys of the clients CA that nodes trust.
     pub trust: BTreeSet<Carried>,
     /// The `issuerRef` of users' Certificates, if the clients CA is a cert-manager issuer.
-    pub issuer: Option<serde_json::Value>,
+    pub issuer: Option<Value>,
     /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
 }

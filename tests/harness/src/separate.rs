@@ -91,7 +91,7 @@ pub fn apache_kafka(folder: &Path, properties: &[String]) -> Result<ApacheKafka>
     Ok(ApacheKafka {
         bootstrap: broker.address(),
         controller: controller.address(),
-        data: broker.data.clone(),
+        data: broker.data,
         process,
         controller_process: Some(controller_process),
     })
