@@ -53,7 +53,10 @@ impl Adoption<'_> {
         let nodes = founding::hold_back(pass, nodes, &exposing);
         let (cluster, certificates, _, issuing) = running::assemble(pass, spec, nodes, listeners, &mut findings);
         let all = render::objects(pass, &cluster, &certificates, &Budget::default(), &render::Records::default());
-        let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
+        let mut objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
+        // A ConfigMap is created first, because a return finds the Secrets by it. It is updated last, because it records
+        // a revision that depends on the passwords.
+        objects.sort_by_key(|one| one.key.kind == ObjectKind::ConfigMap && pass.world.get(&one.key).is_some());
         self.check(&cluster, &all, &mut findings);
         let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &cluster, &all)).collect();
         let waits = issuing.waits.into_iter().filter(|wait| matches!(wait, Wait::Issued(..))).collect();
