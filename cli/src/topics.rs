@@ -1,5 +1,7 @@
 //! `ottla topics`: lists, describes, creates, grows and deletes topics, and shows and trims their logs.
 
+mod unused;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
@@ -14,13 +16,15 @@ use serde_json::json;
 
 use crate::help::Examples;
 use crate::output::{Output, Table, cell, count, nodes};
-use crate::print::confirm;
+use crate::print::{confirm, print_error};
 use crate::values::{self, Changes, OneTopic};
-use crate::{configs, owners};
+use crate::{configs, hints, owners};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Create a topic", "ottla topics create orders --partitions 3 --config retention.ms=1d"),
+    ("Create several", "ottla topics create invoices refunds --if-not-exists"),
     ("List all topics", "ottla topics list"),
+    ("Find topics that nobody seems to use", "ottla topics unused --for 30d"),
     ("Show leaders and replicas", "ottla topics describe orders"),
     ("Find partitions that lack a replica", "ottla topics describe --under-replicated-partitions"),
     ("Add partitions", "ottla topics alter orders --partitions 6"),
@@ -44,7 +48,13 @@ pub(crate) enum Action {
     },
     /// Show the leader and the replicas of each partition.
     Describe(Describe),
-    /// Create a topic.
+    /// List the topics that have no recent record and no consumer in a group.
+    Unused {
+        /// The time without a new record, such as 12h or 30d.
+        #[arg(long = "for", value_name = "DURATION", value_parser = values::duration, default_value = "7d")]
+        period: Duration,
+    },
+    /// Create topics.
     Create(Create),
     /// Add partitions to a topic, or change its settings.
     #[command(alias = "alter-config")]
@@ -89,8 +99,11 @@ pub(crate) struct Describe {
 /// Options of `ottla topics create`.
 #[derive(Debug, Args)]
 pub(crate) struct Create {
-    #[command(flatten)]
-    topic: OneTopic,
+    /// The topics, which all get the same options. `--topic TOPIC` and `-t TOPIC` work too.
+    #[arg(value_name = "TOPIC", required_unless_present = "topic", conflicts_with = "topic")]
+    names: Vec<String>,
+    #[arg(long, short, hide = true)]
+    topic: Vec<String>,
     /// The number of partitions [default: the brokers' num.partitions].
     #[arg(long, short, value_name = "COUNT", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
@@ -158,6 +171,7 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
     match action.unwrap_or(Action::List { exclude_internal: false }) {
         Action::List { exclude_internal } => list(admin, exclude_internal, output).await,
         Action::Describe(options) => describe(admin, options, output).await,
+        Action::Unused { period } => Box::pin(unused::run(admin, period, output)).await,
         Action::Create(options) => create(admin, options, output).await,
         Action::Alter(options) => alter(state, admin, options, output).await,
         Action::Delete(options) => delete(state, admin, options, output).await,
@@ -237,18 +251,35 @@ async fn describe(admin: &mut Admin, options: Describe, output: Output) -> Resul
     Ok(())
 }
 
+/// Creates each topic, even if another is refused.
 async fn create(admin: &mut Admin, options: Create, output: Output) -> Result<()> {
-    let Create { topic, partitions, replication_factor, config, if_not_exists } = options;
-    let name = topic.name();
-    let new = NewTopic { name: name.to_owned(), partitions, replication_factor, config: values::settings(&config)? };
-    let is_created = match admin.create_topic(&new).await {
-        Err(error) if if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => false,
-        created => created.map(|()| true).with_context(|| format!("cannot create topic {name}"))?,
-    };
-    await_partitions(admin, name, 1).await;
-    let sentence = if is_created { format!("created topic {name}") } else { format!("topic {name} exists already") };
-    output.done(&sentence, &json!({"topic": name, "created": is_created}));
-    Ok(())
+    let Create { names, topic, partitions, replication_factor, config, if_not_exists } = options;
+    let config = values::settings(&config)?;
+    let mut seen = BTreeSet::new();
+    let mut failure = None;
+    for name in names.iter().chain(&topic).filter(|name| seen.insert(*name)) {
+        let new = NewTopic { name: name.clone(), partitions, replication_factor, config: config.clone() };
+        let is_created = match admin.create_topic(&new).await {
+            Ok(()) => true,
+            Err(error) if if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => false,
+            Err(error) => {
+                let is_unanswered = error.code().is_none();
+                let error = anyhow::Error::new(error).context(format!("cannot create topic {name}"));
+                if let Some(earlier) = failure.replace(error) {
+                    print_error(&format!("ottla: {}", hints::message(&earlier)));
+                }
+                if is_unanswered {
+                    break;
+                }
+                continue;
+            }
+        };
+        await_partitions(admin, name, 1).await;
+        let sentence =
+            if is_created { format!("created topic {name}") } else { format!("topic {name} exists already") };
+        output.done(&sentence, &json!({"topic": name, "created": is_created}));
+    }
+    failure.map_or(Ok(()), Err)
 }
 
 async fn alter(state: &Path, admin: &mut Admin, options: Alter, output: Output) -> Result<()> {
