@@ -29,6 +29,7 @@ pub(crate) const EXAMPLES: Examples = &[
 pub(crate) struct Arguments {
     /// The name of a Kafka resource that Strimzi runs.
     #[arg(requires = "namespace", required_unless_present_any = ["config", "definitions", "rewrite"], conflicts_with = "config")]
+    #[arg(conflicts_with = "context")]
     kafka: Option<String>,
     /// Its namespace.
     #[arg(long, short, requires = "kafka")]
@@ -60,7 +61,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         (None, Some((kafka, namespace))) => strimzi::run(kafka, namespace, &arguments.store, arguments.output),
         (None, None) if arguments.target.is_named() || arguments.target.is_explicit() => bail!(
             "--definitions and --rewrite use kubectl's current context, and cannot be combined with --cluster, --bootstrap-server, \
-             --command-config or -X\nhint: OTTLA_BOOTSTRAP_SERVER and OTTLA_COMMAND_CONFIG set these options too"
+             --context, --command-config or -X\nhint: OTTLA_BOOTSTRAP_SERVER and OTTLA_COMMAND_CONFIG set these options too"
         ),
         (None, None) if arguments.definitions => definitions::print(),
         (None, None) if arguments.rewrite => definitions::rewrite(),

@@ -18,6 +18,7 @@ use ottla_plan::binding::ClientListener;
 use ottla_plan::topics::topic_name;
 
 use crate::address::{self, Address};
+use crate::contexts::{choice, store};
 use crate::login;
 use crate::overrides::{self, Override};
 use crate::print::one_line;
@@ -42,6 +43,9 @@ pub(crate) struct Target {
     #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING, value_parser = Address::parse)]
     #[arg(aliases = ["brokers", "bootstrap-servers"])]
     bootstrap_server: Vec<Address>,
+    /// A cluster that `ottla contexts` has saved [default: that of OTTLA_CONTEXT, or the current one].
+    #[arg(long, global = true, alias = "profile", value_name = "NAME", help_heading = HEADING)]
+    context: Option<String>,
     /// The local cluster to use, if several are running.
     #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
@@ -63,7 +67,8 @@ impl Target {
     /// # Errors
     /// If the cluster is ambiguous or has no open listener, or the properties file is invalid.
     pub(crate) fn connection(&self, state: &Path, topic: &str) -> Result<(Vec<String>, Settings)> {
-        let (named, settings) = login::read(self.command_config.as_deref(), &self.overrides)?;
+        let (properties, source) = self.properties()?;
+        let (named, settings) = login::read(properties, &source)?;
         self.check_unambiguous(!named.is_empty())?;
         let addresses = match self.addresses(named.iter().map(String::as_str), settings.tls.is_some())? {
             addresses if !addresses.is_empty() => addresses,
@@ -80,6 +85,42 @@ impl Target {
             }
         };
         Ok((addresses, settings))
+    }
+
+    /// Returns the context that the command uses. Options that name a cluster never get one, so that its credentials go
+    /// only to its own addresses.
+    ///
+    /// # Errors
+    /// See [`choice::choose`].
+    pub(crate) fn context(&self) -> Result<Option<store::Context>> {
+        choice::choose(self.context.as_deref(), self.names_cluster())
+    }
+
+    /// Returns the properties of the context or of `--command-config` with `-X` laid over them, and their source for
+    /// error messages.
+    ///
+    /// # Errors
+    /// If they cannot be read, or `-X` contradicts them.
+    pub(crate) fn properties(&self) -> Result<(Properties, String)> {
+        let (properties, source) = match self.context()? {
+            Some(store::Context { name, mut properties }) => {
+                overrides::apply(&self.overrides, &mut properties)?;
+                (properties, Some(format!("context {name}")))
+            }
+            None => {
+                let file = self.command_config.as_deref();
+                (login::load(file, &self.overrides)?, file.map(|file| file.display().to_string()))
+            }
+        };
+        let sources: Vec<String> = source.into_iter().chain(self.overrides.first().map(|_| "-X".to_owned())).collect();
+        Ok((properties, sources.join(" with ")))
+    }
+
+    fn names_cluster(&self) -> bool {
+        !self.bootstrap_server.is_empty()
+            || self.command_config.is_some()
+            || self.is_named()
+            || self.overrides.iter().any(Override::is_address)
     }
 
     /// Returns the addresses of `--bootstrap-server`, or else those that the properties have `named`.
@@ -104,9 +145,10 @@ impl Target {
         }
     }
 
-    /// Returns whether the options name a cluster by its address or by client properties.
+    /// Returns whether a cluster is chosen by its address, by client properties or by a context.
     pub(crate) fn is_explicit(&self) -> bool {
-        !self.bootstrap_server.is_empty() || self.command_config.is_some() || !self.overrides.is_empty()
+        let has_context = self.context.is_some() || (choice::is_implied() && !self.is_named());
+        has_context || !self.bootstrap_server.is_empty() || self.command_config.is_some() || !self.overrides.is_empty()
     }
 
     /// Returns whether `--cluster` is given.
@@ -114,12 +156,12 @@ impl Target {
         self.cluster.is_some()
     }
 
-    /// Returns all properties of `--command-config`, with the addresses that [`Target::connection`] would use.
+    /// Returns all [`Target::properties`], with the addresses that [`Target::connection`] would use.
     ///
     /// # Errors
     /// If the file cannot be read, or no address is known.
     pub(crate) fn client_properties(&self, state: &Path) -> Result<Properties> {
-        let mut properties = login::load(self.command_config.as_deref(), &self.overrides)?;
+        let (mut properties, _) = self.properties()?;
         self.check_unambiguous(properties.contains("bootstrap.servers"))?;
         let has_tls = properties.get("security.protocol").is_some_and(address::names_tls);
         let mut addresses =

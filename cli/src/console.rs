@@ -50,6 +50,7 @@ pub(crate) struct Arguments {
     connect: Option<String>,
     /// Forward a port to the console on Kubernetes, with kubectl [default: in any namespace].
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["read_only", "registry", "connect", "cluster"])]
+    #[arg(conflicts_with = "context")]
     kubernetes: Option<Option<String>>,
     #[command(flatten)]
     target: Target,
@@ -124,7 +125,15 @@ fn properties(state: &Path, arguments: &Arguments) -> Result<Properties> {
     if !target.is_explicit() {
         return Ok(all);
     }
-    let client = target.client_properties(state)?;
+    let mut client = target.client_properties(state)?;
+    if target.context()?.is_some() {
+        // The logins of a context go only to its own URLs.
+        let is_replaced = |key: &str| {
+            let option = if key.starts_with("connect") { connect } else { registry };
+            Services::honors(key) && option.is_some()
+        };
+        client = client.iter().filter(|(key, _)| !is_replaced(key)).collect();
+    }
     let name = name_of(client.get("bootstrap.servers").unwrap_or_default());
     all.set("clusters", &name);
     let mut set = |key: &str, value: &str| all.set(format!("cluster.{name}.{key}"), value);

@@ -16,10 +16,11 @@ use crate::help;
 /// The spellings of the option that sets a client property.
 const PROPERTY: [&str; 4] = ["-X", "--command-property", "--consumer-property", "--producer-property"];
 /// The other options that choose a cluster. Each takes a value.
-const CLUSTER: [&str; 5] = ["-b", "--bootstrap-server", "--brokers", "--command-config", "--cluster"];
+const CLUSTER: [&str; 7] =
+    ["-b", "--bootstrap-server", "--brokers", "--command-config", "--cluster", "--context", "--profile"];
 
 /// The commands of other tools, and ours.
-const COMMANDS: [(&[&str], &[&str]); 11] = [
+const COMMANDS: [(&[&str], &[&str]); 20] = [
     (&["version"], &["--version"]),
     (&["topic", "consume"], &["consume"]),
     (&["topic", "produce"], &["produce"]),
@@ -29,6 +30,15 @@ const COMMANDS: [(&[&str], &[&str]); 11] = [
     (&["console-producer"], &["produce"]),
     (&["get-offsets"], &["topics", "offsets"]),
     (&["security", "acl"], &["acls"]),
+    (&["security", "user"], &["users"]),
+    (&["acl", "user"], &["users"]),
+    (&["create", "user"], &["users", "create"]),
+    (&["alter", "user"], &["users", "update"]),
+    (&["create", "topic"], &["topics", "create"]),
+    (&["alter", "topic"], &["topics", "alter"]),
+    (&["config", "get-contexts"], &["contexts", "list"]),
+    (&["config", "use-context"], &["contexts", "use"]),
+    (&["config", "current-context"], &["contexts", "current"]),
     (&["cluster", "health"], &["status"]),
     (&["cluster", "logdirs"], &["log-dirs"]),
 ];

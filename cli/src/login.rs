@@ -29,15 +29,13 @@ const HARMLESS: [&str; 7] = [
 /// An empty value of this key tells Java not to verify host names.
 const IDENTIFICATION: &str = "ssl.endpoint.identification.algorithm";
 
-/// Returns the bootstrap addresses in a file and in `-X`, if any, and their connection settings.
+/// Returns the bootstrap addresses in the properties of `source`, if any, and their connection settings.
 ///
 /// # Errors
-/// If the file cannot be read or is invalid. The error names the key.
-pub(crate) fn read(file: Option<&Path>, overrides: &[Override]) -> Result<(Vec<String>, Settings)> {
-    let mut properties = load(file, overrides)?;
+/// If a property is invalid. The error names the key.
+pub(crate) fn read(mut properties: Properties, source: &str) -> Result<(Vec<String>, Settings)> {
     read_pipes(&mut properties)?;
-    let sources = file.map(|file| file.display().to_string()).into_iter().chain(overrides.first().map(|_| "-X".into()));
-    let (addresses, settings) = settings(&properties).with_context(|| sources.collect::<Vec<_>>().join(" with "))?;
+    let (addresses, settings) = settings(&properties).with_context(|| source.to_owned())?;
     if settings.tls.is_some() && properties.get(IDENTIFICATION).is_some_and(|value| value.trim().is_empty()) {
         print_error(&format!("{IDENTIFICATION} is empty, but the names of brokers are verified all the same"));
     }
@@ -55,7 +53,7 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[Override]) -> Result<Proper
 }
 
 /// Replaces the PEM stores that are pipes, such as `/dev/stdin`, with their text. Servers accept only regular files.
-fn read_pipes(properties: &mut Properties) -> Result<()> {
+pub(crate) fn read_pipes(properties: &mut Properties) -> Result<()> {
     for (kind, location, inline) in [
         ("ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.certificates"),
         ("ssl.keystore.type", "ssl.keystore.location", "ssl.keystore.certificate.chain"),

@@ -16,6 +16,7 @@ mod compare_replicas;
 mod configs;
 mod console;
 mod consume;
+mod contexts;
 mod down;
 mod dump_log;
 mod features;
@@ -46,6 +47,7 @@ mod topics;
 mod transactions;
 mod units;
 mod up;
+mod users;
 mod values;
 mod why;
 
@@ -118,6 +120,9 @@ enum Command {
     Configs(Administration<configs::Action>),
     /// Show and change the limits of users, client ids and addresses.
     Quotas(Administration<quotas::Action>),
+    /// List, create and delete the users that log in with SCRAM, and change their passwords.
+    #[command(alias = "user")]
+    Users(Administration<users::Action>),
     /// List, add and remove access rules (ACLs).
     #[command(alias = "acl")]
     Acls(Administration<acls::Action>),
@@ -153,6 +158,9 @@ enum Command {
     DumpLog(dump_log::Arguments),
     /// Measure throughput and latency.
     Perf(perf::Arguments),
+    /// Save the addresses and credentials of clusters under names, and print them for other clients.
+    #[command(aliases = ["context", "profile"])]
+    Contexts(contexts::Arguments),
     /// Print a shell completion script.
     Completion {
         /// The shell.
@@ -218,6 +226,7 @@ fn main() -> ExitCode {
         Command::Groups(arguments) => arguments.run(&state, groups::run),
         Command::Configs(arguments) => arguments.run_beside_operator(&state, configs::run),
         Command::Quotas(arguments) => arguments.run_beside_operator(&state, quotas::run),
+        Command::Users(arguments) => arguments.run_beside_operator(&state, users::run),
         Command::Acls(arguments) => arguments.run_beside_operator(&state, acls::run),
         Command::Tokens(arguments) => arguments.run(&state, tokens::run),
         Command::Transactions(arguments) => arguments.run(&state, transactions::run),
@@ -233,6 +242,7 @@ fn main() -> ExitCode {
         Command::Restore(arguments) => backup::run_restore(&state, arguments),
         Command::DumpLog(arguments) => dump_log::run(&arguments),
         Command::Perf(arguments) => perf::run(&state, &arguments),
+        Command::Contexts(arguments) => contexts::run(&state, &arguments),
         Command::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut program(), "ottla", &mut script);
@@ -257,7 +267,9 @@ fn main() -> ExitCode {
 fn parse() -> (PathBuf, Command) {
     let matches = habits::parse(&mut program(), std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
     let Arguments { command } = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    (state::folder(&matches), command)
+    let state = state::folder(&matches);
+    contexts::choice::prepare(&state, &matches);
+    (state, command)
 }
 
 /// Returns the definition of the command line, with the examples of each command.
@@ -274,6 +286,7 @@ fn program() -> clap::Command {
             "groups" => groups::EXAMPLES,
             "configs" => configs::EXAMPLES,
             "quotas" => quotas::EXAMPLES,
+            "users" => users::EXAMPLES,
             "acls" => acls::EXAMPLES,
             "tokens" => tokens::EXAMPLES,
             "transactions" => transactions::EXAMPLES,
@@ -289,6 +302,7 @@ fn program() -> clap::Command {
             "restore" => backup::RESTORE_EXAMPLES,
             "dump-log" => dump_log::EXAMPLES,
             "perf" => perf::EXAMPLES,
+            "contexts" => contexts::EXAMPLES,
             "completion" => &[("Complete in this session of bash", "source <(ottla completion bash)")],
             _ => return command,
         };

@@ -90,6 +90,11 @@ impl Override {
         Ok(Override { key: key.to_owned(), value: value.to_owned() })
     }
 
+    /// Returns the two properties of a login by password.
+    pub(crate) fn login(user: &str, password: &str) -> [Override; 2] {
+        [(USER, user), (PASSWORD, password)].map(|(key, value)| Override { key: key.into(), value: value.into() })
+    }
+
     /// Returns whether this property names the brokers.
     pub(crate) fn is_address(&self) -> bool {
         self.key == "bootstrap.servers"

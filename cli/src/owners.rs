@@ -24,7 +24,7 @@ pub(crate) async fn note_topic(state: &Path, admin: &mut Admin, topic: &str, con
     true
 }
 
-/// Prints a note if the operator will undo a change to the rules or quotas of a principal.
+/// Prints a note if the operator will undo a change to the password, rules or quotas of a principal.
 pub(crate) async fn note_user(state: &Path, admin: &mut Admin, principal: &str) {
     if let Some(text) = local(state, admin).await.and_then(|(view, kafka)| user_note(&view, &kafka, principal)) {
         note(&text);
@@ -77,7 +77,7 @@ fn user_note(view: &View, kafka: &Kafka, principal: &str) -> Option<String> {
         || name == "ANONYMOUS"
         || variables.into_iter().flatten().any(|one| one.name.as_deref() == Some(users::IGNORED_USERS));
     (served_namespace(kafka, Entities::Users).is_some() && !is_spared).then(|| {
-        format!("{name} has no KafkaUser, so the operator removes its rules and quotas; define one in the manifests")
+        format!("{name} has no KafkaUser, so the operator removes its password, rules and quotas; define one in the manifests")
     })
 }
 

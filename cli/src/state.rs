@@ -11,7 +11,7 @@ use clap::{Arg, ArgMatches, Command, value_parser};
 use crate::clusters::HEADING;
 
 const ID: &str = "state-folder";
-const DEFAULT: &str = ".ottla";
+pub(crate) const DEFAULT: &str = ".ottla";
 
 /// Adds the option to the program, and to every command in which it cannot be mistaken for another.
 pub(crate) fn with_option(program: Command) -> Command {

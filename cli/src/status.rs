@@ -39,7 +39,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
     /// List the clusters on Kubernetes and their pending upgrades, with kubectl [default: in all namespaces].
-    #[arg(long, value_name = "NAMESPACE", conflicts_with = "cluster")]
+    #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["cluster", "context"])]
     kubernetes: Option<Option<String>>,
     /// The price of one GiB between zones, for both directions together [default: 0 on Azure, 0.01 on Google Cloud, else 0.02].
     #[arg(long, value_name = "DOLLARS", allow_negative_numbers = true, conflicts_with = "kubernetes")]

@@ -26,6 +26,12 @@ fn the_lines_of_other_tools_mean_the_same_as_ours() {
         ("topic alter-config a --set x=y --delete z", "topics alter a --config x=y --delete-config z"),
         ("group offset-delete g -t a:0", "groups delete-offsets g --topic a:0"),
         ("cluster health", "status"),
+        ("--context c create topic a b", "topics create a b --context c"),
+        ("topic list --profile c", "topics list --context c"),
+        ("profile create c --set brokers=k:1", "contexts create c -X bootstrap.servers=k:1"),
+        ("config use-context c", "contexts use c"),
+        ("security user create u -p x --mechanism scram-sha-256", "users create u --password x -m SCRAM-SHA-256"),
+        ("acl user update u --new-password x", "users update u --password x"),
         (
             "security acl create --allow-principal User:u --operation read,describe_configs --topic a",
             "acls add --allow-principal User:u --operation Read --operation DescribeConfigs --topic a",

@@ -17,7 +17,7 @@ const RESET: &str = "a group continues at its offsets; `ottla groups reset-offse
 const TIPS: &[(&str, &str, &str)] = &[
     ("", "cluster brokers metadata", "`ottla status` shows the cluster, `ottla quorum` its nodes, and `ottla configs` its settings"),
     ("", "list ls create delete", "name the subject first, as in `ottla topics list` or `ottla groups delete NAME`"),
-    ("", "security user users", "a KafkaUser defines a user and its password; `ottla acls` manages access rules"),
+    ("", "security", "`ottla users` manages passwords, and `ottla acls` access rules"),
     ("", "delete-records", "use `ottla topics delete-records TOPIC`"),
     ("", "leader-election", "use `ottla topics elect-leaders`"),
     ("", "producer-perf-test consumer-perf-test", "use `ottla perf produce TOPIC` or `ottla perf consume TOPIC`"),
@@ -50,6 +50,10 @@ const TIPS: &[(&str, &str, &str)] = &[
     ("topics describe", "--under-min-isr-partitions --at-min-isr-partitions", "use --under-replicated-partitions; `ottla status` reports partitions below their minimum"),
     ("topics offsets", "-1 -2", "leave --time out; the first and the next offset are always shown"),
     ("topics delete-records", "--offset-json-file", "use --partition NUMBER --before OFFSET, --before-time TIME or --all"),
+    ("contexts", "print view show", "`ottla contexts client-config NAME` prints the settings, with their secrets"),
+    ("contexts", "set edit", "use `ottla contexts create NAME --replace`, or edit the file in ~/.config/ottla/contexts"),
+    ("contexts create", "--context", "--kube-context NAME chooses the context of kubectl"),
+    ("contexts create", "--password", "use --password-file FILE, or `--password-file -` for a pipe"),
     ("groups", "seek", RESET),
     ("groups list", "--type", "leave it out; the type is always shown"),
     ("groups describe", "--verbose", "leave it out; --members shows the assignment"),
@@ -128,7 +132,7 @@ fn find(path: &str, command: &Command, error: &Error) -> Option<&'static str> {
     let connects = command.get_arguments().any(|option| option.get_long() == Some("bootstrap-server"));
     let applies = |place: &&str| [path, name].contains(place) || (*place == "*" && connects);
     let row = TIPS.iter().find(|(place, known, _)| applies(place) && known.split(' ').any(|word| word == subject));
-    let takes_one = ["consume", "topics create", "topics delete", "groups delete"].contains(&path);
+    let takes_one = ["consume", "topics delete", "groups delete"].contains(&path);
     let surplus =
         (takes_one && !subject.starts_with('-')).then_some("this command takes one name; run it once for each");
     row.map(|(.., tip)| *tip).or(surplus)

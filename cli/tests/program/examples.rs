@@ -5,7 +5,7 @@ use ottla_test_cluster::{Cluster, Shape};
 use crate::shell::Shell;
 
 /// Ordered so that each command finds what the earlier ones created.
-const COMMANDS: &str = "topics produce consume status why groups configs quotas transactions reassign balance compare-replicas log-dirs quorum features perf completion";
+const COMMANDS: &str = "topics produce consume status why groups configs quotas users contexts transactions reassign balance compare-replicas log-dirs quorum features perf completion";
 /// These are tested in `adopt`, in `check`, in `tests/local`, on Kubernetes, in the console's journeys and in the server's tests.
 const TESTED_ELSEWHERE: &str = "adopt up apply check console logs get down broker bridge registry recover help";
 

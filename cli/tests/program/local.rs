@@ -6,7 +6,9 @@ use std::process::Command;
 
 /// Runs the program, expects it to fail, and returns its standard error.
 fn refused(folder: &Path, arguments: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_ottla")).current_dir(folder).args(arguments).output();
+    let mut program = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    program.env("XDG_CONFIG_HOME", folder).env_remove("OTTLA_CONTEXT");
+    let output = program.current_dir(folder).args(arguments).output();
     let output = output.expect("the program starts");
     assert!(!output.status.success(), "{arguments:?} succeeds");
     String::from_utf8(output.stderr).expect("it speaks in text")

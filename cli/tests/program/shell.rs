@@ -38,6 +38,7 @@ impl Shell {
         command.args(["-o", "pipefail", "-c", line]).current_dir(self.folder.path()).stdin(Stdio::null());
         command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
         command.env("OTTLA_BOOTSTRAP_SERVER", &self.bootstrap);
+        command.env("XDG_CONFIG_HOME", self.folder.path().join("config")).env_remove("OTTLA_CONTEXT");
         command
     }
 
