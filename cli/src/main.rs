@@ -40,6 +40,7 @@ mod quotas;
 mod reassign;
 mod recover;
 mod sender;
+mod services;
 mod state;
 mod status;
 mod tokens;

@@ -48,21 +48,7 @@ pub async fn watch(state: PathBuf, on_change: impl Fn(Vec<Found>) + Send + Sync)
         if changed != read_at {
             let path = state.clone();
             match tokio::task::spawn_blocking(move || read(&path)).await? {
-                Ok(Snapshot { items, publications, has_several_namespaces }) => {
-                    let items = items
-                        .into_iter()
-                        .enumerate()
-                        .map(|(number, item)| ((String::new(), format!("{number:08}")), item));
-                    store.update(|contents| {
-                        (contents.items, contents.publications) = ([(0, items.collect())].into(), publications);
-                    });
-                    let policy = Policy {
-                        is_on_kubernetes: false,
-                        qualifies_names: has_several_namespaces,
-                        allows_unguarded_changes: true,
-                    };
-                    clusters.refresh(policy).into_iter().for_each(&on_change);
-                }
+                Ok(snapshot) => clusters.refresh(fill(&store, snapshot)).into_iter().for_each(&on_change),
                 Err(error) if read_at.is_none() => return Err(error),
                 Err(error) => tracing::debug!(%error, "cannot read the state folder"),
             }
@@ -70,6 +56,26 @@ pub async fn watch(state: PathBuf, on_change: impl Fn(Vec<Found>) + Send + Sync)
         }
         tokio::time::sleep(INTERVAL).await;
     }
+}
+
+/// Returns the clusters that a state folder has now.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn find(state: &Path) -> Result<Vec<Found>> {
+    let store = Arc::new(Store::default());
+    let policy = fill(&store, read(state)?);
+    Ok(Clusters::new(store, None).refresh(policy).unwrap_or_default())
+}
+
+/// Replaces the contents of the store, and returns the policy for them.
+fn fill(store: &Store, Snapshot { items, publications, has_several_namespaces }: Snapshot) -> Policy {
+    let items = items.into_iter().enumerate().map(|(number, item)| ((String::new(), format!("{number:08}")), item));
+    store.update(|contents| {
+        contents.items = [(0, items.collect())].into();
+        contents.publications = publications;
+    });
+    Policy { is_on_kubernetes: false, qualifies_names: has_several_namespaces, allows_unguarded_changes: true }
 }
 
 fn read(state: &Path) -> Result<Snapshot> {

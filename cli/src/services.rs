@@ -1,0 +1,277 @@
+//! The options that choose a schema registry or a group of Connect workers, and their clients, which are the console's.
+//!
+//! A URL on the command line comes first, then the settings of the chosen cluster, then the servers of `ottla up`. A
+//! stored login never goes to a URL from the command line.
+
+mod local;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Args;
+use ottla_administration::rest::split_url;
+use ottla_config::Properties;
+use ottla_console_cluster::services::{Registry, RestApi, Services};
+
+use crate::clusters::Target;
+
+const REGISTRY: &str = "Schema registry";
+const CONNECT: &str = "Kafka Connect";
+
+/// The options that select a schema registry.
+#[derive(Debug, Default, Args)]
+pub(crate) struct RegistryOptions {
+    /// The registry's URL, or the name of a local one [default: that of the context, or of `ottla up`].
+    #[arg(long, global = true, value_name = "URL", help_heading = REGISTRY)]
+    #[arg(aliases = ["schema-registry", "schema-registry-url"])]
+    registry: Option<String>,
+    /// The login at the registry.
+    #[arg(long, global = true, value_name = "USER:PASSWORD", help_heading = REGISTRY)]
+    registry_user: Option<String>,
+    /// A bearer token for the registry.
+    #[arg(long, global = true, value_name = "TOKEN", help_heading = REGISTRY)]
+    registry_token: Option<String>,
+    /// A PEM file with the registry's CA [default: the system's CAs].
+    #[arg(long, global = true, value_name = "FILE", help_heading = REGISTRY)]
+    registry_ca: Option<String>,
+    /// A PEM file with a client certificate for the registry.
+    #[arg(long, global = true, value_name = "FILE", help_heading = REGISTRY)]
+    registry_cert: Option<String>,
+    /// A PEM file with the key of that certificate.
+    #[arg(long, global = true, value_name = "FILE", help_heading = REGISTRY)]
+    registry_key: Option<String>,
+}
+
+/// The options that select a group of Connect workers.
+#[derive(Debug, Default, Args)]
+pub(crate) struct ConnectOptions {
+    /// The URL of Connect's REST API, or the name of the workers [default: that of the context, or of `ottla up`].
+    #[arg(long, global = true, value_name = "URL", help_heading = CONNECT)]
+    connect: Option<String>,
+    /// The login at Connect.
+    #[arg(long, global = true, value_name = "USER:PASSWORD", help_heading = CONNECT)]
+    connect_user: Option<String>,
+    /// A bearer token for Connect.
+    #[arg(long, global = true, value_name = "TOKEN", help_heading = CONNECT)]
+    connect_token: Option<String>,
+    /// A PEM file with Connect's CA [default: the system's CAs].
+    #[arg(long, global = true, value_name = "FILE", help_heading = CONNECT)]
+    connect_ca: Option<String>,
+    /// A PEM file with a client certificate for Connect.
+    #[arg(long, global = true, value_name = "FILE", help_heading = CONNECT)]
+    connect_cert: Option<String>,
+    /// A PEM file with the key of that certificate.
+    #[arg(long, global = true, value_name = "FILE", help_heading = CONNECT)]
+    connect_key: Option<String>,
+}
+
+/// The options of either service.
+struct Given<'o> {
+    /// The option that takes the URL. The names of the others begin with it.
+    option: &'static str,
+    place: Option<&'o str>,
+    user: Option<&'o str>,
+    token: Option<&'o str>,
+    ca: Option<&'o str>,
+    cert: Option<&'o str>,
+    key: Option<&'o str>,
+}
+
+/// The name of each known service, and its keys without a prefix: `url`, `username` and so on.
+type Known = Vec<(String, Properties)>;
+
+impl RegistryOptions {
+    /// Returns a client of the registry. Nothing is contacted yet.
+    ///
+    /// # Errors
+    /// If no registry is known, several are possible, or a setting is invalid.
+    pub(crate) fn client(&self, state: &Path, target: &Target) -> Result<Arc<Registry>> {
+        let given = Given {
+            option: "--registry",
+            place: self.registry.as_deref(),
+            user: self.registry_user.as_deref(),
+            token: self.registry_token.as_deref(),
+            ca: self.registry_ca.as_deref(),
+            cert: self.registry_cert.as_deref(),
+            key: self.registry_key.as_deref(),
+        };
+        let keys = given.keys("schema registry", || match stored(state, target)? {
+            Some(properties) => Ok(registry_in(&properties)),
+            None => local::registries(state, target),
+        })?;
+        let properties: Properties = keys.iter().map(|(key, value)| (format!("registry.{key}"), value)).collect();
+        Ok(Services::read(&properties)?.registry.expect("the keys have a URL"))
+    }
+}
+
+impl ConnectOptions {
+    /// Returns a client of the workers. Nothing is contacted yet.
+    ///
+    /// # Errors
+    /// If no workers are known, several groups are possible, or a setting is invalid.
+    pub(crate) fn client(&self, state: &Path, target: &Target) -> Result<RestApi> {
+        let given = Given {
+            option: "--connect",
+            place: self.connect.as_deref(),
+            user: self.connect_user.as_deref(),
+            token: self.connect_token.as_deref(),
+            ca: self.connect_ca.as_deref(),
+            cert: self.connect_cert.as_deref(),
+            key: self.connect_key.as_deref(),
+        };
+        let keys = given.keys("Connect cluster", || match stored(state, target)? {
+            Some(properties) => Ok(connects_in(&properties)),
+            None => local::connects(state, target),
+        })?;
+        let mut properties: Properties = keys.iter().map(|(key, value)| (format!("connect.*.{key}"), value)).collect();
+        properties.set("connect", "*");
+        Ok(Services::read(&properties)?.connects.pop().expect("one group is listed").api)
+    }
+}
+
+impl Given<'_> {
+    /// Returns the keys of the chosen service, with the options laid over them.
+    fn keys(&self, noun: &str, known: impl FnOnce() -> Result<Known>) -> Result<Properties> {
+        let option = self.option;
+        let mut keys: Properties = match self.place.map(str::trim).filter(|place| place.contains(':')) {
+            Some(url) => {
+                // The message leaves the value out, which may hold a password.
+                ensure!(
+                    url.split(',').all(|one| split_url(one.trim()).is_some()),
+                    "{option} must be http://HOST:PORT or https://HOST:PORT; a login goes into {option}-user"
+                );
+                [("url", url)].into_iter().collect()
+            }
+            None => self.choose(noun, &known()?)?,
+        };
+        self.add_login(&mut keys)?;
+        self.add_tls(&mut keys)?;
+        Ok(keys)
+    }
+
+    fn choose(&self, noun: &str, known: &[(String, Properties)]) -> Result<Properties> {
+        let option = self.option;
+        let choices: Vec<String> = known.iter().map(|(name, _)| format!("{option} {name}")).collect();
+        let choices = choices.join(" or ");
+        let named: Vec<_> = known.iter().filter(|(name, _)| self.place.is_none_or(|place| place == name)).collect();
+        match named.as_slice() {
+            [(_, keys)] if keys.contains("url") => Ok(keys.clone()),
+            [(name, _)] => bail!("the {noun} {name} has no URL; for a local one, `ottla status` says why"),
+            [] if known.is_empty() => {
+                bail!("no {noun} is known for this cluster\nhint: give {option} http://HOST:PORT")
+            }
+            [] => bail!("there is no {noun} {:?}; give a URL, or {choices}", self.place.unwrap_or_default()),
+            _ => bail!("more than one {noun} is possible, so say which one: {choices}"),
+        }
+    }
+
+    fn add_login(&self, keys: &mut Properties) -> Result<()> {
+        let option = self.option;
+        let login = match (self.user, self.token) {
+            (None, None) => return Ok(()),
+            (Some(_), Some(_)) => bail!("{option}-user and {option}-token exclude each other; leave one out"),
+            (None, Some(token)) => vec![("token", token)],
+            (Some(user), None) => {
+                let (name, password) =
+                    user.split_once(':').with_context(|| format!("{option}-user must be USER:PASSWORD"))?;
+                vec![("username", name), ("password", password)]
+            }
+        };
+        *keys = without(keys, &["username", "password", "token"]);
+        login.into_iter().for_each(|(key, value)| keys.set(key, value));
+        Ok(())
+    }
+
+    fn add_tls(&self, keys: &mut Properties) -> Result<()> {
+        let option = self.option;
+        let is_tls = keys.get("url").is_some_and(|url| url.trim().starts_with("https:"));
+        ensure!(is_tls || self.ca.or(self.cert).is_none(), "{option}-ca and {option}-cert need a URL with https://");
+        ensure!(self.cert.is_some() || self.key.is_none(), "{option}-key needs {option}-cert");
+        for (store, file) in [("ssl.truststore.", self.ca), ("ssl.keystore.", self.cert)] {
+            let Some(file) = file else { continue };
+            // A pinned certificate would take precedence over both stores.
+            *keys = without(keys, &[store, "certificate"]);
+            keys.set(format!("{store}type"), "PEM");
+            keys.set(format!("{store}location"), file);
+        }
+        if let Some(file) = self.key {
+            keys.set("ssl.keystore.key.location", file);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the settings of the chosen cluster, or `None` for a local one.
+fn stored(state: &Path, target: &Target) -> Result<Option<Properties>> {
+    target.is_explicit().then(|| target.client_properties(state)).transpose()
+}
+
+/// Returns the registry in the settings of a client, with the keys of Confluent's clients or of the console.
+fn registry_in(properties: &Properties) -> Known {
+    let mut keys = below(properties, "schema.registry.");
+    let login = keys.remove("basic.auth.user.info");
+    if let Some(login) = login.as_deref().or(properties.get("basic.auth.user.info")) {
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        keys.set("username", user);
+        keys.set("password", password);
+    }
+    below(properties, "registry.").iter().for_each(|(key, value)| keys.set(key, value));
+    if keys.contains("url") { vec![("default".to_owned(), keys)] } else { Vec::new() }
+}
+
+/// Returns the workers in the settings of a client: `connect.url`, and the console's `connect.NAME.url`.
+fn connects_in(properties: &Properties) -> Known {
+    let all = below(properties, "connect.");
+    let names = all.iter().filter_map(|(key, _)| key.strip_suffix(".url"));
+    let mut known: Known = names.map(|name| (name.to_owned(), below(&all, &format!("{name}.")))).collect();
+    if all.contains("url") {
+        known.push(("default".to_owned(), all));
+    }
+    known
+}
+
+fn below(properties: &Properties, prefix: &str) -> Properties {
+    properties.iter().filter_map(|(key, value)| Some((key.strip_prefix(prefix)?, value))).collect()
+}
+
+fn without(keys: &Properties, prefixes: &[&str]) -> Properties {
+    keys.iter().filter(|(key, _)| !prefixes.iter().any(|prefix| key.starts_with(prefix))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOTHING: Given<'static> =
+        Given { option: "--registry", place: None, user: None, token: None, ca: None, cert: None, key: None };
+
+    fn check(given: &Given<'_>) -> String {
+        let stored = Properties::parse("schema.registry.url=http://a\nbasic.auth.user.info=me:p:w").unwrap();
+        match given.keys("registry", || Ok(registry_in(&stored))) {
+            Ok(keys) => keys.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" "),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn a_stored_login_goes_only_to_the_stored_url() {
+        assert_eq!(check(&NOTHING), "password=p:w url=http://a username=me");
+        assert_eq!(check(&Given { place: Some("http://b"), ..NOTHING }), "url=http://b");
+        assert_eq!(check(&Given { token: Some("t"), ..NOTHING }), "token=t url=http://a");
+    }
+
+    #[test]
+    fn a_wrong_option_is_named_without_its_secret() {
+        for (given, start) in [
+            (Given { place: Some("http://me:hunter2@b"), ..NOTHING }, "--registry must be"),
+            (Given { place: Some("other"), ..NOTHING }, "there is no registry \"other\""),
+            (Given { user: Some("hunter2"), ..NOTHING }, "--registry-user must be"),
+            (Given { ca: Some("ca.crt"), ..NOTHING }, "--registry-ca and"),
+            (Given { key: Some("user.key"), ..NOTHING }, "--registry-key needs"),
+        ] {
+            let error = check(&given);
+            assert!(error.starts_with(start) && !error.contains("hunter2"), "{error}");
+        }
+    }
+}
