@@ -6,6 +6,7 @@
 mod host;
 mod jvm;
 mod plugin_path;
+pub(crate) mod standalone;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -31,7 +32,7 @@ pub(crate) const NO_JAVA: &str = "cannot run java. Install Java 17 or later, or 
 /// The port of remote JMX in Strimzi's pods.
 const JMX_PORT: u16 = 9999;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(crate) struct Arguments {
     /// The worker's properties [default: HOME/custom-config/kafka-connect.properties]
     file: Option<PathBuf>,
@@ -71,8 +72,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Infallible> {
     let file = arguments.file.clone().unwrap_or_else(|| home.join("custom-config/kafka-connect.properties"));
     let file = std::path::absolute(file)?;
     let scratch = create_scratch(arguments.scratch.as_deref(), &file)?;
-    let mut java =
-        Launch { arguments, environment: Environment::current(), home, file: file.clone(), scratch }.command()?;
+    let failed = || format!("read the worker's properties in {}", file.display());
+    let text = fs::read(&file).and_then(for_java).with_context(failed)?;
+    let launch = Launch { arguments, environment: Environment::current(), home, file: file.clone(), scratch };
+    let mut java = launch.command(MAIN_CLASS, text)?;
     if arguments.stop_with_stdin {
         stdin::stop_at_end()?;
     }
@@ -97,7 +100,7 @@ pub(crate) fn class_path(home: &Path, jars: &[PathBuf]) -> Result<OsString> {
 }
 
 impl Launch<'_> {
-    fn command(&self) -> Result<Command> {
+    fn command(&self, main_class: &str, properties: Vec<u8>) -> Result<Command> {
         let Libraries { own, mut added } = Libraries::read(&self.home)?;
         for entry in self.environment.get("CLASSPATH").into_iter().flat_map(std::env::split_paths) {
             match entry.parent().filter(|_| entry.ends_with("*")) {
@@ -105,7 +108,7 @@ impl Launch<'_> {
                 None => added.extend(Some(entry).filter(|entry| entry.exists())),
             }
         }
-        let properties = self.write_properties(&added)?;
+        let properties = self.write_properties(properties, &added)?;
         let heap = Heap::decide(&self.environment, ottla_cgroup::memory_limit())?;
         let mut java = Command::new(java());
         java.arg(format!("-Djava.io.tmpdir={}", self.scratch.display()));
@@ -121,7 +124,7 @@ impl Launch<'_> {
         java.args(self.logging()?).args(self.metrics()?).args(self.remote_jmx()?);
         java.args(jvm::options(&self.environment, &heap));
         // The distribution's jars come first, because the class archive is valid only for that prefix.
-        java.arg("-cp").arg(class_path(&self.home, &[own, added].concat())?).arg(MAIN_CLASS).arg(properties);
+        java.arg("-cp").arg(class_path(&self.home, &[own, added].concat())?).arg(main_class).arg(properties);
         // glibc would otherwise keep up to eight arenas for each of the node's cores.
         for (name, value) in [("ADVERTISED_HOSTNAME", host::Names::read().advertised), ("MALLOC_ARENA_MAX", "2".into())]
         {
@@ -133,9 +136,8 @@ impl Launch<'_> {
     }
 
     /// Copies the worker's properties, followed by the settings for plugins. In such a file, the last value of a key wins.
-    fn write_properties(&self, added_jars: &[PathBuf]) -> Result<PathBuf> {
+    fn write_properties(&self, mut text: Vec<u8>, added_jars: &[PathBuf]) -> Result<PathBuf> {
         let failed = || format!("read the worker's properties in {}", self.file.display());
-        let mut text = for_java(fs::read(&self.file).with_context(failed)?).with_context(failed)?;
         let properties: BTreeMap<_, _> = java_properties::read(&text[..]).with_context(failed)?.into_iter().collect();
         text.extend(b"\n\n");
         for (key, value) in plugin_path::decide(&properties, &self.home.join("plugins"), added_jars) {

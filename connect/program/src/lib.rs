@@ -17,6 +17,8 @@ use std::process::ExitCode;
 use anyhow::Result;
 use ottla_logging::termination;
 
+pub use crate::launch::standalone::Standalone;
+
 /// The command line of `ottla-connect`.
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
@@ -31,6 +33,8 @@ enum Command {
     /// The variables of Strimzi's images apply, among them KAFKA_HEAP_OPTS, KAFKA_JVM_PERFORMANCE_OPTS and KAFKA_OPTS.
     /// JAVA_HOME selects the JVM, which must be version 17 or later.
     Run(launch::Arguments),
+    /// Run connectors from files in one Java worker, like Apache's connect-standalone.sh
+    Standalone(Standalone),
     /// Back up or restore a cluster for the operator
     #[command(hide = true)]
     Backup(backup::Arguments),
@@ -89,6 +93,7 @@ pub fn run(arguments: Arguments) -> ExitCode {
 fn execute(command: Command) -> Result<()> {
     match command {
         Command::Run(arguments) => match launch::run(&arguments)? {},
+        Command::Standalone(arguments) => arguments.run()?,
         Command::Backup(arguments) => {
             let message = backup::run(arguments)?;
             termination::write(&message);
