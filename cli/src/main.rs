@@ -14,6 +14,7 @@ mod check;
 mod clusters;
 mod compare_replicas;
 mod configs;
+mod connectors;
 mod console;
 mod consume;
 mod contexts;
@@ -39,6 +40,7 @@ mod quorum;
 mod quotas;
 mod reassign;
 mod recover;
+mod schemas;
 mod sender;
 mod services;
 mod state;
@@ -116,6 +118,14 @@ enum Command {
     /// Show consumer groups and their lag, and reset their offsets.
     #[command(aliases = ["group", "consumer-groups"])]
     Groups(Administration<groups::Action>),
+    /// List, register, check and delete the schemas of a registry.
+    #[command(alias = "schema")]
+    Schemas(Box<schemas::Arguments>),
+    /// List, create, change and restart the connectors of Kafka Connect.
+    #[command(alias = "connector")]
+    Connectors(Box<connectors::Arguments>),
+    /// Run connectors from the properties files of Connect's standalone mode.
+    ConnectStandalone(ottla_connect::Standalone),
     /// Show and change the settings of topics, brokers and groups.
     #[command(alias = "config", subcommand_required = true, arg_required_else_help = true)]
     Configs(Administration<configs::Action>),
@@ -225,6 +235,9 @@ fn main() -> ExitCode {
         Command::Consume(arguments) => consume::run(&state, &arguments),
         Command::Topics(arguments) => arguments.run_beside_operator(&state, topics::run),
         Command::Groups(arguments) => arguments.run(&state, groups::run),
+        Command::Schemas(arguments) => schemas::run(&state, *arguments),
+        Command::Connectors(arguments) => connectors::run(&state, *arguments),
+        Command::ConnectStandalone(arguments) => arguments.run(),
         Command::Configs(arguments) => arguments.run_beside_operator(&state, configs::run),
         Command::Quotas(arguments) => arguments.run_beside_operator(&state, quotas::run),
         Command::Users(arguments) => arguments.run_beside_operator(&state, users::run),
@@ -285,6 +298,11 @@ fn program() -> clap::Command {
             "consume" => consume::EXAMPLES,
             "topics" => topics::EXAMPLES,
             "groups" => groups::EXAMPLES,
+            "schemas" => schemas::EXAMPLES,
+            "connectors" => connectors::EXAMPLES,
+            "connect-standalone" => {
+                &[("Run until Ctrl-C", "ottla connect-standalone worker.properties lines.properties")]
+            }
             "configs" => configs::EXAMPLES,
             "quotas" => quotas::EXAMPLES,
             "users" => users::EXAMPLES,

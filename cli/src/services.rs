@@ -4,15 +4,16 @@
 //! stored login never goes to a URL from the command line.
 
 mod local;
+pub(crate) mod owners;
 
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_administration::rest::split_url;
 use ottla_config::Properties;
-use ottla_console_cluster::services::{Registry, RestApi, Services};
+use ottla_console_cluster::services::{Registry, RestApi, RestError, Services};
 
 use crate::clusters::Target;
 
@@ -20,7 +21,7 @@ const REGISTRY: &str = "Schema registry";
 const CONNECT: &str = "Kafka Connect";
 
 /// The options that select a schema registry.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Args)]
 pub(crate) struct RegistryOptions {
     /// The registry's URL, or the name of a local one [default: that of the context, or of `ottla up`].
     #[arg(long, global = true, value_name = "URL", help_heading = REGISTRY)]
@@ -44,7 +45,7 @@ pub(crate) struct RegistryOptions {
 }
 
 /// The options that select a group of Connect workers.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Args)]
 pub(crate) struct ConnectOptions {
     /// The URL of Connect's REST API, or the name of the workers [default: that of the context, or of `ottla up`].
     #[arg(long, global = true, value_name = "URL", help_heading = CONNECT)]
@@ -96,7 +97,7 @@ impl RegistryOptions {
             cert: self.registry_cert.as_deref(),
             key: self.registry_key.as_deref(),
         };
-        let keys = given.keys("schema registry", || match stored(state, target)? {
+        let keys = given.keys("schema registry", || match stored(target)? {
             Some(properties) => Ok(registry_in(&properties)),
             None => local::registries(state, target),
         })?;
@@ -120,7 +121,7 @@ impl ConnectOptions {
             cert: self.connect_cert.as_deref(),
             key: self.connect_key.as_deref(),
         };
-        let keys = given.keys("Connect cluster", || match stored(state, target)? {
+        let keys = given.keys("Connect cluster", || match stored(target)? {
             Some(properties) => Ok(connects_in(&properties)),
             None => local::connects(state, target),
         })?;
@@ -128,6 +129,26 @@ impl ConnectOptions {
         properties.set("connect", "*");
         Ok(Services::read(&properties)?.connects.pop().expect("one group is listed").api)
     }
+}
+
+/// Adds the next step to the error of a call, if there is a usual one. `option` is the one that takes the service's URL.
+pub(crate) fn with_hint(error: anyhow::Error, option: &str) -> anyhow::Error {
+    let hint = match error.downcast_ref::<RestError>() {
+        Some(RestError::Refused { status: 401, .. }) => {
+            format!("log in with {option}-user or {option}-token; a stored login never goes to a URL in {option}")
+        }
+        Some(RestError::Unanswered(_)) => {
+            format!("check the URL and that the server runs; {option}-ca names a private CA")
+        }
+        _ => return error,
+    };
+    anyhow!("{error:#}\nhint: {hint}")
+}
+
+/// Reads a file that is to be sent to a service, or standard input for `-`.
+pub(crate) fn read_input(file: &Path) -> Result<String> {
+    let path = if file == Path::new("-") { Path::new("/dev/stdin") } else { file };
+    ottla_text::read(path).with_context(|| format!("read {}", file.display()))
 }
 
 impl Given<'_> {
@@ -202,9 +223,10 @@ impl Given<'_> {
     }
 }
 
-/// Returns the settings of the chosen cluster, or `None` for a local one.
-fn stored(state: &Path, target: &Target) -> Result<Option<Properties>> {
-    target.is_explicit().then(|| target.client_properties(state)).transpose()
+/// Returns the settings of the context or of `--command-config`, or `None` for a local cluster.
+fn stored(target: &Target) -> Result<Option<Properties>> {
+    let (properties, _) = target.properties()?;
+    Ok(target.is_explicit().then_some(properties))
 }
 
 /// Returns the registry in the settings of a client, with the keys of Confluent's clients or of the console.
@@ -220,15 +242,11 @@ fn registry_in(properties: &Properties) -> Known {
     if keys.contains("url") { vec![("default".to_owned(), keys)] } else { Vec::new() }
 }
 
-/// Returns the workers in the settings of a client: `connect.url`, and the console's `connect.NAME.url`.
+/// Returns the workers in the settings of a client, which have the console's keys, such as `connect.NAME.url`.
 fn connects_in(properties: &Properties) -> Known {
     let all = below(properties, "connect.");
     let names = all.iter().filter_map(|(key, _)| key.strip_suffix(".url"));
-    let mut known: Known = names.map(|name| (name.to_owned(), below(&all, &format!("{name}.")))).collect();
-    if all.contains("url") {
-        known.push(("default".to_owned(), all));
-    }
-    known
+    names.map(|name| (name.to_owned(), below(&all, &format!("{name}.")))).collect()
 }
 
 fn below(properties: &Properties, prefix: &str) -> Properties {

@@ -36,7 +36,7 @@ pub(super) fn connects(state: &Path, target: &Target) -> Result<Known> {
 }
 
 /// Returns the view, or an empty one if nothing runs: other programs may have its ports by now.
-fn running(state: &Path) -> Result<View> {
+pub(super) fn running(state: &Path) -> Result<View> {
     if clusters::process(state)?.is_some() { clusters::view(state) } else { Ok(View::default()) }
 }
 

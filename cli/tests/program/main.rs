@@ -23,6 +23,7 @@ mod records;
 mod released;
 #[path = "../../../lib/client/tests/client/scripted/mod.rs"]
 mod scripted;
+mod services;
 mod shell;
 mod text;
 mod topics;
