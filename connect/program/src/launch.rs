@@ -73,7 +73,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Infallible> {
     let file = std::path::absolute(file)?;
     let scratch = create_scratch(arguments.scratch.as_deref(), &file)?;
     let failed = || format!("read the worker's properties in {}", file.display());
-    let text = fs::read(&file).and_then(for_java).with_context(failed)?;
+    let text = read_for_java(&file).with_context(failed)?;
     let launch = Launch { arguments, environment: Environment::current(), home, file: file.clone(), scratch };
     let mut java = launch.command(MAIN_CLASS, text)?;
     if arguments.stop_with_stdin {
@@ -228,6 +228,10 @@ fn create_scratch(parent: Option<&Path>, file: &Path) -> Result<PathBuf> {
     create()
         .with_context(|| format!("cannot create {}. Mount a writable /tmp, or pass --scratch", scratch.display()))?;
     Ok(scratch)
+}
+
+fn read_for_java(file: &Path) -> std::io::Result<Vec<u8>> {
+    for_java(fs::read(file)?)
 }
 
 /// Returns the bytes of a properties file. Java knows no byte order marks, so a file that has one is converted.

@@ -1,13 +1,12 @@
 //! Standalone mode: one Java worker that reads its connectors from files, as with Apache's `connect-standalone.sh`.
 
-use std::fs;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
 use super::jvm::Environment;
-use super::{Arguments, Launch, NO_JAVA, create_scratch, for_java};
+use super::{Arguments, Launch, NO_JAVA, create_scratch, read_for_java};
 use crate::distribution;
 
 const MAIN_CLASS: &str = "org.apache.kafka.connect.cli.ConnectStandalone";
@@ -57,7 +56,7 @@ impl Standalone {
 }
 
 fn read(file: &Path) -> Result<Vec<u8>> {
-    fs::read(file).and_then(for_java).with_context(|| format!("read {}", file.display()))
+    read_for_java(file).with_context(|| format!("read {}", file.display()))
 }
 
 /// Refuses the two usual mix-ups, which Java reports only with a stack trace, after it has scanned the plugins.
