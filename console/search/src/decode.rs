@@ -273,6 +273,14 @@ impl<'b> Part<'b> {
         (text[..text.floor_char_boundary(bytes_max)].to_owned(), bytes_max < text.len())
     }
 
+    /// Returns the text in one line, if it is JSON.
+    pub fn compact_json(&self) -> Option<String> {
+        match &self.content {
+            Content::Tree(value, _) => Some(value.to_json()),
+            _ => None,
+        }
+    }
+
     /// Returns whether the text is JSON.
     pub fn is_json(&self) -> bool {
         matches!(self.content, Content::Tree(..))

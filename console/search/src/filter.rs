@@ -30,8 +30,10 @@ pub struct Filter {
 
 /// The result for one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
+    /// All conditions hold.
     Match,
+    /// A condition does not hold.
     Miss,
     /// It may match, but could not be decoded or evaluated, for this reason.
     Unchecked(String),
@@ -71,6 +73,14 @@ impl Filter {
     /// Returns the filter that every message passes.
     pub fn all() -> Filter {
         Filter { times: ANY_TIME, key: None, headers: Vec::new(), texts: Vec::new(), expression: None }
+    }
+
+    /// Tests the content of one message, whatever its time.
+    ///
+    /// # Errors
+    /// The schema that must be added to the decoder first.
+    pub fn test(&self, decoder: &Decoder, partition: i32, record: &Record<'_>) -> Result<Verdict, SchemaId> {
+        self.matcher(decoder).test(partition, record)
     }
 
     pub(crate) fn matcher<'f>(&'f self, decoder: &'f Decoder) -> Matcher<'f> {

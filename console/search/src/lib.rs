@@ -30,7 +30,7 @@ mod tests;
 pub use cursor::Cursor;
 pub use decode::{Decoder, Format, HeaderPart, Part, hex};
 pub use encode::encode;
-pub use filter::{ANY_TIME, Filter};
+pub use filter::{ANY_TIME, Filter, Verdict};
 pub use line::{Limits, Line, LineError, Term};
 pub use mask::{MaskRule, Masks, Side};
 pub use merge::{Merge, Order, Ranges};

@@ -71,6 +71,13 @@ impl Schemas {
         self.0.insert(id, schema.and_then(prepare));
     }
 
+    /// Forgets all schemas if one more would reach the limit. A reader that calls this may meet any number of them.
+    pub fn make_room(&mut self) {
+        if SCHEMAS_MAX <= self.0.len() + 1 {
+            self.0.clear();
+        }
+    }
+
     /// Returns a schema or the reason for its absence; `None` if it must be looked up first.
     pub(crate) fn get(&self, id: SchemaId) -> Option<Result<&(Format, Codec), &str>> {
         let is_full = SCHEMAS_MAX <= self.0.len();

@@ -174,7 +174,10 @@ impl Registry {
     }
 
     /// Reads the references depth first.
-    async fn resolve(&self, root: Version) -> Result<Resolved, RestError> {
+    ///
+    /// # Errors
+    /// See [`Registry::latest`].
+    pub async fn resolve(&self, root: Version) -> Result<Resolved, RestError> {
         let format = root.schema_type.as_deref().map_or(Some(Format::Avro), Format::from_name);
         let format = format.ok_or_else(|| self.client.unusable(&"the schema has an unknown format"))?;
         let (mut dependencies, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
