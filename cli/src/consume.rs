@@ -1,7 +1,10 @@
-//! `ottla consume`: prints the records of a topic, one per line.
+//! `ottla consume`: prints the records of topics, one per line.
 
+mod content;
 mod format;
 mod printer;
+mod sources;
+mod span;
 mod start;
 
 use std::io::{BufWriter, IsTerminal, Write};
@@ -15,24 +18,32 @@ use ottla_client::{
     Admin, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation, OffsetQuery,
     Offsets, Record, Start,
 };
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{Offset, Timestamp};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{FileType, fstat};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clusters::{self, Target};
+use crate::delimiter::Delimiter;
 use crate::help::Examples;
 use crate::output::{Output, Unit, count, progress};
 use crate::print::print_error;
-use crate::topics;
-use crate::values::{self, OneTopic};
+use crate::services::RegistryOptions;
+use crate::values;
+use content::{Content, ContentOptions};
 use format::Format;
 use printer::{Field, Layout, Printer};
-pub(crate) use start::Position;
+use sources::Sources;
+pub(crate) use span::Span;
+use span::Stop;
+use start::Position;
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Print everything that is there, and end", "ottla consume orders --end"),
     ("Print the last five records", "ottla consume orders --end --last 5"),
+    ("Print the offsets 2, 3 and 4 of a partition", "ottla consume orders --partition 0 --offset 2:5"),
+    ("Find a key in two topics", "ottla consume orders copy --end --key alice --print topic"),
+    ("Print Avro and Protobuf as JSON", "ottla consume orders --end --decode"),
     ("Lay out each record as with kcat", r"ottla consume orders --end -f '%p:%o %k=%s\n'"),
     ("Print the last ten minutes with details", "ottla consume orders --end --since 10m --print timestamp,key,headers"),
     ("Leave out aborted and open transactions", "ottla consume orders --end --isolation-level read_committed"),
@@ -48,13 +59,14 @@ const END_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Options of `ottla consume`.
 #[derive(Debug, Args)]
+#[command(mut_arg("registry", |option| option.short('r')))]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    topic: OneTopic,
+    topics: Sources,
     #[command(flatten)]
     target: Target,
     /// Exit at the current end of the topic instead of waiting for more records. A group commits first.
-    #[arg(long, short = 'e', conflicts_with = "new")]
+    #[arg(long, short = 'e', alias = "exit", conflicts_with = "new")]
     end: bool,
     /// Begin with the oldest record (the default, unlike in Kafka's script).
     #[arg(long, group = "start")]
@@ -64,16 +76,22 @@ pub(crate) struct Arguments {
     new: bool,
     /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m.
     #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time_or_ago)]
+    #[arg(alias = "from-timestamp")]
     since: Option<Timestamp>,
-    /// Begin at this offset in each partition: a number, -COUNT before the end, `beginning` or `end`.
-    #[arg(long, group = "start", conflicts_with = "group", allow_negative_numbers = true, value_parser = Position::parse)]
-    offset: Option<Position>,
+    /// Stop before the first record of this time in each partition, or at its current end.
+    #[arg(long, alias = "to-timestamp", conflicts_with_all = ["group", "new", "last"], value_name = "TIME")]
+    #[arg(value_parser = values::time_or_ago)]
+    until: Option<Timestamp>,
+    /// Begin at this offset in each partition: a number, -COUNT before the end, `beginning` or `end`. A range such as 2:5
+    /// stops before its second offset.
+    #[arg(long, group = "start", conflicts_with = "group", allow_hyphen_values = true, value_parser = Span::parse)]
+    offset: Vec<Span>,
     /// Begin with the last COUNT records of the topic. Timestamps decide between partitions.
     #[arg(long, alias = "tail", group = "start", conflicts_with = "group", value_name = "COUNT")]
     last: Option<usize>,
-    /// Only this partition.
-    #[arg(long, short, value_name = "NUMBER", conflicts_with = "group")]
-    partition: Option<i32>,
+    /// Only these partitions of each topic.
+    #[arg(long, short, alias = "partitions", value_name = "NUMBER,…", value_delimiter = ',', conflicts_with = "group")]
+    partition: Vec<i32>,
     /// Consume as a member of this group, starting at its committed offsets.
     #[arg(long, short, short_alias = 'G', value_name = "NAME")]
     group: Option<String>,
@@ -83,7 +101,9 @@ pub(crate) struct Arguments {
     /// Whether records of open and aborted transactions are read.
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
     isolation_level: IsolationLevel,
-    /// Exit after this many records.
+    #[arg(long, hide = true, conflicts_with = "isolation_level")]
+    read_committed: bool,
+    /// Exit after printing this many records.
     #[arg(long, short = 'n', short_alias = 'c', visible_alias = "max-messages", alias = "num", value_name = "COUNT")]
     count: Option<usize>,
     /// Exit when no record has arrived for this long.
@@ -92,18 +112,28 @@ pub(crate) struct Arguments {
     /// Print the key of a record before its value, separated by this text.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
     key_separator: Option<String>,
+    /// End each record with this text instead of a line break, such as `;` or `\0`.
+    #[arg(long, short = 'D', value_name = "TEXT", allow_hyphen_values = true, value_parser = Delimiter::parse)]
+    delimiter: Option<Delimiter>,
+    /// Print this text for a key or value that is null.
+    #[arg(long, value_name = "TEXT")]
+    null_marker: Option<String>,
     /// Print these before the value, separated by tabs.
     #[arg(long, value_enum, value_name = "FIELD,…", value_delimiter = ',')]
     print: Vec<Field>,
     /// Print records in this format: %s value, %k key, %t topic, %p partition, %o offset, %T timestamp, %h headers, \n.
     #[arg(id = "layout", long = "format", short = 'f', value_name = "FORMAT", value_parser = Format::parse)]
-    #[arg(conflicts_with_all = ["key_separator", "print"])]
+    #[arg(conflicts_with_all = ["key_separator", "print", "delimiter", "null_marker"])]
     format: Option<Format>,
     /// Show no notes and no progress on a terminal.
     #[arg(long, short)]
     quiet: bool,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    content: ContentOptions,
+    #[command(flatten)]
+    registry: RegistryOptions,
 }
 
 /// Kafka's `isolation.level`.
@@ -137,8 +167,11 @@ enum Protocol {
 /// # Errors
 /// If the records cannot be fetched.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
-    let (addresses, connection) = arguments.target.connection(state, arguments.topic.name())?;
-    let settings = ConsumerSettings { connection, isolation: arguments.isolation_level.into(), ..Default::default() };
+    let span = arguments.span()?;
+    let topic = arguments.topics.named().next().unwrap_or_default();
+    let (addresses, connection) = arguments.target.connection(state, topic)?;
+    let isolation = if arguments.read_committed { Isolation::ReadCommitted } else { arguments.isolation_level.into() };
+    let settings = ConsumerSettings { connection, isolation, ..Default::default() };
     if arguments.count == Some(0) {
         print_error("note: a count of 0 reads nothing; leave it out to read all records");
     }
@@ -151,22 +184,27 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         is_terminal: std::io::stdout().is_terminal(),
         left: arguments.count.unwrap_or(usize::MAX),
         printed: if is_counted { progress(None, Unit::Items("records")) } else { ProgressBar::hidden() },
+        content: Content::new(&arguments.content, || arguments.registry.client(state, &arguments.target))?,
+        pending: Vec::new(),
     };
     clusters::runtime()?.block_on(async {
         match &arguments.group {
             Some(group) => Box::pin(share((&addresses, settings), group, arguments, &mut printer)).await,
             None => tokio::select! {
-                done = Box::pin(read((&addresses, settings), arguments, &mut printer)) => done,
+                done = Box::pin(read((&addresses, settings), span, arguments, &mut printer)) => done,
                 () = reader_leaves() => Ok(()),
             },
         }
     })?;
     printer.printed.finish_and_clear();
+    if let Some(content) = &printer.content {
+        content.finish();
+    }
     if is_counted {
         print_error(&format!(
             "read {} from {}",
             count(printer.printed.position() as usize, "record"),
-            arguments.topic.name()
+            arguments.topics
         ));
     }
     Ok(())
@@ -175,20 +213,40 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 impl Arguments {
     fn layout(&self) -> Result<Layout<'_>> {
         ensure!(self.format.is_none() || !self.output.is_json(), "--format cannot be combined with --output json");
+        let shapes_lines = self.delimiter.is_some() || self.null_marker.is_some();
+        ensure!(
+            !shapes_lines || !self.output.is_json(),
+            "--delimiter and --null-marker cannot be combined with --output json"
+        );
         Ok(match &self.format {
             Some(format) => Layout::Format(format),
             None if self.output.is_json() => Layout::Json,
-            None => Layout::Line(&self.print, self.key_separator.as_deref()),
+            None => Layout::Line {
+                fields: &self.print,
+                separator: self.key_separator.as_deref(),
+                null: self.null_marker.as_deref().unwrap_or_default().as_bytes(),
+                delimiter: self.delimiter.as_ref().map_or(b"\n".as_slice(), |delimiter| delimiter.0.as_slice()),
+            },
         })
     }
 
-    fn position(&self) -> Position {
-        let given = self.offset.or(self.since.map(Position::Time)).or(self.last.map(Position::Last));
-        given.unwrap_or(Position::Edge(if self.new { Edge::End } else { Edge::Beginning }))
+    /// Returns the start and the stop that the options give together.
+    fn span(&self) -> Result<Span> {
+        let new = self.new.then_some(Position::Edge(Edge::End));
+        let start = self.since.map(Position::Time).or(self.last.map(Position::Last)).or(new);
+        let mut starts = self.offset.iter().filter_map(|span| span.start).chain(start);
+        let mut stops = self.offset.iter().filter_map(|span| span.stop).chain(self.until.map(Stop::Time));
+        let span = Span { start: starts.next(), stop: stops.next() };
+        ensure!(
+            starts.next().is_none() && stops.next().is_none(),
+            "--offset and --until may give one start and one stop"
+        );
+        ensure!(!span.is_reversed(), "the range of --offset, --since and --until must not end before it begins");
+        Ok(span)
     }
 
     fn stops_at_end(&self) -> bool {
-        self.end || self.offset == Some(Position::Whole)
+        self.end || self.until.is_some() || self.offset.iter().any(|span| span.stop.is_some())
     }
 
     /// Returns whether a person sees standard error, and wants notes there.
@@ -205,35 +263,46 @@ async fn share<W: Write>(
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
     let mut terminated = signal(SignalKind::terminate())?;
-    let (topic, mut admin) = (arguments.topic.name(), Admin::connect(addresses, consumer.connection.clone()).await?);
+    let topics = &arguments.topics;
+    let mut admin = Admin::connect(addresses, consumer.connection.clone()).await?;
     let mut goal = None;
     if arguments.end {
-        let partitions = topics::select(&mut admin, topic, &[]).await?;
+        let partitions = Box::pin(topics.partitions(&mut admin, &[])).await?;
         let firsts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;
         let mut ends = admin.visible_offsets(&partitions, OffsetQuery::Edge(Edge::End), consumer.isolation).await?;
         ends.retain(|name, end| firsts.get(name).is_none_or(|first| first < end));
         goal = Some(Goal { admin, ends });
-    } else if admin.topic(topic).await?.is_none() {
+    } else {
         // Otherwise a member would wait silently for a misspelled topic.
-        print_error(&format!("there is no topic {topic} yet; waiting for it"));
+        for topic in topics.named() {
+            if admin.topic(topic).await?.is_none() {
+                print_error(&format!("there is no topic {topic} yet; waiting for it"));
+            }
+        }
+        if Box::pin(topics.resolve(&mut admin)).await?.is_empty() {
+            print_error(&format!("no topic matches {topics} yet; waiting for one"));
+        }
     }
     if arguments.is_watched() {
         let until = if arguments.end { "up to its end" } else { "until Ctrl-C" };
-        printer.printed.suspend(|| print_error(&format!("joining group {group}, and reading {topic} {until}")));
+        printer.printed.suspend(|| print_error(&format!("joining group {group}, and reading {topics} {until}")));
     }
     let protocol = match arguments.group_protocol {
         Protocol::Classic => GroupProtocol::Classic,
         Protocol::Consumer => GroupProtocol::Consumer,
     };
     let settings = GroupSettings { consumer, protocol, ..GroupSettings::default() };
-    let mut member = GroupConsumer::join(addresses, settings, group, &[topic]);
-    let interrupted = || if arguments.end { Err(anyhow!("interrupted before the end of {topic}")) } else { Ok(()) };
+    let mut member = GroupConsumer::subscribe(addresses, settings, group, topics.subscription()?);
+    let interrupted = || if arguments.end { Err(anyhow!("interrupted before the end of {topics}")) } else { Ok(()) };
     let outcome = tokio::select! {
         outcome = print_all(&mut member, goal, arguments, printer) => outcome,
         _ = tokio::signal::ctrl_c() => interrupted(),
         _ = terminated.recv() => interrupted(),
         () = reader_leaves() => Ok(()),
     };
+    if let Some(unprinted) = printer.pending.first() {
+        member.stop_before(unprinted);
+    }
     let left = tokio::select! {
         left = member.leave() => left.map_err(Into::into),
         // A second Ctrl-C stops waiting for an unreachable broker.
@@ -256,11 +325,7 @@ async fn print_all<W: Write>(
             }
         };
         let Some(records) = in_time(arguments, next).await?.flatten() else { break };
-        let printed = printer.print(&records);
-        if let Some(unprinted) = records.get(*printed.as_ref().unwrap_or(&0)) {
-            member.stop_before(unprinted);
-        }
-        printed?;
+        printer.print(records).await?;
     }
     Ok(())
 }
@@ -298,34 +363,59 @@ impl Goal {
 
 async fn read<W: Write>(
     (addresses, settings): (&[String], ConsumerSettings),
+    span: Span,
     arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
-    let mut consumer = open(addresses, settings, arguments).await?;
+    let position = span.start.unwrap_or(Position::Edge(Edge::Beginning));
+    let mut consumer = Box::pin(open(addresses, settings.clone(), position, arguments)).await?;
     let is_end_needed = arguments.stops_at_end() || arguments.is_watched();
     let mut ends = if is_end_needed { Some(consumer.end_offsets().await?) } else { None };
+    match (&mut ends, span.stop) {
+        (Some(ends), Some(Stop::Offset(stop))) => ends.values_mut().for_each(|end| *end = Offset(stop).min(*end)),
+        (Some(ends), Some(Stop::Time(time))) => {
+            let mut admin = Admin::connect(addresses, settings.connection).await?;
+            // The protocol gives negative times other meanings.
+            let query = OffsetQuery::Time(time.max(Timestamp(0)));
+            let stops = admin.offsets(ends.keys(), query).await?;
+            for (name, stop) in stops {
+                ends.entry(name).and_modify(|end| *end = stop.min(*end));
+            }
+        }
+        _ => {}
+    }
     while 0 < printer.left {
         if ends.take_if(|ends| consumer.has_reached(ends)).is_some() {
             if arguments.stops_at_end() {
                 break;
             }
-            let note = format!("at the end of {}; waiting for new records until Ctrl-C", arguments.topic.name());
+            let note = format!("at the end of {}; waiting for new records until Ctrl-C", arguments.topics);
             printer.printed.suspend(|| print_error(&note));
         }
-        let Some(records) = in_time(arguments, async { Ok(consumer.next().await?) }).await? else { break };
-        printer.print(&records)?;
+        let Some(mut records) = in_time(arguments, async { Ok(consumer.next().await?) }).await? else { break };
+        if let Some(ends) = ends.as_ref().filter(|_| arguments.stops_at_end()) {
+            let end = records.first().and_then(|first| ends.get(&(first.topic.to_string(), first.partition)).copied());
+            records.retain(|record| end.is_none_or(|end| record.offset < end));
+        }
+        printer.print(records).await?;
     }
     Ok(())
 }
 
 /// Returns a consumer positioned according to the options.
-async fn open(addresses: &[String], settings: ConsumerSettings, arguments: &Arguments) -> Result<Consumer> {
-    let (topic, position) = (arguments.topic.name(), arguments.position());
-    if let (Position::Edge(edge), None) = (position, arguments.partition) {
+async fn open(
+    addresses: &[String],
+    settings: ConsumerSettings,
+    position: Position,
+    arguments: &Arguments,
+) -> Result<Consumer> {
+    if let (Position::Edge(edge), Some(topic), []) =
+        (position, arguments.topics.single(), arguments.partition.as_slice())
+    {
         return Ok(Consumer::read_topic(addresses, settings, topic, edge).await?);
     }
     let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
-    let partitions = topics::select(&mut admin, topic, arguments.partition.as_slice()).await?;
+    let partitions = Box::pin(arguments.topics.partitions(&mut admin, &arguments.partition)).await?;
     let offsets = Box::pin(start::find(&mut admin, (addresses, &settings), &partitions, position)).await?;
     let starts = offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))).collect();
     Ok(Consumer::read(addresses, settings, starts).await?)

@@ -10,7 +10,7 @@ use std::ffi::OsString;
 
 use clap::{ArgMatches, Command, Error};
 
-use crate::consume::Position;
+use crate::consume::Span;
 use crate::help;
 
 /// The spellings of the option that sets a client property.
@@ -140,7 +140,7 @@ fn rename_command(words: &mut Vec<OsString>) {
 
 /// Rewrites `-o` as `--offset` if its value is no format: in kcat and rpk, it says where to start.
 fn rename_start(words: &mut [OsString]) {
-    let is_start = |value: &str| Position::parse(value).is_ok() || value.contains([':', '@']) || value == "stored";
+    let is_start = |value: &str| Span::parse(value).is_ok() || value.contains([':', '@']) || value == "stored";
     for place in 0..options_end(words) {
         match words[place].to_str().and_then(|word| word.strip_prefix("-o")) {
             Some("") if words.get(place + 1).and_then(|value| value.to_str()).is_some_and(is_start) => {

@@ -18,6 +18,7 @@ mod connectors;
 mod console;
 mod consume;
 mod contexts;
+mod delimiter;
 mod down;
 mod dump_log;
 mod features;

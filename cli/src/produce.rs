@@ -3,30 +3,37 @@
 
 mod batch;
 mod json;
+mod schema;
+mod split;
 
-use std::io::{ErrorKind, IsTerminal, Read};
-use std::path::Path;
+use std::fs::File;
+use std::io::{Cursor, ErrorKind, IsTerminal, Read};
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use indicatif::ProgressBar;
 use ottla_client::{Admin, Header, NewRecord};
-use ottla_text::Lines;
 use ottla_vocabulary::Timestamp;
 use tokio::sync::mpsc;
 
 use self::batch::Batch;
+use self::schema::{Encoders, SchemaOptions};
+use self::split::Splitter;
 use crate::clusters::{self, Target};
+use crate::delimiter::Delimiter;
 use crate::help::Examples;
 use crate::output::{Unit, count, progress};
 use crate::print::print_error;
 use crate::sender::{self, Sender};
+use crate::services::RegistryOptions;
 use crate::values::{self, OneTopic};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Send one record", "echo hello | ottla produce orders"),
     ("Send a key, a value and a header", "echo 'alice:2 apples' | ottla produce orders -K : --header source=shop"),
     ("Delete a key from a compacted topic", "echo 'alice:NULL' | ottla produce orders -K : --null-marker NULL"),
+    ("Send several lines as one record", "seq 3 | ottla produce orders --whole"),
     ("Send all lines or none", "seq 100 | ottla produce orders --transactional-id importer"),
     (
         "Copy a topic with keys, headers and times",
@@ -40,8 +47,6 @@ const NOTES_MAX: usize = 20;
 /// The size of one read, and the number of reads that may be queued during a send: 4 MiB, enough for several batches.
 const CHUNK_BYTES_MAX: usize = 256 << 10;
 const CHUNKS_MAX: usize = 16;
-/// The longest line. By default, a broker closes the connection on a request above 100 MiB, which looks like an outage.
-const LINE_BYTES_MAX: usize = 99 << 20;
 
 /// Options of `ottla produce`.
 #[derive(Debug, Args)]
@@ -50,8 +55,25 @@ pub(crate) struct Arguments {
     topic: OneTopic,
     #[command(flatten)]
     target: Target,
+    /// Read this file instead of standard input.
+    #[arg(long, short = 'l', value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// The text between records instead of a line break, such as `;`, `\n\n` or `\0`.
+    #[arg(long, short = 'D', short_alias = 'L', alias = "lineSeparator", value_name = "TEXT", group = "framing")]
+    #[arg(allow_hyphen_values = true, value_parser = Delimiter::parse)]
+    delimiter: Option<Delimiter>,
+    /// Send the whole input as one record.
+    #[arg(long, group = "framing")]
+    whole: bool,
+    /// Send one record with this value, and read no input.
+    #[arg(long, value_name = "TEXT", group = "framing", conflicts_with_all = ["file", "json", "key_separator"])]
+    value: Option<String>,
+    /// Send one record whose value is null, and read no input. It deletes its key from a compacted topic.
+    #[arg(long, group = "framing", conflicts_with_all = ["file", "json", "key_separator"])]
+    null_value: bool,
     /// The separator between key and value in a line, such as `:`. Without it, records have no keys.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
+    #[arg(short_alias = 'S', alias = "separator")]
     key_separator: Option<String>,
     /// The key of all records.
     #[arg(long, short, value_name = "TEXT", conflicts_with_all = ["key_separator", "json"])]
@@ -77,10 +99,15 @@ pub(crate) struct Arguments {
     timestamp: Option<Timestamp>,
     #[command(flatten)]
     sending: sender::Options,
+    #[command(flatten)]
+    schemas: SchemaOptions,
+    #[command(flatten)]
+    registry: RegistryOptions,
 }
 
 fn header(text: &str) -> Result<Header> {
-    let (name, value) = text.split_once('=').context("expected NAME=VALUE")?;
+    // The colon is the spelling of rpk and kafkactl.
+    let (name, value) = text.split_once('=').or_else(|| text.split_once(':')).context("expected NAME=VALUE")?;
     Ok(Header { name: name.into(), value: Some(value.into()) })
 }
 
@@ -91,7 +118,19 @@ fn header(text: &str) -> Result<Header> {
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let topic = arguments.topic.name();
     let connection = arguments.target.connection(state, topic)?;
+    let Arguments { schemas, key, key_separator, json, .. } = arguments;
+    let has_keys = key.is_some() || key_separator.is_some() || *json;
+    ensure!(has_keys || !schemas.encodes_keys(), "--key-schema needs keys; add --key, --key-separator or --json");
+    let input = arguments.input()?;
     clusters::runtime()?.block_on(async {
+        let encoders = match schemas.encodes_keys() || schemas.encodes_values() {
+            true => {
+                let registry = arguments.registry.client(state, &arguments.target)?;
+                Box::pin(schemas.load(&registry, topic)).await?
+            }
+            false => Encoders::default(),
+        };
+        let reader = Reader { arguments, splitter: arguments.splitter(), encoders, noted: Vec::new() };
         let mut sender = Sender::connect(connection.clone(), topic, &arguments.sending).await?;
         let admin = Admin::connect(&connection.0, connection.1).await.ok();
         let is_transactional = arguments.sending.transactional_id.is_some();
@@ -99,7 +138,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             // Ctrl-C also ends the input of a pipe, which must not be committed as if it were complete.
             biased;
             _ = tokio::signal::ctrl_c(), if is_transactional => Err(anyhow!("interrupted")),
-            sent = send_all(&mut sender, admin, arguments) => sent,
+            sent = Box::pin(send_all(&mut sender, admin, input, reader)) => sent,
         };
         if let Err(error) = sent {
             return Err(error.context(sender.give_up().await));
@@ -110,23 +149,28 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     })
 }
 
-async fn send_all(sender: &mut Sender, admin: Option<Admin>, arguments: &Arguments) -> Result<()> {
-    let bar = if std::io::stdin().is_terminal() {
-        print_error("each line is a record; Ctrl-D ends");
+async fn send_all(
+    sender: &mut Sender,
+    admin: Option<Admin>,
+    input: Option<Box<dyn Read + Send>>,
+    mut reader: Reader<'_>,
+) -> Result<()> {
+    let bar = if input.is_none() && std::io::stdin().is_terminal() {
+        let has_lines = matches!(reader.splitter, Splitter::Lines(_));
+        print_error(if has_lines { "each line is a record; Ctrl-D ends" } else { "Ctrl-D ends the input" });
         ProgressBar::hidden()
     } else {
         progress(None, Unit::Items("records"))
     };
-    let lines = if arguments.raw { Lines::raw(LINE_BYTES_MAX) } else { Lines::new(LINE_BYTES_MAX) };
-    let mut reader = Reader { arguments, lines, noted: Vec::new() };
-    let (mut input, mut chunks) = (chunks(std::io::stdin()), Vec::new());
+    let mut input = input.map_or_else(|| chunks(std::io::stdin()), chunks);
+    let mut chunks = Vec::new();
     let mut batch = Batch::new(sender, admin).await;
     loop {
         let has_ended = input.recv_many(&mut chunks, CHUNKS_MAX).await == 0;
         if has_ended {
-            reader.lines.end();
+            reader.splitter.end();
         }
-        let received = chunks.drain(..).try_for_each(|chunk| chunk.map(|bytes| reader.lines.push(&bytes)));
+        let received = chunks.drain(..).try_for_each(|chunk| chunk.map(|bytes| reader.splitter.push(&bytes)));
         let read = reader.fill(&mut batch).await;
         batch.send().await?;
         read.and(received.context("read the input"))?;
@@ -140,7 +184,8 @@ async fn send_all(sender: &mut Sender, admin: Option<Admin>, arguments: &Argumen
 /// Turns the lines of the input into records.
 struct Reader<'a> {
     arguments: &'a Arguments,
-    lines: Lines,
+    splitter: Splitter,
+    encoders: Encoders,
     /// The notes about ignored fields that were printed.
     noted: Vec<String>,
 }
@@ -148,11 +193,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     /// Adds the records of all complete lines to a batch, up to the first bad one.
     async fn fill(&mut self, batch: &mut Batch<'_>) -> Result<()> {
-        while let Some(line) = self.lines.next_line()? {
-            let number = self.lines.number();
-            if let (1, Some(encoding)) = (number, self.lines.converted_from()) {
-                print_error(&format!("the input is {encoding}, and is sent as UTF-8; --raw sends its bytes"));
-            }
+        while let Some((line, number)) = self.splitter.next_record()? {
             if !self.arguments.skips(&line) {
                 batch.push(self.record(line, number)?, number).await?;
             }
@@ -163,8 +204,11 @@ impl Reader<'_> {
     /// Returns the record for the line with this number.
     fn record(&mut self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
         let Arguments { json, key_separator, key, null_marker, header, partition, timestamp, .. } = self.arguments;
+        let has_schema = [self.arguments.schemas.encodes_keys(), self.arguments.schemas.encodes_values()];
         let (mut record, notes) = match json {
-            true => json::record(&line).with_context(|| format!("line {number} is not a record in JSON"))?,
+            true => {
+                json::record(&line, has_schema).with_context(|| format!("line {number} is not a record in JSON"))?
+            }
             false => (record(line, key_separator.as_deref(), number)?, Vec::new()),
         };
         for note in notes {
@@ -178,16 +222,46 @@ impl Reader<'_> {
             record.key.take_if(|key| key == marker.as_bytes());
             record.value.take_if(|value| value == marker.as_bytes());
         }
+        record.value.take_if(|_| self.arguments.null_value);
+        self.encoders.encode(&mut record).with_context(|| format!("line {number}"))?;
         record.headers.extend_from_slice(header);
         Ok(NewRecord { partition: *partition, timestamp: timestamp.or(record.timestamp), ..record })
     }
 }
 
 impl Arguments {
-    /// Returns whether a line is blank and cannot be a record. Without `-K` and `--json`, every line is one.
+    /// Opens the input. Returns `None` for standard input.
+    fn input(&self) -> Result<Option<Box<dyn Read + Send>>> {
+        if self.value.is_some() || self.null_value {
+            return Ok(Some(Box::new(Cursor::new(self.value.clone().unwrap_or_default()))));
+        }
+        let Some(path) = self.file.as_deref().filter(|path| *path != Path::new("-")) else { return Ok(None) };
+        let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
+        Ok(Some(Box::new(file)))
+    }
+
+    fn is_one_record(&self) -> bool {
+        self.whole || self.value.is_some() || self.null_value
+    }
+
+    fn splitter(&self) -> Splitter {
+        if self.is_one_record() {
+            // A whole file may be binary, unless it is read as JSON.
+            let is_text = self.json || self.schemas.encodes_values();
+            return Splitter::new(None, self.raw || !is_text);
+        }
+        let delimiter = self.delimiter.as_ref().map_or(b"\n".as_slice(), |delimiter| delimiter.0.as_slice());
+        Splitter::new(Some(delimiter), self.raw)
+    }
+
+    /// Returns whether a line is blank and cannot be a record. Without `-K`, `--json` and a schema, every line is one.
     fn skips(&self, line: &[u8]) -> bool {
-        let separator = self.key_separator.as_deref();
-        line.trim_ascii().is_empty() && (self.json || record(line.to_vec(), separator, 0).is_err())
+        if self.is_one_record() || !line.trim_ascii().is_empty() {
+            return false;
+        }
+        let is_null = self.null_marker.as_ref().is_some_and(|marker| marker.as_bytes() == line);
+        let needs_json = self.json || (self.schemas.encodes_values() && !is_null);
+        needs_json || record(line.to_vec(), self.key_separator.as_deref(), 0).is_err()
     }
 }
 

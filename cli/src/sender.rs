@@ -15,7 +15,8 @@ use crate::values;
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Options {
     /// How batches are compressed.
-    #[arg(long, short = 'z', alias = "compression-codec", value_name = "CODEC", value_parser = values::compression())]
+    #[arg(long, short = 'z', value_name = "CODEC", value_parser = values::compression())]
+    #[arg(aliases = ["compression-codec", "compression"])]
     compression_type: Option<Compression>,
     /// Send in transactions with this id. Readers of committed records then get all of a transaction or none of it.
     #[arg(long, value_name = "ID")]

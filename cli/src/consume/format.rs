@@ -5,6 +5,8 @@ use std::io::Write;
 use anyhow::{Context, Result, bail};
 use ottla_client::Record;
 
+use crate::delimiter::first_byte;
+
 const PLACEHOLDERS: &str = "%s or %v (value), %k (key), %t (topic), %p (partition), %o (offset), %T or %d (timestamp), \
                             %h (headers), %S or %V (value's length) and %K (key's length)";
 
@@ -42,16 +44,7 @@ impl Format {
                     let part = after.first().and_then(|letter| placeholder(*letter));
                     (part.with_context(|| format!("the placeholders are {PLACEHOLDERS}"))?, 2)
                 }
-                [b'\\', b'n', ..] => (Part::Byte(b'\n'), 2),
-                [b'\\', b'r', ..] => (Part::Byte(b'\r'), 2),
-                [b'\\', b't', ..] => (Part::Byte(b'\t'), 2),
-                [b'\\', b'\\', ..] => (Part::Byte(b'\\'), 2),
-                [b'\\', b'x', after @ ..] => {
-                    let digits = after.get(..2).and_then(|digits| str::from_utf8(digits).ok());
-                    let byte = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-                    (Part::Byte(byte.context("\\x must be followed by two hexadecimal digits")?), 4)
-                }
-                [byte, ..] => (Part::Byte(*byte), 1),
+                _ => first_byte(rest).map(|(byte, length)| (Part::Byte(byte), length))?,
             };
             parts.push(part);
             rest = &rest[length..];

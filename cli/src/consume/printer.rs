@@ -8,6 +8,7 @@ use indicatif::ProgressBar;
 use ottla_client::Record;
 use serde_json::{Value, json};
 
+use super::content::{Content, Shown};
 use super::format::Format;
 use crate::output::{bytes, cell};
 use crate::print::escaped_bytes;
@@ -16,6 +17,7 @@ use crate::values;
 /// A part of a record that can be printed before its value.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum Field {
+    Topic,
     Partition,
     Offset,
     Timestamp,
@@ -26,8 +28,13 @@ pub(super) enum Field {
 /// The layout of a printed record.
 #[derive(Clone, Copy)]
 pub(super) enum Layout<'a> {
-    /// These fields, then the key with this separator, then the value.
-    Line(&'a [Field], Option<&'a str>),
+    /// The fields, then the key if there is a separator, then the value and the delimiter.
+    Line {
+        fields: &'a [Field],
+        separator: Option<&'a str>,
+        null: &'a [u8],
+        delimiter: &'a [u8],
+    },
     Json,
     Format(&'a Format),
 }
@@ -40,40 +47,66 @@ pub(super) struct Printer<'a, W> {
     /// The number of records still to print.
     pub(super) left: usize,
     pub(super) printed: ProgressBar,
+    pub(super) content: Option<Content>,
+    /// The records that were neither printed nor left out. A group must not commit them, even after an interruption.
+    pub(super) pending: Vec<Record>,
 }
 
 impl<W: Write> Printer<'_, W> {
-    /// Prints records up to the limit, and returns how many were printed.
-    pub(super) fn print(&mut self, records: &[Record]) -> Result<usize> {
-        let wanted = &records[..records.len().min(self.left)];
-        match wanted.iter().try_for_each(|record| self.write(record)).and_then(|()| self.output.flush()) {
-            Err(error) if error.kind() == ErrorKind::BrokenPipe => {
-                self.left = 0;
-                Ok(0)
+    /// Prints the wanted records, up to the limit or to the first that cannot be decoded.
+    pub(super) async fn print(&mut self, records: Vec<Record>) -> Result<()> {
+        self.pending = records;
+        let left_before = self.left;
+        let mut handled = 0;
+        let mut written: std::io::Result<()> = Ok(());
+        let mut decoded: Result<()> = Ok(());
+        while handled < self.pending.len() && 0 < self.left && written.is_ok() {
+            let record = &self.pending[handled];
+            let shown = match &mut self.content {
+                Some(content) => content.show(record).await,
+                None => Ok(Some(Shown::unchanged(record))),
+            };
+            match shown {
+                Ok(Some(shown)) => {
+                    written = self.layout.write_for(self.is_terminal, &shown, &mut self.output);
+                    self.left -= 1;
+                }
+                Ok(None) => {}
+                Err(error) => {
+                    decoded = Err(error);
+                    break;
+                }
             }
-            written => {
-                self.left -= wanted.len();
-                self.printed.inc(wanted.len() as u64);
-                Ok(written.map(|()| wanted.len())?)
+            handled += 1;
+        }
+        match written.and_then(|()| self.output.flush()) {
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => self.left = 0,
+            Err(error) => return Err(error.into()),
+            Ok(()) => {
+                self.printed.inc((left_before - self.left) as u64);
+                self.pending.drain(..handled);
             }
         }
-    }
-
-    fn write(&mut self, record: &Record) -> std::io::Result<()> {
-        if !self.is_terminal {
-            return self.layout.write(record, &mut self.output);
-        }
-        let mut raw = Vec::new();
-        self.layout.write(record, &mut raw)?;
-        self.output.write_all(escaped_bytes(&raw).as_bytes())
+        decoded
     }
 }
 
 impl Layout<'_> {
-    fn write(self, record: &Record, output: &mut impl Write) -> std::io::Result<()> {
-        let (fields, separator) = match self {
-            Layout::Line(fields, separator) => (fields, separator),
-            Layout::Json => return writeln!(output, "{}", as_json(record)),
+    fn write_for(self, is_terminal: bool, shown: &Shown<'_>, output: &mut impl Write) -> std::io::Result<()> {
+        if !is_terminal {
+            return self.write(shown, output);
+        }
+        let mut raw = Vec::new();
+        self.write(shown, &mut raw)?;
+        output.write_all(escaped_bytes(&raw).as_bytes())
+    }
+
+    fn write(self, shown: &Shown<'_>, output: &mut impl Write) -> std::io::Result<()> {
+        let record: &Record = &shown.record;
+        let (fields, separator, null, delimiter) = match self {
+            Layout::Line { fields, separator, null, delimiter } => (fields, separator, null, delimiter),
+            Layout::Json if shown.json_parts.is_empty() => return writeln!(output, "{}", as_json(record)),
+            Layout::Json => return writeln!(output, "{}", as_nested_json(shown)),
             Layout::Format(format) => return format.write(record, output),
         };
         for field in fields {
@@ -81,21 +114,33 @@ impl Layout<'_> {
                 format!("{}={}", cell(&bytes(Some(&one.name))), cell(&bytes(one.value.as_deref())))
             };
             let value = match field {
+                Field::Topic => json!(&*record.topic),
                 Field::Partition => json!(record.partition),
                 Field::Offset => json!(record.offset.0),
                 Field::Timestamp => values::shown(record.timestamp),
                 Field::Headers => record.headers.iter().map(header).collect(),
+                Field::Key if record.key.is_none() && !null.is_empty() => bytes(Some(null)),
                 Field::Key => bytes(record.key.as_deref()),
             };
             write!(output, "{}\t", cell(&value))?;
         }
         if let Some(separator) = separator {
-            output.write_all(record.key.as_deref().unwrap_or_default())?;
+            output.write_all(record.key.as_deref().unwrap_or(null))?;
             output.write_all(separator.as_bytes())?;
         }
-        output.write_all(record.value.as_deref().unwrap_or_default())?;
-        output.write_all(b"\n")
+        output.write_all(record.value.as_deref().unwrap_or(null))?;
+        output.write_all(delimiter)
     }
+}
+
+/// Returns a record whose decoded parts are nested as JSON. `serde_json` would round their numbers if it parsed them.
+fn as_nested_json(shown: &Shown<'_>) -> String {
+    let record = as_json(&shown.record);
+    let members = record.as_object().into_iter().flatten().map(|(name, value)| match value {
+        Value::String(json) if shown.json_parts.contains(&name.as_str()) => format!("\"{name}\":{json}"),
+        _ => format!("\"{name}\":{value}"),
+    });
+    format!("{{{}}}", members.collect::<Vec<_>>().join(","))
 }
 
 fn as_json(record: &Record) -> Value {
@@ -119,8 +164,8 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn no_more_records_are_printed_than_were_asked_for() {
+    #[tokio::test]
+    async fn no_more_records_are_printed_than_were_asked_for() {
         let record = |value: &str| Record {
             topic: "t".into(),
             partition: 0,
@@ -132,13 +177,17 @@ mod tests {
         };
         let mut printer = Printer {
             output: Vec::new(),
-            layout: Layout::Line(&[], Some(":")),
+            layout: Layout::Line { fields: &[], separator: Some(":"), null: b"", delimiter: b"\n" },
             is_terminal: false,
             left: 3,
             printed: ProgressBar::hidden(),
+            content: None,
+            pending: Vec::new(),
         };
-        assert_eq!(printer.print(&[record("a"), record("b")]).unwrap(), 2);
-        assert_eq!(printer.print(&[record("c"), record("d")]).unwrap(), 1);
+        printer.print(vec![record("a"), record("b")]).await.unwrap();
+        assert!(printer.pending.is_empty());
+        printer.print(vec![record("c"), record("d")]).await.unwrap();
+        assert_eq!(printer.pending, [record("d")]);
         assert_eq!(printer.left, 0);
         assert_eq!(printer.output, b":a\n:b\n:c\n");
     }

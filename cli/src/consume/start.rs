@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use ottla_client::admin::members::PartitionName;
 use ottla_client::{Admin, Consumer, ConsumerSettings, Edge, OffsetQuery, Offsets, Start};
 use ottla_vocabulary::{Offset, Timestamp};
@@ -11,13 +11,13 @@ use crate::values;
 
 /// Where reading begins in each partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Position {
+pub(super) enum Position {
     /// At one of its ends.
     Edge(Edge),
-    /// At the beginning, and reading stops at the current end: rpk's `:end`.
-    Whole,
     /// At this offset.
     At(i64),
+    /// At this offset, or at the nearer end of a partition that does not have it.
+    Nearest(i64),
     /// This many offsets after the beginning.
     AfterBeginning(i64),
     /// This many offsets before the end.
@@ -33,7 +33,7 @@ type Tail = VecDeque<(Timestamp, Offset)>;
 
 impl Position {
     /// Parses an offset as kcat, rpk and Kafka's script write it.
-    pub(crate) fn parse(text: &str) -> Result<Position> {
+    pub(super) fn parse(text: &str) -> Option<Position> {
         let number = |digits: &str| digits.parse::<i64>().ok().filter(|number| 0 <= *number);
         let time = |time: &str| match number(time) {
             // rpk takes ten digits as seconds.
@@ -43,19 +43,14 @@ impl Position {
                 time.strip_prefix('-').map_or(values::time(time), |ago| values::duration(ago).map(values::ago)).ok()
             }
         };
-        let position = match (text, text.split_at_checked(1)) {
+        match (text, text.split_at_checked(1)) {
             ("beginning" | "start" | "earliest" | "oldest", _) => Some(Position::Edge(Edge::Beginning)),
             ("end" | "latest" | "newest", _) => Some(Position::Edge(Edge::End)),
-            (":end", _) => Some(Position::Whole),
             (_, Some(("-", count))) => number(count).map(Position::BeforeEnd),
             (_, Some(("+", count))) => number(count).map(Position::AfterBeginning),
             (_, Some(("@", rest))) => time(rest).map(Position::Time),
             _ => text.strip_prefix("s@").map_or(number(text).map(Position::At), |rest| time(rest).map(Position::Time)),
-        };
-        position.context(
-            "expected a number, -COUNT, beginning or end; --group NAME starts at stored offsets, --since at a time, \
-             and --count or --end stops",
-        )
+        }
     }
 }
 
@@ -79,18 +74,19 @@ pub(super) async fn find(
         "a partition has no offsets yet; try again"
     );
     Ok(match position {
-        Position::Edge(Edge::Beginning) | Position::Whole => firsts,
+        Position::Edge(Edge::Beginning) => firsts,
         Position::Edge(Edge::End) => ends,
         Position::AfterBeginning(count) => each(&|first, _| first.saturating_add(count)),
+        Position::Nearest(offset) => each(&|_, _| offset),
         Position::BeforeEnd(count) => each(&|_, end| end - count),
         Position::Time(time) => admin.offsets_from(partitions, time).await?,
         Position::At(offset) => {
             // An offset within an open transaction is valid too.
             let ends = admin.offsets(partitions, OffsetQuery::Edge(Edge::End)).await?;
-            for (((_, number), first), end) in firsts.iter().zip(ends.values()) {
+            for (((topic, number), first), end) in firsts.iter().zip(ends.values()) {
                 ensure!(
                     (first.0..=end.0).contains(&offset),
-                    "--offset must be from {first} to {end} in partition {number} (got {offset}); --partition reads only one"
+                    "--offset must be from {first} to {end} in partition {number} of {topic} (got {offset}); --partition reads only one"
                 );
             }
             partitions.iter().map(|name| (name.clone(), Offset(offset))).collect()
@@ -163,7 +159,7 @@ mod tests {
             assert_eq!(Position::parse(text).unwrap(), expected);
         }
         for text in ["", "--7", "é", "e@5", "1:5", "@-1h:end", "json"] {
-            assert!(Position::parse(text).is_err(), "{text}");
+            assert!(Position::parse(text).is_none(), "{text}");
         }
     }
 }

@@ -26,17 +26,16 @@ const TIPS: &[(&str, &str, &str)] = &[
     ("", "-b -t -X --bootstrap-server --topic --list --describe --create", "name a command first, as in `ottla consume TOPIC -b HOST:PORT` or `ottla produce TOPIC`"),
     ("consume", "-J", "use --output json; the record's value is in the field `value`"),
     ("consume", "--property --formatter-property --formatter --formatter-config -O --meta-only", PRINT),
-    ("consume", "-D", "end a format with the delimiter, as in -f '%s;'"),
-    ("consume", "-Z", "--output json tells null from empty"),
+    ("consume", "-k --print-keys --print-headers --print-timestamps --print-partitions --print-all --separator", PRINT),
+    ("consume", "-Z", "use --null-marker NULL; --output json also tells null from empty"),
     ("consume", "-u -C", "leave it out; records are printed as they arrive"),
-    ("consume", "-s -r --key-deserializer --value-deserializer", "records are printed as they are; `ottla console` decodes those with a schema"),
-    ("consume", "--include --whitelist --regex", "name one topic; `ottla topics` lists them"),
-    ("consume", "--read-committed", "use --isolation-level read_committed"),
-    ("consume", "--partitions", "use --partition NUMBER for one partition, or leave it out for all"),
+    ("consume", "--key-deserializer --value-deserializer --key-proto-type --value-proto-type", "--decode reads each record with the schema that it names"),
+    ("consume", "--filter --grep --filter-key --filter-value --filter-header", "use --key TEXT, --header NAME=VALUE, --contains TEXT or --where EXPRESSION"),
     ("produce", "--property --reader-property", "for parse.key and key.separator, use -K SEPARATOR; for null.marker, --null-marker TEXT"),
-    ("produce", "-l", "redirect the file, as in `ottla produce TOPIC < FILE`"),
+    ("produce", "-v", "--value TEXT sends one record"),
+    ("produce", "--key-schema-version --value-schema-version", "use --key-schema or --value-schema with SUBJECT:VERSION"),
     ("produce", "-Z --tombstone", "--null-marker '' sends empty keys and values as null"),
-    ("produce", "-f --format", "lines are split with -K SEPARATOR, or read as JSON with --json"),
+    ("produce", "-f --format --input-format", "lines are split with -K SEPARATOR, or read as JSON with --json; --file FILE reads a file"),
     ("produce", "--acks --request-required-acks --sync", "leave it out; all in-sync replicas acknowledge every record"),
     ("topics", "add-partitions", "use `ottla topics alter TOPIC --partitions TOTAL`, with the new total"),
     ("topics", "trim trim-prefix", "use `ottla topics delete-records TOPIC --partition NUMBER --before OFFSET`"),
@@ -126,13 +125,18 @@ fn find(path: &str, command: &Command, error: &Error) -> Option<&'static str> {
             let moves_group = pair.iter().any(|one| one.starts_with("--group")) && pair.iter().any(|one| is_start(one));
             return moves_group.then_some(RESET);
         }
+        ErrorKind::ArgumentConflict
+            if name == "produce" && (subject.starts_with("--topic") || subject == "[TOPIC]") =>
+        {
+            return Some("--file FILE sends the lines of a file, and with --whole the file is one record");
+        }
         ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand => {}
         _ => return None,
     }
     let connects = command.get_arguments().any(|option| option.get_long() == Some("bootstrap-server"));
     let applies = |place: &&str| [path, name].contains(place) || (*place == "*" && connects);
     let row = TIPS.iter().find(|(place, known, _)| applies(place) && known.split(' ').any(|word| word == subject));
-    let takes_one = ["consume", "topics delete", "groups delete"].contains(&path);
+    let takes_one = ["topics delete", "groups delete"].contains(&path);
     let surplus =
         (takes_one && !subject.starts_with('-')).then_some("this command takes one name; run it once for each");
     row.map(|(.., tip)| *tip).or(surplus)

@@ -13,8 +13,8 @@ use crate::values;
 /// The fields in which `ottla consume` says where a record was. They do not apply to its copy.
 const ORIGIN: [&str; 3] = ["topic", "partition", "offset"];
 
-/// Returns the record in a line, and notes about the fields that it leaves out.
-pub(super) fn record(line: &[u8]) -> Result<(NewRecord, Vec<String>)> {
+/// Returns the record in a line, and notes about the fields that it leaves out. `has_schema` is for the key and the value.
+pub(super) fn record(line: &[u8], has_schema: [bool; 2]) -> Result<(NewRecord, Vec<String>)> {
     let line = str::from_utf8(line).ok().context("it is not UTF-8; save the file as UTF-8")?;
     let mut fields = object(Value::parse(line.trim_start_matches('\u{feff}'))?)?;
     let [key, value, headers, time] = ["key", "value", "headers", "timestamp"].map(|name| fields.shift_remove(name));
@@ -31,8 +31,8 @@ pub(super) fn record(line: &[u8]) -> Result<(NewRecord, Vec<String>)> {
         _ => bail!("`headers` must be a list"),
     };
     let record = NewRecord {
-        key: bytes(key).context("`key`")?,
-        value: bytes(Some(value.context("`value` is missing")?)).context("`value`")?,
+        key: part(key, has_schema[0]).context("`key`")?,
+        value: part(Some(value.context("`value` is missing")?), has_schema[1]).context("`value`")?,
         headers,
         timestamp: timestamp(time.as_ref()).context("`timestamp`")?,
         partition: None,
@@ -57,6 +57,14 @@ fn header(header: Value, notes: &mut Vec<String>) -> Result<Header> {
     let [name, value] = ["key", "value"].map(|name| fields.shift_remove(name));
     notes.extend(unknown(&fields, "key and value in a header"));
     Ok(Header { name: bytes(name)?.context("a header has no `key`")?, value: bytes(value)? })
+}
+
+/// Returns the bytes of a key or a value. With a schema they are JSON, in which a text keeps its quotes.
+fn part(field: Option<Value>, has_schema: bool) -> Result<Option<Vec<u8>>> {
+    match field {
+        Some(value) if has_schema && value != Value::Null => Ok(Some(compact(&value).into_bytes())),
+        other => bytes(other),
+    }
 }
 
 /// Returns the bytes of a text or of `{"base64": …}`. Any other value is sent as compact JSON.
@@ -116,7 +124,7 @@ mod tests {
             (r#"{"base64": "Zmln"}"#, "fig"),
             (r#"{"base64": "Zmln", "file": "f"}"#, r#"{"base64":"Zmln","file":"f"}"#),
         ] {
-            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes()).unwrap();
+            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes(), [false; 2]).unwrap();
             assert_eq!([read.key.unwrap(), read.value.unwrap()], [expected.as_bytes(); 2], "{value}");
         }
     }
@@ -131,7 +139,8 @@ mod tests {
             ("0", Some(0)),
             ("null", None),
         ] {
-            let (read, _) = record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes()).unwrap();
+            let (read, _) =
+                record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes(), [false; 2]).unwrap();
             assert_eq!(read.timestamp, expected.map(Timestamp), "{time}");
         }
     }
@@ -145,7 +154,7 @@ mod tests {
             (br#"["b"]"#, "expected an object"),
             (b"{\"value\": \"\xe9\"}", "it is not UTF-8"),
         ] {
-            let error = format!("{:#}", record(line).unwrap_err());
+            let error = format!("{:#}", record(line, [false; 2]).unwrap_err());
             assert!(error.starts_with(words), "{error}");
         }
         for (fields, note) in [
@@ -154,7 +163,7 @@ mod tests {
             (r#""partition": 1"#, Some("`topic` and `partition` are ignored")),
             (r#""partition": 1, "offset": 7"#, None),
         ] {
-            let (_, notes) = record(format!(r#"{{"value": "b", {fields}}}"#).as_bytes()).unwrap();
+            let (_, notes) = record(format!(r#"{{"value": "b", {fields}}}"#).as_bytes(), [false; 2]).unwrap();
             assert_eq!(notes.first().and_then(|note| note.split(';').next()), note);
         }
     }

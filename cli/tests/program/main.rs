@@ -13,6 +13,7 @@ mod compare_replicas;
 mod contexts;
 mod directories;
 mod dump_log;
+mod encoded;
 mod events;
 mod examples;
 mod groups;

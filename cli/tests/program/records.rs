@@ -27,6 +27,46 @@ fn keys_headers_nulls_and_binary_values_survive_a_copy_through_json() {
 }
 
 #[test]
+fn topics_ranges_and_filters_choose_the_records() {
+    let (shell, _broker) = Shell::with_broker(&["num.partitions=3"]);
+    shell.run("seq 0 3 | ottla produce a -p 0 --timestamp 5h && seq 4 5 | ottla produce a -p 0 --timestamp 3h");
+    shell.run("ottla produce a -p 1 --value 6 -k k && seq 7 8 | ottla produce ab -p 2 -H h:x");
+    for (options, expected) in [
+        ("a ab -o :end", "0 1 2 3 4 5 6 7 8"),
+        ("a ab -e -p 1,2", "6 7 8"),
+        ("-t ^a -e -p 1,2", "6 7 8"),
+        ("--include a -e -p 1,2", "6"),
+        ("--regex b -e", "7 8"),
+        ("--include '.b' -e -g pattern", "7 8"),
+        ("a -o 2:5", "2 3 4"),
+        ("a -o 5:99", "5"),
+        ("a --until 4h", "0 1 2 3"),
+        ("a -o @-4h:-2h", "4 5"),
+        ("a -o 3: -o e@-4h", "3"),
+        ("a ab -e --key k", "6"),
+        ("a ab -e --header h=x --contains 8", "8"),
+        ("a -g filter --where 'offset > 2' -n 1", "3"),
+        ("a -g filter --where 'partition == 0' -e", "4 5"),
+    ] {
+        assert_eq!(shell.run(&format!("ottla consume {options} | sort | xargs")).trim(), expected, "{options}");
+    }
+    shell.fails("ottla consume a -o 5:2", "must not end before it begins");
+    shell.fails("ottla consume a -o 1 -o 2", "one start and one stop");
+    shell.fails("ottla consume --include z", "no topic matches z");
+    shell.fails("ottla consume a --where 'value =='", "--where: ");
+}
+
+#[test]
+fn a_record_may_have_several_lines_or_be_a_whole_file() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run(r"printf 'a\nb\0c\n' | ottla produce a -D '\0' && ottla produce a -k k --null-value");
+    assert_eq!(shell.run("ottla consume a -e -D ';' --null-marker NULL"), "a\nb;c;NULL;");
+    shell.run(r"printf '\xff\xfe\r\n\0\n' > file && ottla produce b --whole --file file");
+    shell.run("ottla consume b -n 1 -f %s | cmp - file");
+    shell.fails("ottla produce b --file missing", "cannot read missing");
+}
+
+#[test]
 fn perf_moves_exactly_the_records_that_it_reports() {
     let (shell, _broker) = Shell::with_broker(&["num.partitions=2"]);
     assert_eq!(shell.cells("ottla perf produce a -n 1001 --record-size 10 --batch-size 1000", "records"), "1001");
