@@ -1,5 +1,6 @@
 //! Reports the fields that validation did not read, each with its path and, if one is known, the reason.
 
+use ottla_crds::{Path, Step};
 use ottla_model::document::Document;
 use ottla_model::finding::{Findings, Reason, Subject};
 
@@ -111,6 +112,8 @@ pub fn report_with<'a>(
                 warn_of_java_proxies(document, &text, why, subject, findings);
             }
             (None, None) if document.is_empty_at(&path) => {}
+            // Charts render empty lists, which ask for nothing. An empty map may, as `jmxOptions: {}` does.
+            _ if is_empty_list(document, &path) => {}
             (reason, _) => {
                 let why = reason.map_or("it is not built yet", |(_, why)| why);
                 findings.warn(subject, Reason::UnsupportedFields, format!("{text} has no effect: {why}"));
@@ -140,6 +143,15 @@ fn warn_of_java_proxies(document: &Document<'_>, path: &str, why: &str, subject:
         );
         findings.warn(subject, Reason::UnsupportedFields, message);
     }
+}
+
+fn is_empty_list(document: &Document<'_>, path: &Path) -> bool {
+    let Some(root) = document.place().peek() else { return false };
+    let value = path.steps().iter().skip(1).fold(root, |value, step| match step {
+        Step::Field(name) => &value[name.as_str()],
+        Step::Element(index) => &value[*index],
+    });
+    value.as_array().is_some_and(Vec::is_empty)
 }
 
 /// Returns whether a path starts with another, comparing whole fields.

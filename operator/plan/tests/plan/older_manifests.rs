@@ -168,6 +168,19 @@ fn a_copy_of_strimzis_image_is_replaced() {
 }
 
 #[test]
+fn empty_lists_get_no_warning() {
+    let listener =
+        json!({"name": "a", "port": 9092, "type": "internal", "tls": false, "configuration": {"brokers": []}});
+    for (pointer, value) in
+        [("/kafka/authorization", json!({"type": "simple", "superUsers": []})), ("/kafka/listeners", json!([listener]))]
+    {
+        let status = plan_with(pointer, value).status.to_string();
+        assert!(!status.contains("has no effect"), "{status}");
+    }
+    assert_says(&plan_with("/kafka/jmxOptions", json!({})).status, "spec.kafka.jmxOptions has no effect");
+}
+
+#[test]
 fn harmless_mistakes_that_strimzi_accepts_get_warnings() {
     for (pointer, value, part) in [
         ("/clientsCa", json!({"validityDays": 30}), "spec.clientsCa.renewalDays must be less than validityDays"),
