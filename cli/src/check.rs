@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 use clap::Args;
 use ottla_local::check::check;
-use ottla_local::manifests::{Level, Remark, survey};
+use ottla_local::manifests::{Level, Remark, Sources, parse_namespace, survey};
 use ottla_plan::Settings;
 use serde_json::json;
 
@@ -28,6 +28,9 @@ pub(crate) struct Arguments {
     /// The same, as for `ottla up` and kubectl.
     #[arg(long = "filename", short = 'f', num_args = 1.., value_name = "FILE")]
     named: Vec<PathBuf>,
+    /// The namespace of the resources that name none.
+    #[arg(long, short, value_parser = parse_namespace)]
+    namespace: Option<String>,
     /// Fail for warnings too.
     #[arg(long)]
     strict: bool,
@@ -42,8 +45,8 @@ pub(crate) struct Arguments {
 ///
 /// # Errors
 /// If something would be refused, if there is a warning and `--strict` is given, or if there is nothing to check.
-pub(crate) fn run(Arguments { files, named, strict, objects, output }: &Arguments) -> Result<()> {
-    let manifests = survey(&[&files[..], named].concat());
+pub(crate) fn run(Arguments { files, named, namespace, strict, objects, output }: &Arguments) -> Result<()> {
+    let manifests = survey(&Sources::new(&[&files[..], named].concat(), namespace.as_deref()));
     let checked = check(&manifests, &Settings::default())?;
     let planned = checked.plans.iter().flat_map(|planned| &planned.plan.objects).chain(&checked.secrets);
     let planned = planned.map(ottla_model::Object::shown);

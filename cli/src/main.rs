@@ -27,6 +27,7 @@ mod groups;
 mod habits;
 mod help;
 mod hints;
+mod init;
 mod kubectl;
 mod log_dirs;
 mod login;
@@ -69,6 +70,7 @@ use crate::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
+  ottla up                        start a cluster on this machine
   ottla up -f kafka.yaml          start the clusters in the manifest, and apply changes to it
   ottla produce orders            send lines of text to a topic
   ottla consume orders            print its records
@@ -93,7 +95,11 @@ enum Command {
     /// Start the clusters in manifests, and apply changes to the files.
     Up(up::Arguments),
     /// Add manifests to the local clusters, and wait until everything is ready.
-    Apply(up::ApplyArguments),
+    Apply(up::change::Arguments),
+    /// Remove the resources of manifests from the local clusters. Topics keep their records.
+    Delete(up::change::Arguments),
+    /// Write the manifest of a small cluster.
+    Init(init::Arguments),
     /// Say what the operator would refuse or ignore in manifests, without a cluster.
     Check(check::Arguments),
     /// Say how a cluster is doing and what to do; list the local clusters, nodes, topics and connectors.
@@ -224,7 +230,9 @@ fn main() -> ExitCode {
     let (state, command) = parse();
     let done = match command {
         Command::Up(arguments) => up::run(&state, &arguments),
-        Command::Apply(arguments) => up::apply(&state, &arguments),
+        Command::Apply(arguments) => up::change::apply(&state, &arguments),
+        Command::Delete(arguments) => up::change::delete(&state, &arguments),
+        Command::Init(arguments) => init::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
         Command::Status(arguments) => status::run(&state, &arguments),
         Command::Why(arguments) => why::run(&state, &arguments),

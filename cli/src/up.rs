@@ -1,8 +1,11 @@
-//! `ottla up` and `ottla apply`: run clusters in the foreground or in a background process. `reporter` prints their
-//! progress.
+//! `ottla up`: runs clusters in the foreground or in a background process. `sources` chooses their manifests, `change`
+//! has `ottla apply` and `ottla delete`, and `reporter` prints the progress.
 
+pub(crate) mod change;
 mod reporter;
+mod sources;
 
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::net::IpAddr;
 use std::os::unix::process::CommandExt;
@@ -13,15 +16,16 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use ottla_local::folder::{self, LOG};
-use ottla_local::{Folder, Input, Options, Program, View, manifests};
+use ottla_local::manifests::{Scope, Sources, parse_namespace};
+use ottla_local::{Folder, Input, Options, Program, View};
 use ottla_plan::platform::LOOPBACK;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
 use self::reporter::{Reporter, Watch};
-use crate::clusters;
 use crate::print::print_error;
+use crate::{clusters, values};
 
 /// How often the state of the clusters is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -29,12 +33,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Options of `ottla up`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// Manifests, or folders of them. Changes to them are applied while the clusters run.
-    #[arg(long = "filename", short = 'f', required = true, num_args = 1.., value_name = "FILE")]
+    /// Manifests, or folders of them. Changes to them are applied while the clusters run. The default is those of the
+    /// last run, or else `kafka.yaml`, or else a cluster of one node.
+    #[arg(long = "filename", short = 'f', num_args = 1.., value_name = "FILE")]
     files: Vec<PathBuf>,
+    /// The namespace of the resources that name none. The default is that of the last run.
+    #[arg(long, short, value_parser = parse_namespace)]
+    namespace: Option<String>,
     /// Return once everything is ready, and keep it running until `ottla down`.
     #[arg(long, short)]
     detach: bool,
+    /// Stop waiting after this time, such as `90s`, and say what is missing. The clusters keep running.
+    #[arg(long, value_name = "DURATION", value_parser = values::duration, requires = "detach")]
+    timeout: Option<Duration>,
     /// The address at which clients reach the nodes. A non-loopback address exposes them to other machines.
     #[arg(long, value_name = "ADDRESS", default_value_t = LOOPBACK)]
     host: IpAddr,
@@ -44,14 +55,13 @@ pub(crate) struct Arguments {
     /// Marks the background process of `--detach`, whose parent reports the progress.
     #[arg(long, hide = true)]
     behind: bool,
+    /// The scope that the parent has chosen for the files, as JSON.
+    #[arg(long, hide = true, value_parser = parse_scope)]
+    scope: Option<Scope>,
 }
 
-/// Options of `ottla apply`.
-#[derive(Debug, Args)]
-pub(crate) struct ApplyArguments {
-    /// Manifests, or folders of them. Later changes to them are applied too.
-    #[arg(long = "filename", short = 'f', required = true, num_args = 1.., value_name = "FILE")]
-    files: Vec<PathBuf>,
+fn parse_scope(text: &str) -> Result<Scope, serde_json::Error> {
+    serde_json::from_str(text)
 }
 
 fn node_and_rack(text: &str) -> Result<(String, String), String> {
@@ -64,20 +74,36 @@ fn node_and_rack(text: &str) -> Result<(String, String), String> {
 /// # Errors
 /// When the manifests or the folder cannot be used.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
-    if arguments.detach && !arguments.behind {
-        return detach(state, arguments);
-    }
     if arguments.host.is_unspecified() {
         bail!("--host {}: clients need to be told one address of this machine", arguments.host);
     }
+    // A damaged view must not prevent a start, which writes a new one.
+    let mut last = folder::view::<View>(state).ok().flatten().unwrap_or_default();
+    let sources = match &arguments.scope {
+        Some(scope) => Sources { paths: arguments.files.clone(), scope: scope.clone() },
+        None => sources::choose(state, last.sources(), &arguments.files, arguments.namespace.as_deref())?,
+    };
+    let mut racks = if arguments.files.is_empty() { std::mem::take(&mut last.racks) } else { BTreeMap::new() };
+    racks.extend(arguments.racks.iter().cloned());
+    // The view may have thousands of topics, and this function lasts as long as the clusters.
+    drop(last);
+    if arguments.detach && !arguments.behind {
+        return detach(state, &sources, arguments.host, &racks, arguments.timeout);
+    }
+    supervise(state, arguments, sources, racks)
+}
+
+/// Runs the clusters in this process, until a signal stops it.
+fn supervise(state: &Path, arguments: &Arguments, sources: Sources, racks: BTreeMap<String, String>) -> Result<()> {
+    let mut reporter = Reporter::new();
     // Report errors in the manifests before anything is written.
-    let (mut reporter, input) = (Reporter::new(), Input::read(&arguments.files)?);
+    let input = Input::read(&sources)?;
     let folder = Folder::open(state)?;
     log(folder.path(), arguments.behind)?;
     let options = Options {
-        files: arguments.files.clone(),
+        sources,
         host: arguments.host,
-        racks: arguments.racks.iter().cloned().collect(),
+        racks,
         program: Program {
             path: std::env::current_exe().context("find this program")?,
             arguments: vec!["broker".to_owned()],
@@ -139,26 +165,44 @@ fn log(folder: &Path, is_behind: bool) -> Result<()> {
 }
 
 /// Runs the clusters in a background process, and waits until everything is ready.
-fn detach(state: &Path, Arguments { files, host, racks, .. }: &Arguments) -> Result<()> {
+fn detach(
+    state: &Path,
+    sources: &Sources,
+    host: IpAddr,
+    racks: &BTreeMap<String, String>,
+    timeout: Option<Duration>,
+) -> Result<()> {
     let reporter = Reporter::new();
     let mut command = Command::new(std::env::current_exe().context("find this program")?);
     command.arg("up").arg("--behind").arg("--state").arg(state).arg(format!("--host={host}"));
-    command.args(racks.iter().map(|(node, rack)| format!("--rack={node}={rack}"))).arg("--filename").args(files);
+    command
+        .args(racks.iter().map(|(node, rack)| format!("--rack={node}={rack}")))
+        .arg("--filename")
+        .args(&sources.paths);
+    command.arg(format!("--scope={}", serde_json::to_string(&sources.scope)?));
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let earlier = folder::view_stamp(state);
     let mut child = command.process_group(0).spawn().context("start the process behind this one")?;
-    await_ready(reporter, Watch::after(state, child.id(), earlier), || match child.try_wait()? {
+    await_ready(reporter, Watch::after(state, child.id(), earlier), timeout, || match child.try_wait()? {
         Some(_) => bail!("{}", error_output(&mut child)),
         None => Ok(()),
     })
 }
 
 /// Reports the progress until everything has become ready or failed. `check_alive` fails if the supervisor has ended.
-fn await_ready(mut reporter: Reporter, mut watch: Watch, mut check_alive: impl FnMut() -> Result<()>) -> Result<()> {
+fn await_ready(
+    mut reporter: Reporter,
+    mut watch: Watch,
+    timeout: Option<Duration>,
+    mut check_alive: impl FnMut() -> Result<()>,
+) -> Result<()> {
     loop {
         check_alive()?;
         match reporter.follow(&mut watch) {
-            None => std::thread::sleep(POLL_INTERVAL),
+            None => match reporter.reason_to_give_up(&watch, timeout) {
+                Some(reason) => bail!("{reason}; it runs on, and `ottla down` ends it"),
+                None => std::thread::sleep(POLL_INTERVAL),
+            },
             Some(true) => return Ok(()),
             Some(false) => bail!("not everything is ready; it runs on, and `ottla down` ends it"),
         }
@@ -171,49 +215,4 @@ fn error_output(child: &mut Child) -> String {
         let _ = error.read_to_string(&mut text);
     }
     text.trim().trim_start_matches("ottla: ").to_owned()
-}
-
-/// Adds manifests to those of the running clusters, or starts them together with those of the last run. Like
-/// `kubectl apply`, it never removes the resources of other files.
-///
-/// # Errors
-/// When the manifests cannot be used together, or not everything becomes ready.
-pub(crate) fn apply(state: &Path, ApplyArguments { files: given }: &ApplyArguments) -> Result<()> {
-    let (reporter, last, process) = (Reporter::new(), folder::view::<View>(state)?, clusters::process(state)?);
-    let is_current =
-        |view: &View| !view.files.is_empty() && process.is_none_or(|id| id.cast_unsigned() == view.process);
-    if !last.as_ref().map_or(process.is_none(), is_current) {
-        bail!(
-            "the manifests of {} are not known yet: start `ottla up` with all files, or wait for it",
-            state.display()
-        );
-    }
-    let last = last.unwrap_or_default();
-    let mut files: Vec<PathBuf> = last.files.iter().map(PathBuf::from).collect();
-    if let Some(gone) = files.iter().find(|file| !file.exists()) {
-        bail!(
-            "{} is followed, but gone: restore it, or run `ottla down`, and `ottla up` with the files to keep",
-            gone.display()
-        );
-    }
-    manifests::read(&[&files[..], given].concat())?;
-    let added: Vec<PathBuf> = manifests::absolute(given).into_iter().filter(|file| !files.contains(file)).collect();
-    files.extend(added);
-    if process.is_none() {
-        let (host, racks) = (last.host.unwrap_or(LOOPBACK), last.racks.into_iter().collect());
-        return detach(state, &Arguments { files, detach: true, host, racks, behind: false });
-    }
-    folder::add_manifests(state, &files)?;
-    let check_alive = || (clusters::process(state)? == process).then_some(()).context("`ottla up` has ended");
-    let mut watch = Watch::new(state, last.process);
-    // The statuses are those of the new files once the supervisor has read them as they are now.
-    let is_read = |view: &View| {
-        let followed: Vec<PathBuf> = view.files.iter().map(PathBuf::from).collect();
-        files.iter().all(|file| followed.contains(file)) && view.fingerprint == manifests::fingerprint(&followed)
-    };
-    while !watch.poll().is_some_and(|(view, _)| is_read(view)) {
-        check_alive()?;
-        std::thread::sleep(POLL_INTERVAL);
-    }
-    await_ready(reporter, Watch::new(state, last.process), check_alive)
 }

@@ -16,12 +16,13 @@ const RESET: &str = "a group continues at its offsets; `ottla groups reset-offse
 #[rustfmt::skip]
 const TIPS: &[(&str, &str, &str)] = &[
     ("", "cluster brokers metadata", "`ottla status` shows the cluster, `ottla quorum` its nodes, and `ottla configs` its settings"),
-    ("", "list ls create delete", "name the subject first, as in `ottla topics list` or `ottla groups delete NAME`"),
+    ("", "list ls create", "name the subject first, as in `ottla topics list` or `ottla groups delete NAME`"),
     ("", "security", "`ottla users` manages passwords, and `ottla acls` access rules"),
     ("", "delete-records", "use `ottla topics delete-records TOPIC`"),
     ("", "leader-election", "use `ottla topics elect-leaders`"),
     ("", "producer-perf-test consumer-perf-test", "use `ottla perf produce TOPIC` or `ottla perf consume TOPIC`"),
     ("", "storage", "`ottla broker format` takes the options of Kafka's storage tool"),
+    ("delete", "topic topics group groups", "name the subject first, as in `ottla topics delete NAME`; `ottla delete -f FILE` takes manifests"),
     ("", "-Q", "`ottla topics offsets TOPIC --time TIME` finds the offsets of a time"),
     ("", "-b -t -X --bootstrap-server --topic --list --describe --create", "name a command first, as in `ottla consume TOPIC -b HOST:PORT` or `ottla produce TOPIC`"),
     ("consume", "-J", "use --output json; the record's value is in the field `value`"),

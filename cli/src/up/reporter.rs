@@ -8,6 +8,7 @@ use ottla_crds::Part;
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::shared::ServerStatus;
 use ottla_local::{View, folder};
+use ottla_model::finding::Reason;
 use ottla_model::hibernation::{HIBERNATED, HIBERNATING, WAKING};
 use ottla_plan::topics::topic_name;
 
@@ -17,6 +18,10 @@ use crate::print::{one_line, print_error, print_line};
 
 /// The time for which a node must be failing before it is reported.
 const FAILING_MIN: Duration = Duration::from_secs(2);
+/// The time for which a node may keep failing before a command stops waiting. It allows for several new attempts.
+const FAILING_MAX: Duration = Duration::from_secs(30);
+/// The time for which the same steps may be pending, with all nodes ready, before a command stops waiting.
+const STALLED_MAX: Duration = Duration::from_secs(300);
 /// The time without output after which the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 /// The shortest interval between lines of progress.
@@ -74,12 +79,55 @@ pub(super) struct Reporter {
     is_over: bool,
     /// The last line of progress.
     progress: Option<String>,
+    /// The pending steps of the last view.
+    pending: Vec<String>,
+    /// When they last changed.
+    pending_since: Instant,
+    /// True if the report ends with commands to try.
+    has_tips: bool,
 }
 
 impl Reporter {
     pub(super) fn new() -> Reporter {
         let (began, (lines, failing_since, progress)) = (Instant::now(), Default::default());
-        Reporter { began, last_output: began, lines, failing_since, is_over: false, progress }
+        Reporter {
+            began,
+            last_output: began,
+            lines,
+            failing_since,
+            is_over: false,
+            progress,
+            pending: Vec::new(),
+            pending_since: began,
+            has_tips: true,
+        }
+    }
+
+    pub(super) fn without_tips() -> Reporter {
+        Reporter { has_tips: false, ..Reporter::new() }
+    }
+
+    pub(super) fn is_late(&self, timeout: Option<Duration>) -> bool {
+        timeout.is_some_and(|timeout| timeout <= self.began.elapsed())
+    }
+
+    /// Returns why a command should stop waiting although nothing was refused. A timeout replaces [`STALLED_MAX`].
+    pub(super) fn reason_to_give_up(&self, watch: &Watch, timeout: Option<Duration>) -> Option<String> {
+        // The background process reports its errors to this one until it has written a view.
+        let view = watch.view.as_ref()?;
+        for node in &view.nodes {
+            if let Some(trouble) = &node.trouble
+                && self.failing_since.get(&node.name).is_some_and(|(since, _)| FAILING_MAX <= since.elapsed())
+            {
+                return Some(format!("{} keeps failing: {}", node.name, one_line(trouble)));
+            }
+        }
+        // A node may need any time to recover its logs or to download plugins.
+        let is_stalled = timeout.is_none()
+            && !view.pending.is_empty()
+            && view.nodes.iter().all(|node| node.is_ready)
+            && STALLED_MAX <= self.pending_since.elapsed();
+        (is_stalled || self.is_late(timeout)).then(|| format!("timed out: {}", awaited(view)))
     }
 
     /// Reports the news. At the end of the start, it returns whether everything is as the manifests ask.
@@ -105,8 +153,7 @@ impl Reporter {
         if is_news || (progress.is_none() && SILENCE < self.last_output.elapsed()) {
             self.report_start(view);
         }
-        self.is_over
-            .then(|| states(view).all(|(_, (word, _))| AS_ASKED.contains(&word.as_str())) && are_clients_ready(view))
+        self.is_over.then(|| is_as_asked(view))
     }
 
     /// Reports failures and lengthy steps of nodes. Returns whether a failure is new.
@@ -132,32 +179,45 @@ impl Reporter {
         for node in view.nodes.iter().filter(|node| node.is_ready) {
             self.once(&node.name, &format!("  ✓ {} is ready ({seconds:.1} s)", node.name));
         }
-        let (words, awaited): (Vec<String>, Vec<Option<String>>) = view.kafkas.iter().map(readiness).unzip();
+        if self.pending != view.pending {
+            self.pending.clone_from(&view.pending);
+            self.pending_since = Instant::now();
+        }
+        let mut words = view.kafkas.iter().map(|kafka| readiness(kafka).0);
         // Topics and users are served once their cluster is ready.
         let mut served = view.topics.iter().map(readiness).chain(view.users.iter().map(readiness));
         let is_served = !is_ready(view) || (!view.is_behind && served.all(|(word, _)| word != "Pending"));
-        if words.iter().all(|word| is_settled(word)) && is_served && (!is_ready(view) || self.are_clients_settled(view))
+        if words.all(|word| is_settled(&word))
+            && is_served
+            && (view.pending.is_empty() || self.is_blocked(view))
+            && (!is_ready(view) || self.are_clients_settled(view))
         {
             self.is_over = true;
             return self.conclude(view, seconds);
         }
         if SILENCE < self.last_output.elapsed() {
-            let of_clients = hosts(view).map(readiness).chain(hosted(view).map(|(_, state)| state));
-            let of_clients = of_clients.filter(|(word, _)| !WAITING.contains(&word.as_str())).map(|(_, why)| why);
-            let awaited: Vec<String> = awaited.into_iter().chain(of_clients).flatten().collect();
             self.last_output = Instant::now();
-            print_error(&format!("  … {}", awaited.join("; ")));
+            print_error(&format!("  … {}", awaited(view)));
         }
+    }
+
+    /// Returns whether something has failed that the pending steps may depend on.
+    fn is_blocked(&self, view: &View) -> bool {
+        let mut owners = view.kafkas.iter().map(readiness).chain(hosts(view).map(readiness));
+        self.is_client_failing(view) || owners.any(|(word, _)| is_settled(&word) && !AS_ASKED.contains(&word.as_str()))
+    }
+
+    fn is_client_failing(&self, view: &View) -> bool {
+        let is_failing = |name: &String| self.failing_since.get(name).is_some_and(|(_, is_reported)| *is_reported);
+        view.nodes.iter().any(|node| (node.roles == ["worker"] || node.roles == ["server"]) && is_failing(&node.name))
     }
 
     /// Returns whether all workers, servers, connectors and Schemas have become ready or failed.
     fn are_clients_settled(&self, view: &View) -> bool {
-        let is_failing = |name: &String| self.failing_since.get(name).is_some_and(|(_, is_reported)| *is_reported);
         let are_ready = hosts(view).all(|host| readiness(host).0 == "Ready");
         let are_hosts_settled = hosts(view).all(|host| is_settled(&readiness(host).0));
         let are_hosted_settled = hosted(view).all(|(_, (word, _))| is_settled(&word));
-        view.nodes.iter().any(|node| (node.roles == ["worker"] || node.roles == ["server"]) && is_failing(&node.name))
-            || (are_hosts_settled && (!are_ready || are_hosted_settled))
+        self.is_client_failing(view) || (are_hosts_settled && (!are_ready || are_hosted_settled))
     }
 
     /// Reports the failures and warnings that result from edits to the manifests.
@@ -199,11 +259,11 @@ impl Reporter {
         let warnings = clusters::warnings(view);
         let number = warnings.len() + view.complaints.len();
         self.lines = warnings.into_iter().collect();
-        self.report_problems(failures(view));
+        self.report_problems([failures(view), refused_removals(view)].concat());
         if 0 < number {
             print_line(&format!("  {} about the manifests: `ottla status` shows them", count(number, "warning")));
         }
-        if is_ready(view) && !view.kafkas.is_empty() {
+        if self.has_tips && is_ready(view) && !view.kafkas.is_empty() {
             let topic = view.topics.iter().find(|topic| readiness(*topic).0 == "Ready").map_or("TOPIC", topic_name);
             print_line(&format!(
                 "\nTry next:\n  ottla produce {topic}     type lines, end with Ctrl-D\n  ottla consume {topic}     read them\n  \
@@ -216,6 +276,39 @@ impl Reporter {
 /// Returns whether a state is final rather than transitional.
 fn is_settled(word: &str) -> bool {
     !["Pending", "Creating", "Updating", HIBERNATING, WAKING].contains(&word) && !WAITING.contains(&word)
+}
+
+fn is_as_asked(view: &View) -> bool {
+    states(view).all(|(_, (word, _))| AS_ASKED.contains(&word.as_str()))
+        && are_clients_ready(view)
+        && view.pending.is_empty()
+        && refused_removals(view).is_empty()
+}
+
+/// Returns the pending steps, or else the reasons of the resources that only need time, as one line.
+fn awaited(view: &View) -> String {
+    let mut reasons: Vec<String> =
+        view.pending.iter().take(PROBLEMS_MAX).map(|step| one_line(step).into_owned()).collect();
+    if reasons.is_empty() {
+        let all = states(view).chain(hosts(view).map(state)).chain(hosted(view));
+        let unsettled = all.filter(|(_, (word, _))| !is_settled(word)).take(PROBLEMS_MAX);
+        reasons
+            .extend(unsettled.map(|(resource, (word, why))| format!("{}: {}", resource.name(), why.unwrap_or(word))));
+    }
+    reasons.extend(view.is_behind.then(|| "topics or users wait for the brokers to answer".to_owned()));
+    reasons.join("; ")
+}
+
+/// Returns why nodes or their roles stay against the manifests. Their cluster is ready, and only has a warning.
+fn refused_removals(view: &View) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (resource, _) in view.kafkas.iter().map(state).chain(view.pools.iter().map(state)) {
+        let conditions = resource.conditions();
+        for condition in conditions.iter().filter(|condition| condition.reason() == Reason::ScaleDown.name()) {
+            lines.push(format!("{}: {}", resource.name(), one_line(condition.message().unwrap_or_default())));
+        }
+    }
+    lines
 }
 
 fn is_ready(view: &View) -> bool {
@@ -265,4 +358,33 @@ fn failures(view: &View) -> Vec<String> {
         Some(format!("{} is not ready ({word}): {why}{}", resource.name(), place_of(view, resource)))
     });
     unready.chain(view.complaints.iter().map(|complaint| one_line(complaint).into_owned())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_local::view::Node;
+
+    use super::*;
+
+    fn watching(node: Node) -> Watch {
+        let view = View { nodes: vec![node], pending: vec!["a step".to_owned()], ..View::default() };
+        Watch { view: Some(view), ..Watch::new(Path::new("unused"), 1) }
+    }
+
+    #[test]
+    fn a_wait_ends_with_its_cause_unless_a_node_is_still_starting() {
+        let mut reporter = Reporter::new();
+        reporter.pending_since -= STALLED_MAX;
+        reporter.failing_since.insert("a".to_owned(), (reporter.pending_since, true));
+        let starting = watching(Node { name: "a".to_owned(), ..Node::default() });
+        assert_eq!(reporter.reason_to_give_up(&starting, None), None);
+        assert_eq!(reporter.reason_to_give_up(&starting, Some(Duration::ZERO)).unwrap(), "timed out: a step");
+
+        let stalled = watching(Node { is_ready: true, ..Node::default() });
+        assert_eq!(reporter.reason_to_give_up(&stalled, None).unwrap(), "timed out: a step");
+        assert_eq!(reporter.reason_to_give_up(&stalled, Some(Duration::MAX)), None);
+
+        let failing = watching(Node { name: "a".to_owned(), trouble: Some("disk full".to_owned()), ..Node::default() });
+        assert_eq!(reporter.reason_to_give_up(&failing, None).unwrap(), "a keeps failing: disk full");
+    }
 }

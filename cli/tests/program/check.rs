@@ -57,3 +57,20 @@ fn a_value_cannot_command_the_terminal() {
     assert!(printed.lines().count() == 1 && printed.contains(r"\u{1b}[2J\u{9b}\nfine"), "{printed}");
     assert!(!shell.run("! ottla check topics -o json").contains(['\u{1b}', '\u{9b}']));
 }
+
+#[test]
+fn a_default_namespace_applies_to_the_resources_that_name_none() {
+    let shell = Shell::new("");
+    shell.run("ottla init - | sed 's/^  name: my-cluster/&\\n  namespace: kafka/' > rendered.yaml");
+    shell.run("ottla check --strict -n kafka - < rendered.yaml");
+    shell.fails("ottla check -n other rendered.yaml", "2 errors");
+    shell.fails("ottla check -n Kafka rendered.yaml", "lowercase letters");
+}
+
+#[test]
+fn init_writes_a_faultless_manifest_and_replaces_no_file() {
+    let shell = Shell::new("");
+    shell.run("ottla init && ottla check --strict kafka.yaml && echo mine > kafka.yaml");
+    shell.fails("ottla init", "kafka.yaml already exists");
+    assert_eq!(shell.run("cat kafka.yaml"), "mine\n");
+}

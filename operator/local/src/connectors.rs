@@ -69,6 +69,8 @@ struct Slot {
     task: Option<AbortHandle>,
     /// The passes over a mirror's connectors, which may outlast a run of the job.
     passes: MirrorPasses,
+    /// True until the job has run in its present form.
+    is_new: bool,
 }
 
 impl Jobs {
@@ -82,14 +84,22 @@ impl Jobs {
                 // With its old list, the running job would delete the connectors that were just added.
                 Some(Slot { job: Job { work: Work::Connect(_), .. }, task: Some(task), .. }) => {
                     task.abort();
-                    Slot { job, due: Some(Instant::now()), task: None, passes: MirrorPasses::default() }
+                    Slot { job, due: Some(Instant::now()), task: None, passes: MirrorPasses::default(), is_new: true }
                 }
-                Some(slot) => Slot { job, due: Some(Instant::now()), ..slot },
-                None => Slot { job, due: Some(Instant::now()), task: None, passes: MirrorPasses::default() },
+                Some(slot) => Slot { job, due: Some(Instant::now()), is_new: true, ..slot },
+                None => {
+                    Slot { job, due: Some(Instant::now()), task: None, passes: MirrorPasses::default(), is_new: true }
+                }
             };
             self.slots.insert(key, slot);
         }
         old.values().filter_map(|slot| slot.task.as_ref()).for_each(AbortHandle::abort);
+    }
+
+    /// Returns a step for each job that has not run since it changed. The status of a mirror says that itself.
+    pub(crate) fn pending(&self) -> Vec<String> {
+        let new = self.slots.iter().filter(|(_, slot)| slot.is_new && !matches!(slot.job.work, Work::Mirror(..)));
+        new.map(|((kind, _, name), _)| format!("{} {name}: the workers have not answered yet", kind.name())).collect()
     }
 
     /// Starts jobs as they become due, and returns the results of those that have finished, once there is one. It can
@@ -111,6 +121,7 @@ impl Jobs {
                 let Some(slot) = self.slots.get_mut(&done.key) else { continue };
                 if slot.task.take_if(|task| task.id() == id).is_some() {
                     done.is_stale = slot.due.is_some();
+                    slot.is_new = done.is_stale;
                     slot.due = slot.due.or(done.again_after.map(|delay| Instant::now() + delay));
                     finished.push(done);
                 }

@@ -18,6 +18,7 @@ use serde_json::Value;
 
 use crate::files;
 use crate::localize::MOUNTS;
+use crate::manifests::Sources;
 use crate::state::State;
 use crate::supervisor::WORKERS;
 
@@ -27,8 +28,12 @@ const STATE: &str = "state.json";
 const VIEW: &str = "view.json";
 /// One line about a long step of the supervisor, during which it writes no view.
 const PROGRESS: &str = "progress";
-/// The manifests that `ottla apply` has added to those of this run.
+/// The predecessor of [`SOURCES`], which earlier releases leave behind.
 const ADDED: &str = "added.json";
+/// The sources of this run, once `ottla apply` or `ottla delete` has changed them.
+const SOURCES: &str = "sources.json";
+/// The manifest that runs if the user gives none.
+pub const DEFAULT_MANIFEST: &str = "default.yaml";
 /// Locked by the process that uses the folder, and holds its process id. Its presence marks a folder as a state folder.
 const LOCK: &str = "ottla.lock";
 /// The log of `ottla up --detach`.
@@ -118,7 +123,7 @@ impl Folder {
         written.map_err(refused(&file))?;
         let ignore = path.join(IGNORE);
         files::write(&ignore, b"*\n").map_err(refused(&ignore))?;
-        for of_last_run in [PROGRESS, ADDED] {
+        for of_last_run in [PROGRESS, ADDED, SOURCES] {
             let _ = std::fs::remove_file(path.join(of_last_run));
         }
         Ok(Folder { path, _lock: lock })
@@ -153,11 +158,6 @@ impl Folder {
     pub(crate) fn show_progress(&self, line: Option<&str>) {
         let file = self.path.join(PROGRESS);
         let _ = line.map_or_else(|| std::fs::remove_file(&file), |line| std::fs::write(&file, line));
-    }
-
-    /// Returns the manifests that were added to this run.
-    pub(crate) fn added(&self) -> Vec<PathBuf> {
-        read(&self.path.join(ADDED)).ok().flatten().unwrap_or_default()
     }
 
     /// Returns whether the folder still exists.
@@ -214,20 +214,37 @@ pub fn progress(path: &Path) -> Option<String> {
     std::fs::read_to_string(path.join(PROGRESS)).ok().filter(|line| !line.is_empty())
 }
 
-/// Asks the supervisor of a folder to follow these manifests too. The paths must be absolute.
+/// Returns the sources that the supervisor of a folder was last asked to follow, if they have changed in this run.
 ///
 /// # Errors
-/// When I/O fails, or a path is not UTF-8.
-pub fn add_manifests(path: &Path, manifests: &[PathBuf]) -> Result<(), FolderError> {
-    let file = path.join(ADDED);
-    // Several commands may add files at once.
+/// When they cannot be read.
+pub fn requested_sources(path: &Path) -> Result<Option<Sources>, FolderError> {
+    read(&path.join(SOURCES))
+}
+
+/// Changes the sources that the supervisor of a folder follows. `initial` are those of its start, with absolute paths.
+///
+/// # Errors
+/// When `change` or I/O fails, or a path is not UTF-8. Nothing has changed then.
+pub fn change_sources<T, E: From<FolderError>>(
+    path: &Path,
+    initial: Sources,
+    change: impl FnOnce(&mut Sources) -> Result<T, E>,
+) -> Result<T, E> {
+    let file = path.join(SOURCES);
+    // Several commands may make changes at once.
     let turn = File::open(path).map_err(refused(path))?;
     flock(&turn, FlockOperation::LockExclusive).map_err(io::Error::from).map_err(refused(path))?;
-    let mut all: Vec<PathBuf> = read(&file)?.unwrap_or_default();
-    all.retain(|earlier| !manifests.contains(earlier));
-    all.extend_from_slice(manifests);
-    let text = serde_json::to_vec(&all).map_err(io::Error::other);
-    text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))
+    let mut sources = requested_sources(path)?.unwrap_or(initial);
+    let outcome = change(&mut sources)?;
+    let text = serde_json::to_vec(&sources).map_err(io::Error::other);
+    text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))?;
+    Ok(outcome)
+}
+
+/// Returns whether a folder has the state of an earlier run.
+pub fn has_state(path: &Path) -> bool {
+    path.join(STATE).exists()
 }
 
 /// Returns whether a folder is a state folder of this user. That of another user could send commands anywhere.
@@ -316,7 +333,7 @@ pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
         let _ = std::fs::remove_dir(path.join(home).join("volumes"));
         let _ = std::fs::remove_dir(path.join(home));
     }
-    for file in [STATE, LOG, IGNORE, LOCK] {
+    for file in [STATE, DEFAULT_MANIFEST, LOG, IGNORE, LOCK] {
         let _ = std::fs::remove_file(path.join(file));
     }
     let _ = std::fs::remove_dir(path);

@@ -1,10 +1,12 @@
 //! Reads the resources in the user's files, as kubectl would submit them and an API server would admit them.
 //!
-//! `paths` finds the files, `ottla-yaml` parses them, `admission` checks each document, and `remark` says where a fault is.
+//! `sources` lists the paths, `paths` finds the files, `ottla-yaml` parses them, `admission` checks each
+//! document, and `remark` says where a fault is.
 
 mod admission;
 mod paths;
 mod remark;
+mod sources;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,9 +23,10 @@ use ottla_yaml::Document;
 use serde_json::{Value, from_value};
 
 use self::admission::Class;
-pub use self::paths::{absolute, fingerprint};
+pub use self::paths::absolute;
 pub use self::remark::{Level, Remark, escaped, title};
 use self::remark::{Origin, Origins};
+pub use self::sources::{Scope, Sources, parse_namespace};
 
 /// The resources of all files.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -69,6 +72,19 @@ pub enum ManifestError {
     /// The path is a stream, such as standard input, which cannot be read again.
     #[error("{0} cannot be read again when it changes: write it into a file")]
     Fleeting(String),
+    /// The path cannot be removed, because it is not among the sources.
+    #[error("{0} is not among the manifests that run: name a path as it was given to `ottla up` or `ottla apply`")]
+    NotFollowed(String),
+    /// A file is already among the sources, with another namespace.
+    #[error("--namespace must be {present}, with which {file} was applied (got {asked}); leave it out")]
+    OtherNamespace {
+        /// The file.
+        file: String,
+        /// Its namespace.
+        present: String,
+        /// The namespace that was given.
+        asked: String,
+    },
     /// There is nothing to run.
     #[error(
         "there is no Kafka resource in {paths}, and no KafkaConnect, KafkaMirrorMaker2, KafkaBridge or SchemaRegistry"
@@ -93,11 +109,10 @@ type Admitted = Vec<(String, Class, Value)>;
 ///
 /// # Errors
 /// When any file is unusable. Nothing is returned for the others.
-pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
-    if let Some(path) = paths.iter().find(|path| path.as_os_str() == "-" || path.starts_with("/dev")) {
-        return Err(ManifestError::Fleeting(path.display().to_string()));
-    }
-    let manifests = Manifests::read(paths, Target::Machine);
+pub fn read(sources: &Sources) -> Result<Manifests, ManifestError> {
+    let paths = &sources.paths;
+    refuse_streams(paths)?;
+    let manifests = Manifests::read(sources, Target::Machine);
     let mut errors = manifests.remarks.iter().filter(|remark| remark.level == Level::Error);
     if let Some(first) = errors.next() {
         return Err(ManifestError::Invalid { first: Box::new(first.clone()), more: errors.count() });
@@ -109,10 +124,21 @@ pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
     Ok(manifests)
 }
 
+/// Checks that the paths can be read again when they change.
+///
+/// # Errors
+/// When one is a stream, such as standard input.
+pub fn refuse_streams(paths: &[PathBuf]) -> Result<(), ManifestError> {
+    if let Some(path) = paths.iter().find(|path| path.as_os_str() == "-" || path.starts_with("/dev")) {
+        return Err(ManifestError::Fleeting(path.display().to_string()));
+    }
+    Ok(())
+}
+
 /// Reads the manifests in the given files and folders as Kubernetes would take them, and notes all faults in
 /// [`Manifests::remarks`]. The path `-` is standard input.
-pub fn survey(paths: &[PathBuf]) -> Manifests {
-    Manifests::read(paths, Target::Kubernetes)
+pub fn survey(sources: &Sources) -> Manifests {
+    Manifests::read(sources, Target::Kubernetes)
 }
 
 impl Manifests {
@@ -121,18 +147,27 @@ impl Manifests {
         self.origins.len()
     }
 
+    /// Returns the [`title`] of each of them.
+    pub fn titles(&self) -> impl Iterator<Item = &String> {
+        self.origins.keys()
+    }
+
     /// Returns a remark about a resource at its place in the files, or `None` if the resource was generated.
     pub(crate) fn remark(&self, level: Level, resource: &str, message: &str) -> Option<Remark> {
         Some(self.origins.get(resource)?.remark(level, Some(resource), message.to_owned()))
     }
 
-    fn read(paths: &[PathBuf], target: Target) -> Manifests {
+    fn read(sources: &Sources, target: Target) -> Manifests {
         let (mut manifests, mut admitted) = (Manifests::default(), Admitted::new());
-        for file in paths::files(paths, &mut manifests.remarks) {
+        let files = paths::files(&sources.paths, &mut manifests.remarks);
+        for file in files.into_iter().filter(|file| !sources.scope.excludes(file)) {
+            let namespace = sources.scope.namespace_of(&file);
             let source = if file.as_os_str() == "-" { Path::new("/dev/stdin") } else { &file };
             let text = ottla_text::read(source);
             match text {
-                Ok(text) => manifests.add_file(&file.display().to_string().into(), &text, target, &mut admitted),
+                Ok(text) => {
+                    manifests.add_file(&file.display().to_string().into(), &text, namespace, target, &mut admitted);
+                }
                 Err(error) => {
                     manifests.remarks.push(Remark::about_file(
                         Level::Error,
@@ -155,15 +190,18 @@ impl Manifests {
         manifests
     }
 
-    fn add_file(&mut self, file: &Arc<str>, text: &str, target: Target, admitted: &mut Admitted) {
+    fn add_file(&mut self, file: &Arc<str>, text: &str, namespace: &str, target: Target, admitted: &mut Admitted) {
         for document in ottla_yaml::resources(text) {
             match document {
-                Ok(document) => self.add(file, document, target, admitted),
+                Ok(mut document) => {
+                    set_default_namespace(&mut document.value, namespace);
+                    self.add(file, document, target, admitted);
+                }
                 Err(ottla_yaml::Error { line, field, message, partial }) => self.remarks.push(Remark {
                     level: Level::Error,
                     file: file.to_string(),
                     line: Some(line),
-                    resource: title_of(&partial),
+                    resource: title_of(&partial, namespace),
                     message: if field.is_root() { message } else { format!("{field}: {message}") },
                 }),
             }
@@ -172,7 +210,7 @@ impl Manifests {
 
     fn add(&mut self, file: &Arc<str>, document: Document, target: Target, admitted: &mut Admitted) {
         let Document { mut value, lines, repeated } = document;
-        let (origin, resource) = (Origin { file: Arc::clone(file), lines }, title_of(&value));
+        let (origin, resource) = (Origin { file: Arc::clone(file), lines }, title_of(&value, DEFAULT_NAMESPACE));
         let remark = |level, message| origin.remark(level, resource.as_deref(), message);
         let class = match admission::classify(&value) {
             Ok(class) => class,
@@ -246,10 +284,19 @@ fn further(errors: usize) -> String {
     if errors == 0 { String::new() } else { format!(" (and {errors} more: `ottla check` lists them)") }
 }
 
+fn set_default_namespace(document: &mut Value, namespace: &str) {
+    if let Some(metadata) = document.get_mut("metadata")
+        && metadata.is_object()
+        && (metadata["namespace"].is_null() || metadata["namespace"] == "")
+    {
+        metadata["namespace"] = namespace.into();
+    }
+}
+
 /// Returns the title of a document, as far as it has one.
-fn title_of(document: &Value) -> Option<String> {
+fn title_of(document: &Value, default_namespace: &str) -> Option<String> {
     let (kind, metadata) = (document["kind"].as_str()?, &document["metadata"]);
-    let namespace = metadata["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAMESPACE);
+    let namespace = metadata["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(default_namespace);
     let name = ottla_model::document::plain_text(&metadata["name"]);
     Some(name.map_or_else(|| kind.to_owned(), |name| title(kind, namespace, &name)))
 }

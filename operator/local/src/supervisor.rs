@@ -7,13 +7,13 @@
 mod connectors;
 mod input;
 mod nodes;
+mod pending;
 mod servers;
 mod view;
 mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,7 +37,7 @@ use self::nodes::refused;
 pub(crate) use self::workers::WORKERS;
 use crate::connectors::{Jobs, Key};
 use crate::folder::{Folder, FolderError};
-use crate::manifests::{self, ManifestError, Manifests};
+use crate::manifests::{ManifestError, Manifests, Sources};
 use crate::process::{Process, Program, Stop};
 use crate::rebalances::{Balancers, FolderStore};
 use crate::state::{Namespace, State};
@@ -62,7 +62,7 @@ const PASSES_MAX: u32 = 20;
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The manifest files, and folders of them.
-    pub files: Vec<PathBuf>,
+    pub sources: Sources,
     /// The address at which clients reach the nodes.
     pub host: IpAddr,
     /// The racks of nodes, by pod name. Each unlisted node gets a rack of its own.
@@ -102,8 +102,8 @@ struct Supervisor {
     options: Options,
     settings: Settings,
     state: State,
-    /// The paths of the manifests: those of the options, and those that were added since.
-    files: Vec<PathBuf>,
+    /// The sources of the options, with the changes since.
+    sources: Sources,
     /// Their fingerprint when they were last read.
     fingerprint: String,
     manifests: Manifests,
@@ -119,6 +119,8 @@ struct Supervisor {
     complaint: Option<String>,
     /// The errors of the last pass.
     failures: Vec<String>,
+    /// The steps that the plans of the last pass have left to do.
+    steps: Vec<String>,
 }
 
 /// Runs the clusters until `stop` completes, and then stops their nodes.
@@ -147,7 +149,7 @@ async fn supervise(
     let state = folder.load()?;
     let mut supervisor = Supervisor {
         folder,
-        files: options.files.clone(),
+        sources: options.sources.clone(),
         fingerprint,
         options,
         settings,
@@ -163,6 +165,7 @@ async fn supervise(
         changed: Arc::new(Notify::new()),
         complaint: None,
         failures: Vec::new(),
+        steps: Vec::new(),
     };
     supervisor.begin().await;
     supervisor.take(manifests)?;
@@ -236,13 +239,14 @@ impl Supervisor {
                         if !self.folder.exists() {
                             return tracing::error!("the folder {} was removed; stopping all nodes", self.folder.path().display());
                         }
-                        let files = self.wanted_files();
-                        let present = manifests::fingerprint(&files);
+                        let sources = self.wanted_sources();
+                        let present = sources.fingerprint();
                         // A file that is still changing may be half written.
                         let is_settled = present == last;
                         last = present;
                         if is_settled && last != self.fingerprint {
-                            (self.files, self.fingerprint) = (files, last.clone());
+                            self.sources = sources;
+                            self.fingerprint.clone_from(&last);
                             self.reread();
                             break;
                         }
@@ -256,6 +260,7 @@ impl Supervisor {
     /// and does not affect the others.
     async fn pass(&mut self) -> Duration {
         let before = std::mem::take(&mut self.failures);
+        self.steps.clear();
         let mut failures: Vec<LocalError> = self.observe().err().into_iter().collect();
         let mut next = IDLE;
         for place in 0..self.manifests.kafkas.len() {
@@ -267,6 +272,7 @@ impl Supervisor {
         self.stop_removed_clusters();
         next = next.min(self.pass_workers(&mut failures).await);
         next = next.min(self.pass_servers(&mut failures).await);
+        next = next.min(if self.stopping().is_empty() { IDLE } else { WHILE_WAITING });
         let path = self.folder.path();
         failures.extend(bindings::pass(&mut self.manifests, &mut self.state, path).map_err(refused(path)).err());
         failures.extend(self.folder.save(&self.state).err().map(LocalError::from));
@@ -299,6 +305,10 @@ impl Supervisor {
             if self.users.are_behind() {
                 self.users.make_due();
             }
+        }
+        if kafka.status.phase() != "Ready" && status.phase() == "Ready" {
+            // The finished change may have added the brokers that a topic was refused for.
+            self.topics.retry_unready(&self.manifests.topics);
         }
         let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
         let of_topics = match (&plan.access, &plan.topics) {
@@ -403,6 +413,7 @@ impl Supervisor {
 
     /// Carries out the actions of a plan, except those that depend on a failed one.
     async fn execute_plan(&mut self, home: &str, cluster: &str, plan: &Plan) -> Result<Progress, LocalError> {
+        self.steps.extend(pending::steps(cluster, plan));
         let mut progress = Progress::default();
         for issued in &plan.issued {
             tracing::debug!("{issued}");

@@ -7,9 +7,9 @@ use std::time::Duration;
 use ottla_administration::topics::{Task, Verdict, reconcile};
 use ottla_balancing::Cluster;
 use ottla_client::ClientError;
-use ottla_crds::Marker;
 use ottla_crds::kafka::Entities;
 use ottla_crds::raw::{Kafka, KafkaTopic, RawResource};
+use ottla_crds::{Marker, Status};
 use ottla_model::document::Document;
 use ottla_model::names;
 use ottla_model::tenancy::{cluster_of, home_of};
@@ -41,6 +41,8 @@ struct Schedule {
     next: Option<Instant>,
     /// True if the brokers did not answer, so that the statuses may be those of an earlier run.
     is_behind: bool,
+    /// The changes that are under way, by the place of their resource in the manifests.
+    changing: BTreeMap<usize, String>,
 }
 
 /// The namespace of a KafkaTopic, its cluster and its topic.
@@ -53,6 +55,23 @@ impl Topics {
     /// Makes all topics due in the next pass. It must be called when the manifests change.
     pub(crate) fn make_due(&mut self) {
         self.0.clear();
+    }
+
+    /// Makes the topics that are not known to be ready due in the next pass.
+    pub(crate) fn retry_unready(&mut self, topics: &[KafkaTopic]) {
+        let is_ready = |place: usize| {
+            topics.get(place).is_some_and(|topic| topic.status.holds("Ready") && topic.status.replicas_change.is_none())
+        };
+        for schedule in self.0.values_mut() {
+            let is_behind = schedule.is_behind;
+            schedule.due.retain(|place, _| !is_behind && is_ready(*place));
+            schedule.next = None;
+        }
+    }
+
+    /// Returns a step for each topic whose change is under way.
+    pub(crate) fn pending(&self) -> Vec<String> {
+        self.0.values().flat_map(|schedule| schedule.changing.values()).cloned().collect()
     }
 
     /// Returns whether the topics of a cluster wait for its brokers to answer.
@@ -100,11 +119,14 @@ impl Topics {
         schedule.due.extend(due.iter().map(|place| (*place, ended + RETRY)));
         for Verdict { resource, status, next, .. } in verdicts {
             let place = places[&key(&resource)];
+            let is_unfinished = status.is_none() && matches!(next, Ok(Some(_)));
             schedule.due.insert(place, ended + next.unwrap_or(Some(RETRY)).unwrap_or(interval).min(interval));
             if let Some(status) = status.filter(|status| status != topics[place].status.json()) {
                 has_changed = true;
                 state.report(&mut topics[place], status);
             }
+            schedule.changing.remove(&place);
+            schedule.changing.extend(pending_step(&topics[place], is_unfinished).map(|step| (place, step)));
         }
         let next = schedule.due.values().min().copied().unwrap_or(ended + interval);
         schedule.next = Some(next);
@@ -129,6 +151,16 @@ impl<'a> Claims<'a> {
     fn task(&self, topic: &KafkaTopic) -> Task<KafkaTopic> {
         Task { resource: Arc::new(topic.clone()), siblings: self.rivals(topic).cloned().map(Arc::new).collect() }
     }
+}
+
+/// Describes the change of a topic that is under way. An unfinished topic still has the status from before its change.
+fn pending_step(topic: &KafkaTopic, is_unfinished: bool) -> Option<String> {
+    let step = match &topic.status.replicas_change {
+        _ if is_unfinished => "the brokers do not show its change yet",
+        Some(change) if topic.status.holds("Ready") => change.message.as_deref().unwrap_or("its replicas are changing"),
+        _ => return None,
+    };
+    Some(format!("KafkaTopic {}: {step}", topic.name()))
 }
 
 fn claim(topic: &KafkaTopic) -> Claim<'_> {

@@ -3,12 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use ottla_crds::raw::{
     Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
     ServerResource, WorkerResource,
 };
 use serde::{Deserialize, Serialize};
+
+use crate::manifests::{Scope, Sources};
 
 /// A snapshot of the clusters in a state folder.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -52,10 +55,16 @@ pub struct View {
     /// True while topics or users wait for their brokers to answer. Their statuses may then be outdated.
     #[serde(default)]
     pub is_behind: bool,
+    /// The steps that remain until the manifests are in effect. A cluster stays `Ready` while it grows or restarts.
+    #[serde(default)]
+    pub pending: Vec<String>,
     /// The absolute paths of the manifests.
     #[serde(default)]
     pub files: Vec<String>,
-    /// The [`crate::manifests::fingerprint`] of those files when they were last read.
+    /// The rules for reading them. Earlier releases wrote none.
+    #[serde(default)]
+    pub scope: Option<Scope>,
+    /// The [`Sources::fingerprint`] of those files when they were last read.
     #[serde(default)]
     pub fingerprint: String,
     /// The address at which clients reach the nodes.
@@ -90,4 +99,23 @@ pub struct Node {
     pub health: String,
     /// The path of its log.
     pub log: String,
+}
+
+impl View {
+    /// Returns the sources of the run.
+    pub fn sources(&self) -> Sources {
+        Sources { paths: self.files.iter().map(PathBuf::from).collect(), scope: self.scope.clone().unwrap_or_default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_view_of_an_earlier_release_names_its_sources() {
+        let text = r#"{"process":0,"kafkas":[],"pools":[],"topics":[],"nodes":[],"complaints":[],"files":["/a.yaml"]}"#;
+        let view: View = serde_json::from_str(text).unwrap();
+        assert_eq!(view.sources(), Sources::new(&[PathBuf::from("/a.yaml")], None));
+    }
 }

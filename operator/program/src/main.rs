@@ -81,6 +81,9 @@ enum Command {
         /// Files with Kafka resources and their pools, or with resources of Connect and MirrorMaker; `-` is standard input.
         #[arg(short, long = "file", required = true, num_args = 1..)]
         file: Vec<PathBuf>,
+        /// The namespace of the resources that name none.
+        #[arg(long, short, value_parser = ottla_local::manifests::parse_namespace)]
+        namespace: Option<String>,
     },
 }
 
@@ -89,7 +92,7 @@ fn main() -> Result<ExitCode> {
     let arguments = Arguments::parse();
     let settings = Settings::from_environment(&|name| std::env::var(name).ok()).context("read the environment")?;
     match arguments.command.unwrap_or(Command::Run) {
-        Command::Plan { file } => plan_command::print(&file, &settings.plan),
+        Command::Plan { file, namespace } => plan_command::print(&file, namespace.as_deref(), &settings.plan),
         Command::Run => {
             let follow_log_file = logging::start(settings.log.clone())?;
             // One thread is enough: the operator is mostly idle, and each further thread costs memory.

@@ -11,7 +11,7 @@ use ottla_connect_plan::validate;
 use ottla_crds::raw::KafkaConnector;
 use ottla_crds::{CommonStatus, Kind, Part, Status};
 use ottla_local::check::{Planned, check};
-use ottla_local::manifests::{Level, Manifests, escaped, survey};
+use ottla_local::manifests::{Level, Manifests, Sources, escaped, survey};
 use ottla_model::condition;
 use ottla_plan::Settings;
 
@@ -28,8 +28,8 @@ struct Printed {
 ///
 /// # Errors
 /// When the files hold nothing to plan.
-pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> {
-    let manifests = survey(files);
+pub(crate) fn print(files: &[PathBuf], namespace: Option<&str>, settings: &Settings) -> Result<ExitCode> {
+    let manifests = survey(&Sources::new(files, namespace));
     manifests.remarks.iter().for_each(|remark| eprintln!("{remark}"));
     let is_valid = manifests.remarks.iter().all(|remark| remark.level < Level::Error);
     let plans = plans(&manifests, settings)?;
@@ -95,7 +95,7 @@ mod tests {
     fn plan(text: &str) -> String {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, text.replace("{kind: Kafka", "{apiVersion: kafka.strimzi.io/v1, kind: Kafka")).unwrap();
-        let plans = plans(&survey(&[file.path().to_owned()]), &Settings::default());
+        let plans = plans(&survey(&Sources::new(&[file.path().to_owned()], None)), &Settings::default());
         plans.unwrap().into_iter().map(|plan| plan.text).collect()
     }
 

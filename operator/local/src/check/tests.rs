@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::*;
-use crate::manifests::survey;
+use crate::manifests::{Sources, survey};
 
 const KAFKA: &str = "\
 apiVersion: kafka.strimzi.io/v1
@@ -26,7 +26,7 @@ spec:
 fn check_text(text: &str) -> Checked {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, text).unwrap();
-    check(&survey(&[file.path().to_owned()]), &Settings::default()).unwrap()
+    check(&survey(&Sources::new(&[file.path().to_owned()], None)), &Settings::default()).unwrap()
 }
 
 /// Returns a resource of the cluster, whose spec is on its fifth line.
@@ -119,7 +119,7 @@ fn no_example_has_an_error() {
     let files: Vec<PathBuf> = examples.read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(5 < files.len());
     for file in files.into_iter().filter(|file| file.extension().is_some_and(|ending| ending == "yaml")) {
-        let mut remarks = check(&survey(&[file]), &Settings::default()).unwrap().remarks;
+        let mut remarks = check(&survey(&Sources::new(&[file], None)), &Settings::default()).unwrap().remarks;
         remarks.retain(|remark| remark.level == Level::Error);
         assert_eq!(remarks, []);
     }

@@ -3,7 +3,6 @@
 
 use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use ottla_crds::raw::DEFAULT_NAMESPACE;
 use ottla_crds::{Kind, Path};
 use ottla_model::names;
 use serde_json::{Value, json};
@@ -80,7 +79,7 @@ pub(super) fn admit(document: &mut Value, class: Class) -> Faults {
         warn_of_unknown(document, &Path::root(), TOP_FIELDS, &mut faults);
     }
     warn_of_unknown(&document["metadata"], &Path::root().field("metadata"), METADATA_FIELDS, &mut faults);
-    check_names(&mut document["metadata"], &mut faults);
+    check_names(&document["metadata"], &mut faults);
     check_keys(&mut document["metadata"], &mut faults);
     if faults.errors.is_empty() {
         check_other_metadata(&document["metadata"], &mut faults);
@@ -98,10 +97,7 @@ fn warn_of_unknown(map: &Value, path: &Path, known: &str, faults: &mut Faults) {
 }
 
 /// Checks the name and the namespace, which are used in file paths.
-fn check_names(metadata: &mut Value, faults: &mut Faults) {
-    if metadata["namespace"].is_null() || metadata["namespace"] == "" {
-        metadata["namespace"] = DEFAULT_NAMESPACE.into();
-    }
+fn check_names(metadata: &Value, faults: &mut Faults) {
     for (field, signs) in [("name", "digits, `-` and `.`"), ("namespace", "digits and `-`")] {
         faults.errors.push(match &metadata[field] {
             Value::Null => format!("metadata.{field} is missing"),

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 
-use super::{Level, Remark};
+use super::{Level, Remark, Scope};
 
 /// The endings of the files that kubectl reads in a folder.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
@@ -51,8 +51,8 @@ pub fn absolute(paths: &[PathBuf]) -> Vec<PathBuf> {
     paths.iter().map(|path| std::path::absolute(path).unwrap_or_else(|_| path.clone())).collect()
 }
 
-/// Returns a hash of the names, sizes and modification times of the files, which changes whenever a file does.
-pub fn fingerprint(paths: &[PathBuf]) -> String {
+/// Returns a hash of the scope, and of the names, sizes and modification times of the files.
+pub(super) fn fingerprint(paths: &[PathBuf], scope: &Scope) -> String {
     let mut text = String::new();
     for path in absolute(paths) {
         // A folder without manifests counts too.
@@ -65,6 +65,7 @@ pub fn fingerprint(paths: &[PathBuf]) -> String {
     }
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
+    scope.hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
 

@@ -13,7 +13,7 @@ fn read_files(files: &[(&str, &str)]) -> Result<(Manifests, Vec<String>), String
         std::fs::write(folder.path().join(name), text).unwrap();
     }
     let short = |text: String| text.replace(&format!("{}/", folder.path().display()), "");
-    let manifests = read(&[folder.path().to_owned()]).map_err(|error| short(error.to_string()))?;
+    let manifests = read(&Sources::new(&[folder.path().to_owned()], None)).map_err(|error| short(error.to_string()))?;
     let remarks = manifests.remarks.iter().map(|remark| short(remark.to_string())).collect();
     Ok((manifests, remarks))
 }

@@ -1,10 +1,8 @@
 //! Reads the manifests, and adopts them at the start and after each change.
 
-use std::path::PathBuf;
-
 use super::{LocalError, Supervisor, refused, servers};
-use crate::manifests::{self, ManifestError, Manifests};
-use crate::{now, topics, users};
+use crate::manifests::{self, ManifestError, Manifests, Sources};
+use crate::{folder, now, topics, users};
 
 /// The manifests with which a run starts.
 #[derive(Debug)]
@@ -18,22 +16,29 @@ impl Input {
     ///
     /// # Errors
     /// When any file is unusable.
-    pub fn read(files: &[PathBuf]) -> Result<Input, ManifestError> {
-        Ok(Input { fingerprint: manifests::fingerprint(files), manifests: manifests::read(files)? })
+    pub fn read(sources: &Sources) -> Result<Input, ManifestError> {
+        Ok(Input { fingerprint: sources.fingerprint(), manifests: manifests::read(sources)? })
     }
 }
 
 impl Supervisor {
-    /// Returns the paths of the options, followed by those that `ottla apply` has added.
-    pub(super) fn wanted_files(&self) -> Vec<PathBuf> {
-        let own = manifests::absolute(&self.options.files);
-        let added = self.folder.added().into_iter().filter(|file| !own.contains(file));
-        self.options.files.iter().cloned().chain(added).collect()
+    /// Returns the sources, with the changes that `ottla apply` and `ottla delete` have made.
+    pub(super) fn wanted_sources(&self) -> Sources {
+        let Ok(Some(mut sources)) = folder::requested_sources(self.folder.path()) else { return self.sources.clone() };
+        // Messages name the paths of the options as the user wrote them.
+        let own = &self.options.sources.paths;
+        let absolute = manifests::absolute(own);
+        for path in &mut sources.paths {
+            if let Some(place) = absolute.iter().position(|one| one.as_os_str() == path.as_os_str()) {
+                path.clone_from(&own[place]);
+            }
+        }
+        sources
     }
 
     /// Reads the manifests again. If they are invalid, the previous ones stay in effect.
     pub(super) fn reread(&mut self) {
-        let taken = manifests::read(&self.files).map_err(LocalError::from);
+        let taken = manifests::read(&self.sources).map_err(LocalError::from);
         match taken.and_then(|manifests| self.take(manifests)) {
             Ok(()) => tracing::info!("the manifests have changed"),
             Err(error) => {

@@ -2,6 +2,7 @@
 //! manifests, and which data is deleted.
 
 mod advice;
+mod changes;
 mod habits;
 mod healing;
 mod pools;

@@ -1,0 +1,129 @@
+//! `ottla apply` and `ottla delete`: change the set of manifests that `ottla up` follows, and wait for the effect.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Args;
+use ottla_local::manifests::{self, ManifestError, Sources, parse_namespace};
+use ottla_local::{View, folder};
+use ottla_plan::platform::LOOPBACK;
+use ottla_plan::topics::topic_name;
+
+use super::reporter::{Reporter, Watch};
+use super::sources::{check_present, drop_replaced_default};
+use super::{POLL_INTERVAL, await_ready, detach};
+use crate::clusters::{self, Resource};
+use crate::print::{one_line, print_line};
+use crate::values;
+
+/// Options of `ottla apply` and `ottla delete`.
+#[derive(Debug, Args)]
+pub(crate) struct Arguments {
+    /// Manifests, or folders of them.
+    #[arg(long = "filename", short = 'f', required = true, num_args = 1.., value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// The namespace of the resources that name none. The default is that of `ottla up`.
+    #[arg(long, short, value_parser = parse_namespace)]
+    namespace: Option<String>,
+    /// Stop waiting after this time, such as `90s`, and say what is missing. The change continues.
+    #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+    timeout: Option<Duration>,
+}
+
+/// Adds manifests to those of the running clusters, or starts them together with those of the last run. Like
+/// `kubectl apply`, it never removes the resources of other files.
+///
+/// # Errors
+/// When the manifests cannot be used together, or not everything becomes ready.
+pub(crate) fn apply(state: &Path, arguments: &Arguments) -> Result<()> {
+    let (last, is_running) = last_run(state)?;
+    manifests::refuse_streams(&arguments.files)?;
+    let add = |sources: &mut Sources| -> Result<()> {
+        check_present(sources)?;
+        sources.add(&arguments.files, arguments.namespace.as_deref())?;
+        drop_replaced_default(state, sources);
+        manifests::read(sources)?;
+        Ok(())
+    };
+    if is_running {
+        folder::change_sources(state, last.sources(), add)?;
+        return await_change(state, last.process, Reporter::new(), arguments.timeout);
+    }
+    let mut sources = last.sources();
+    add(&mut sources)?;
+    detach(state, &sources, last.host.unwrap_or(LOOPBACK), &last.racks, arguments.timeout)
+}
+
+/// Takes manifests from those of the running clusters, as if their resources were removed from the files.
+///
+/// # Errors
+/// When the manifests do not run, the others cannot be used without them, or not everything becomes ready.
+pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
+    let (last, is_running) = last_run(state)?;
+    ensure!(is_running, "nothing runs in {}: start it with `ottla up --detach` first", state.display());
+    let removed = folder::change_sources(state, last.sources(), |sources| remove(sources, arguments))?;
+    removed.iter().for_each(|title| print_line(&format!("deleted {title}")));
+    for topic in last.topics.iter().filter(|topic| removed.contains(&topic.title())) {
+        // A resource that lost a conflict, or was refused, has no topic of its own.
+        if topic.status.topic_name.as_deref() == Some(topic_name(topic)) {
+            let name = one_line(topic_name(topic));
+            print_line(&format!("the topic {name} keeps its records: `ottla topics delete {name}` deletes them"));
+        }
+    }
+    await_change(state, last.process, Reporter::without_tips(), arguments.timeout)
+}
+
+/// Removes files from the sources, and returns the titles of their resources.
+fn remove(sources: &mut Sources, arguments: &Arguments) -> Result<BTreeSet<String>> {
+    let mut titles: BTreeSet<String> = manifests::survey(sources).titles().cloned().collect();
+    sources.remove(&arguments.files, arguments.namespace.as_deref())?;
+    let rest = match manifests::read(sources) {
+        Err(ManifestError::Empty { .. }) => {
+            bail!("nothing would be left to run: `ottla down` stops everything, and `ottla down --delete` deletes it")
+        }
+        rest => rest?,
+    };
+    for title in rest.titles() {
+        titles.remove(title);
+    }
+    Ok(titles)
+}
+
+/// Returns the view of the present or last run, and whether that still runs.
+fn last_run(state: &Path) -> Result<(View, bool)> {
+    let last = folder::view::<View>(state)?;
+    let process = clusters::process(state)?;
+    let is_current =
+        |view: &View| !view.files.is_empty() && process.is_none_or(|id| id.cast_unsigned() == view.process);
+    ensure!(
+        last.as_ref().map_or(process.is_none(), is_current),
+        "the manifests of {} are not known yet: start `ottla up` with all files, or wait for it",
+        state.display()
+    );
+    let last = last.unwrap_or_default();
+    ensure!(
+        process.is_none() || last.scope.is_some(),
+        "an earlier release of `ottla up` still runs in {}: run `ottla down` first, which keeps the data",
+        state.display()
+    );
+    Ok((last, process.is_some()))
+}
+
+fn await_change(state: &Path, process: u32, reporter: Reporter, timeout: Option<Duration>) -> Result<()> {
+    let check_alive = || -> Result<()> {
+        (clusters::process(state)? == Some(process.cast_signed())).then_some(()).context("`ottla up` has ended")
+    };
+    let mut watch = Watch::new(state, process);
+    // The statuses are those of the new files once the supervisor has read them as they are now.
+    loop {
+        let wanted = folder::requested_sources(state)?.unwrap_or_default().fingerprint();
+        if watch.poll().is_some_and(|(view, _)| view.fingerprint == wanted) {
+            return await_ready(reporter, Watch::new(state, process), timeout, check_alive);
+        }
+        check_alive()?;
+        ensure!(!reporter.is_late(timeout), "timed out: `ottla up` has not carried out the change yet; it runs on");
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
