@@ -7,6 +7,7 @@ mod annotations;
 mod commands;
 mod conditions;
 mod failover;
+mod local;
 mod markdown;
 mod released;
 mod resources;
