@@ -1,10 +1,12 @@
 //! Runs a node from the variables and mounted files of the images apache/kafka, confluentinc/cp-kafka and bitnami/kafka.
 //!
 //! Reading order: `variables` turns names into keys. `topology` adds the roles, listeners and voters that are not given,
-//! and `credentials` the stores and users. `storage` chooses the log directory and formats it.
+//! and `credentials` the stores and users. `storage` chooses the log directory and formats it, unless `super_users` finds
+//! that the controllers could never elect a leader.
 
 mod credentials;
 pub(crate) mod storage;
+mod super_users;
 #[cfg(test)]
 mod tests;
 mod topology;

@@ -16,7 +16,7 @@ use ottla_node::{Format, InitialVoters};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
-use super::{credentials, topology};
+use super::{credentials, super_users, topology};
 use crate::environment::Environment;
 use crate::format::{random_uuid, voter};
 use crate::random::seed;
@@ -80,6 +80,11 @@ pub(crate) fn format(environment: &Environment, config: &BrokerConfig) -> Result
             path.display()
         );
     }
+    if let Some(problem) = super_users::inspect(environment, config) {
+        // A node with metadata may have ACLs that allow the votes.
+        ensure!(!empty.contains(&metadata), "{problem}");
+        tracing::warn!("{problem}");
+    }
     let cluster_id = cluster_id(environment, config, stored)?;
     if empty.is_empty() {
         return Ok(Vec::new());
@@ -128,6 +133,7 @@ fn check_not_zookeepers(directory: &Path) -> Result<()> {
 fn cluster_id(environment: &Environment, config: &BrokerConfig, stored: Option<(&Path, String)>) -> Result<String> {
     let demanded = environment.get("CLUSTER_ID");
     let suggested = environment.secret("KAFKA_CLUSTER_ID")?.or(environment.secret("KAFKA_KRAFT_CLUSTER_ID")?);
+    let given = super::read(environment, &mut Vec::new())?;
     if let Some((path, stored)) = stored {
         let path = path.display();
         match (demanded, suggested) {
@@ -137,11 +143,16 @@ fn cluster_id(environment: &Environment, config: &BrokerConfig, stored: Option<(
             (None, Some(id)) if id != stored => {
                 tracing::warn!("the cluster id {id} has no effect: log directory {path} belongs to cluster {stored}");
             }
+            (None, None) if stored != SHARED_CLUSTER_ID && topology::has_quorum(&given) => tracing::warn!(
+                "log directory {path} belongs to cluster {stored}, which nodes that are formatted without CLUSTER_ID never \
+                 join; start them on empty volumes with CLUSTER_ID={stored}"
+            ),
             _ => {}
         }
         return Ok(stored);
     }
-    let is_alone = only_voter(config).is_ok() && !topology::has_quorum(&super::read(environment, &mut Vec::new())?);
+    // A broker that was written for ZooKeeper may be the first of several, which join it once they are given the voters.
+    let is_alone = only_voter(config).is_ok() && !topology::has_quorum(&given) && !given.contains("zookeeper.connect");
     match demanded.map(str::to_owned).or(suggested) {
         Some(id) => Ok(id),
         None if is_alone => random_uuid(),

@@ -371,3 +371,35 @@ fn nodes_of_a_quorum_agree_on_an_id_and_single_nodes_do_not() {
     assert_eq!(member(1), member(2));
     assert_ne!(id(""), id(""));
 }
+
+#[test]
+fn a_broker_for_zookeeper_founds_the_cluster_that_the_others_join_later() {
+    let first = Container::with(&[]);
+    assert_eq!(first.format("KAFKA_ZOOKEEPER_CONNECT=z:2181 | KAFKA_BROKER_ID=1"), Ok(1));
+    let advised = "KAFKA_ZOOKEEPER_CONNECT=z:2181 | KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:29093";
+    assert_eq!(first.format(&format!("{advised} | KAFKA_BROKER_ID=1")), Ok(0));
+    let second = Container::with(&[]);
+    assert_eq!(second.format(&format!("{advised} | KAFKA_BROKER_ID=2")), Ok(1));
+    assert_eq!(first.cluster_id(), second.cluster_id());
+}
+
+#[test]
+fn new_voters_that_would_deny_each_other_name_the_missing_super_user() {
+    let node = "KAFKA_BROKER_ID=1 | KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer
+        KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND=true | KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:2";
+    assert_eq!(Container::with(&[]).format(node), Ok(1));
+    let login = format!(
+        "KAFKA_LISTENERS=IN://:1 | KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_PLAINTEXT
+         KAFKA_INTER_BROKER_LISTENER_NAME=IN | KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
+         KAFKA_LISTENER_NAME_IN_SASL_ENABLED_MECHANISMS=PLAIN
+         KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG={PLAIN} required username=n password=p user_n=p;"
+    );
+    for (more, principal) in [("", "User:ANONYMOUS"), (login.as_str(), "User:n")] {
+        let container = Container::with(&[]);
+        let variables = format!("{node},2@b:2 | {more} | KAFKA_SUPER_USERS=User:admin");
+        let error = container.format(&variables).unwrap_err();
+        assert!(error.contains(&format!("KAFKA_SUPER_USERS on all nodes with {principal}")), "{error}");
+        assert_eq!(container.format(&format!("{variables};{principal}")), Ok(1));
+        assert_eq!(container.format(&variables), Ok(0));
+    }
+}

@@ -133,7 +133,8 @@ fn check_alone(properties: &Properties, id: Option<i32>) -> Result<()> {
     bail!(
         "zookeeper.connect: brokers cannot find each other through ZooKeeper, and this one seems to be one of several, \
          because {sign}. Give all of them the same KAFKA_CONTROLLER_QUORUM_VOTERS, such as 1@kafka-1:29093 with the id and \
-         host of one broker and a free port. If it is the only broker, set KAFKA_PROCESS_ROLES=broker,controller"
+         host of one broker and a free port. If a broker has already started alone, name only that one, or empty its \
+         volume first. If this is the only broker, set KAFKA_PROCESS_ROLES=broker,controller"
     )
 }
 
