@@ -197,7 +197,7 @@ impl Rules {
 }
 
 /// Returns the operations that `--producer` and `--consumer` stand for in Kafka's script.
-fn of_roles(resource_type: ResourceType, is_producer: bool, is_consumer: bool) -> Vec<Operation> {
+pub(crate) fn of_roles(resource_type: ResourceType, is_producer: bool, is_consumer: bool) -> Vec<Operation> {
     use Operation::{Create, Describe, Read, Write};
     match (resource_type, is_producer, is_consumer) {
         (ResourceType::Topic, true, true) => vec![Read, Write, Describe, Create],
@@ -209,7 +209,8 @@ fn of_roles(resource_type: ResourceType, is_producer: bool, is_consumer: bool) -
     }
 }
 
-fn operation(name: &str) -> Result<Operation, &'static str> {
+/// Parses the name of an operation.
+pub(crate) fn operation(name: &str) -> Result<Operation, &'static str> {
     let operation = Operation::named(&name.replace(['_', '-'], ""));
     operation.ok_or("must be an operation, such as Read, Write, Describe, AlterConfigs or All")
 }

@@ -196,6 +196,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             },
         }
     })?;
+    crate::scripts::consumer::report(printer.printed.position());
     printer.printed.finish_and_clear();
     if let Some(content) = &printer.content {
         content.finish();
@@ -287,6 +288,7 @@ async fn share<W: Write>(
         let until = if arguments.end { "up to its end" } else { "until Ctrl-C" };
         printer.printed.suspend(|| print_error(&format!("joining group {group}, and reading {topics} {until}")));
     }
+    let consumer = crate::scripts::consumer::with_reset(consumer);
     let protocol = match arguments.group_protocol {
         Protocol::Classic => GroupProtocol::Classic,
         Protocol::Consumer => GroupProtocol::Consumer,

@@ -1,6 +1,6 @@
 //! `ottla groups`: lists and deletes consumer groups, and shows their members and their lag.
 
-mod reset;
+pub(crate) mod reset;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,7 +69,7 @@ pub(crate) struct OneGroup {
 }
 
 impl OneGroup {
-    fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         self.name.as_deref().or(self.group.as_deref()).expect("one of the two is required")
     }
 }
@@ -161,7 +161,11 @@ async fn describe(admin: &mut Admin, options: Describe, output: Output) -> Resul
     } else {
         let mut rows = Vec::new();
         for (id, group) in &groups {
-            rows.extend(lag_rows(admin, id, group, output).await?);
+            let (own, total) = lag_rows(admin, id, group).await?;
+            let members = count(group.members.len(), "member");
+            let id = cell(&json!(id));
+            output.remark(&format!("group {id} is {} with {members}; its total lag is {total}", group.state));
+            rows.extend(own);
         }
         let table =
             Table::new("group topic partition current-offset log-end-offset lag client-id host consumer-id", rows);
@@ -175,8 +179,8 @@ fn member_row(group: &str, member: &GroupMember) -> Value {
     json!([group, member.id, member.instance_id, member.host, member.client_id, partitions])
 }
 
-/// Returns a row for each partition that a group reads or has an offset for, and prints the total lag as a remark.
-async fn lag_rows(admin: &mut Admin, id: &str, group: &Group, output: Output) -> Result<Vec<Value>> {
+/// Returns a row for each partition that a group reads or has an offset for, and the total lag.
+pub(crate) async fn lag_rows(admin: &mut Admin, id: &str, group: &Group) -> Result<(Vec<Value>, i64)> {
     let committed = admin.offsets_of_group(id, group.is_share()).await?;
     let mut owners: BTreeMap<&PartitionName, Option<&GroupMember>> =
         committed.keys().map(|name| (name, None)).collect();
@@ -198,9 +202,7 @@ async fn lag_rows(admin: &mut Admin, id: &str, group: &Group, output: Output) ->
         let (client, host, member) = (owner.map(|m| &m.client_id), owner.map(|m| &m.host), owner.map(|m| &m.id));
         rows.push(json!([id, name.0, name.1, current, end, lag, client, host, member]));
     }
-    let (id, members) = (cell(&json!(id)), count(group.members.len(), "member"));
-    output.remark(&format!("group {id} is {} with {members}; its total lag is {total}", group.state));
-    Ok(rows)
+    Ok((rows, total))
 }
 
 /// Fails if a group has members, which would overwrite its offsets.

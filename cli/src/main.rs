@@ -43,6 +43,7 @@ mod quotas;
 mod reassign;
 mod recover;
 mod schemas;
+mod scripts;
 mod sender;
 mod services;
 mod state;
@@ -288,7 +289,7 @@ fn main() -> ExitCode {
 /// Parses the command line, in our syntax or that of another tool. Returns the `--state` folder and the command.
 /// Exits on a usage error or a request for help.
 fn parse() -> (PathBuf, Command) {
-    let matches = habits::parse(&mut program(), std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
+    let matches = habits::parse(&mut program(), scripts::command_line()).unwrap_or_else(|error| error.exit());
     let Arguments { command } = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let state = state::folder(&matches);
     contexts::choice::prepare(&state, &matches);

@@ -217,6 +217,7 @@ impl Reader<'_> {
                 self.noted.push(note);
             }
         }
+        crate::scripts::producer::split(&mut record, number)?;
         record.key = key.clone().map(String::into_bytes).or(record.key);
         if let Some(marker) = null_marker {
             record.key.take_if(|key| key == marker.as_bytes());

@@ -318,7 +318,7 @@ async fn delete(state: &Path, admin: &mut Admin, options: Delete, output: Output
 
 /// Waits until the connected broker knows `count` partitions of a topic, so that the next command of a script finds
 /// them. The change has been made either way, so a timeout is not an error.
-async fn await_partitions(admin: &mut Admin, topic: &str, count: usize) {
+pub(crate) async fn await_partitions(admin: &mut Admin, topic: &str, count: usize) {
     const PAUSE: Duration = Duration::from_millis(20);
     const WAIT_MAX: Duration = Duration::from_secs(10);
     let waiting = async {

@@ -53,16 +53,16 @@ await_brokers() {
   done
 }
 
-# The options that Kafka's scripts spell differently.
-arguments=()
-for argument; do
-  case $argument in
-    --broker-list | --broker-list=*) arguments+=("${argument/broker-list/bootstrap-server}") ;;
-    --producer.config | --consumer.config) arguments+=(--command-config) ;;
-    *) arguments+=("$argument") ;;
-  esac
-done
-set -- "${arguments[@]}"
+cluster_id() {
+  local options=() option id
+  for option; do
+    case $option in
+      -c | --config) options+=(--command-config) ;;
+      *) options+=("$option") ;;
+    esac
+  done
+  id=$(field clusterId script metadata-quorum describe --status "${options[@]}") && echo "Cluster ID: $id"
+}
 
 case "$name ${1-}" in
   "run "*) run_hooks && exec ottla-broker --from-env "$@" ;;
@@ -71,22 +71,12 @@ case "$name ${1-}" in
   "kafka-server-start $GENERATED") exec ottla-broker --from-env "${@:2}" ;;
   "kafka-server-start "*) exec ottla-broker --config "$@" ;;
   "kafka-storage "*) storage "$@" ;;
-  "kafka-topics "*)
-    # Scripts read this list line by line.
-    if [[ " $* " == *" --list "* ]]; then field topic topics "$@"; else exec ottla topics "$@"; fi
-    ;;
-  "kafka-console-producer "*) exec ottla produce "$@" ;;
-  "kafka-console-consumer "*)
-    # Unlike Kafka's script, `ottla consume` begins with the oldest record.
-    if [[ " $* " =~ \ --(from-beginning|offset|group)[\ =] ]]; then exec ottla consume "$@"; fi
-    exec ottla consume --new "$@"
-    ;;
-  # Health checks call this one only to see that a broker answers.
-  "kafka-broker-api-versions "*) ottla topics list "$@" >/dev/null && echo "the cluster answers" ;;
-  "kafka-cluster cluster-id") id=$(field clusterId quorum describe --status "${@:2}") && echo "Cluster ID: $id" ;;
+  "kafka-dump-log "*) exec ottla dump-log "$@" ;;
+  "kafka-cluster cluster-id") cluster_id "${@:2}" ;;
   "cub kafka-ready") await_brokers "${@:2}" ;;
   "kafka-cluster "* | "cub "*) echo "$name: the command ${1-} is not supported; see \`ottla --help\`" >&2 && exit 2 ;;
   # Testcontainers for Node starts ZooKeeper beside the broker, and waits until its port is open.
   "zookeeper-server-start "*) exec nc -dlk 2181 >/dev/null ;;
-  *) exec ottla "${name#kafka-}" "$@" ;;
+  # See cli/src/scripts.rs.
+  *) exec ottla script "${name#kafka-}" "$@" ;;
 esac

@@ -109,6 +109,9 @@ impl Layout<'_> {
             Layout::Json => return writeln!(output, "{}", as_nested_json(shown)),
             Layout::Format(format) => return format.write(record, output),
         };
+        if let Some(formatter) = crate::scripts::consumer::formatter() {
+            return formatter.write(record, output);
+        }
         for field in fields {
             let header = |one: &ottla_client::Header| {
                 format!("{}={}", cell(&bytes(Some(&one.name))), cell(&bytes(one.value.as_deref())))

@@ -21,7 +21,7 @@ use crate::values;
 #[derive(Debug, Args)]
 pub(crate) struct Reset {
     #[command(flatten)]
-    group: OneGroup,
+    pub(crate) group: OneGroup,
     /// The topic, or some of its partitions as `orders:0,2`; may be repeated.
     #[arg(long, required_unless_present_any = ["all_topics", "from_file"])]
     topic: Vec<String>,
@@ -32,7 +32,7 @@ pub(crate) struct Reset {
     to: Destination,
     /// Commit the new offsets.
     #[arg(long)]
-    execute: bool,
+    pub(crate) execute: bool,
     /// Only show the new offsets (the default).
     #[arg(long, conflicts_with = "execute")]
     dry_run: bool,
@@ -68,6 +68,26 @@ struct Destination {
 /// Shows the new offsets, and commits them with `--execute`.
 pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> Result<()> {
     let id = options.group.name();
+    let resets = apply(admin, options).await?;
+    let rows = resets.iter().map(|reset::Reset { partition, old, new, end, .. }| {
+        let old = old.map(|old| old.0);
+        json!([id, partition.0, partition.1, old, new.0, old.map(|old| new.0 - old), end.0 - new.0])
+    });
+    output.table(&Table::new("group topic partition current-offset new-offset change new-lag", rows), "");
+    if resets.iter().any(|one| one.is_clamped) {
+        output.remark("offsets outside of a partition were moved to its nearer end");
+    }
+    output.remark(if options.execute {
+        "the offsets were reset"
+    } else {
+        "this is a preview; add --execute to reset the offsets"
+    });
+    Ok(())
+}
+
+/// Returns the new offsets, and commits them with `--execute`.
+pub(crate) async fn apply(admin: &mut Admin, options: &Reset) -> Result<Vec<reset::Reset>> {
+    let id = options.group.name();
     let group = admin.group(id).await?;
     let is_share = group.as_ref().is_some_and(Group::is_share);
     let (current, to) = (admin.offsets_of_group(id, is_share).await?, options.to.read(id)?);
@@ -88,23 +108,10 @@ pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> R
         let set = admin.set_offsets_of_group(id, is_share, &new).await;
         set.with_context(|| format!("cannot set the offsets of group {id}"))?;
     }
-    let rows = resets.iter().map(|reset::Reset { partition, old, new, end, .. }| {
-        let old = old.map(|old| old.0);
-        json!([id, partition.0, partition.1, old, new.0, old.map(|old| new.0 - old), end.0 - new.0])
-    });
-    output.table(&Table::new("group topic partition current-offset new-offset change new-lag", rows), "");
     if group.is_none() && current.is_empty() {
         crate::print::print_error(&format!("note: the group {id} is new; `ottla groups` lists the existing ones"));
     }
-    if resets.iter().any(|one| one.is_clamped) {
-        output.remark("offsets outside of a partition were moved to its nearer end");
-    }
-    output.remark(if options.execute {
-        "the offsets were reset"
-    } else {
-        "this is a preview; add --execute to reset the offsets"
-    });
-    Ok(())
+    Ok(resets)
 }
 
 impl Destination {

@@ -25,6 +25,7 @@ mod released;
 #[path = "../../../lib/client/tests/client/scripted/mod.rs"]
 mod scripted;
 mod services;
+mod scripts;
 mod shell;
 mod text;
 mod topics;

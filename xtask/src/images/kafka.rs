@@ -26,7 +26,7 @@ const PROGRAMS: [&str; 2] = ["/usr/bin/bash", "/usr/bin/nc.openbsd"];
 const INSTALLED: &str = "usr/lib/ottla-scripts";
 
 /// The scripts of Kafka's distribution. Each is in all of [`TOOL_FOLDERS`], with and without `.sh`.
-const TOOLS: [&str; 17] = [
+const TOOLS: [&str; 18] = [
     "cub",
     "kafka-acls",
     "kafka-broker-api-versions",
@@ -37,6 +37,7 @@ const TOOLS: [&str; 17] = [
     "kafka-consumer-groups",
     "kafka-dump-log",
     "kafka-features",
+    "kafka-get-offsets",
     "kafka-log-dirs",
     "kafka-metadata-quorum",
     "kafka-reassign-partitions",
@@ -161,12 +162,10 @@ esac"#;
             ("CLUSTER_ID=given kafka-storage.sh format -t own -c f", Some("ottla-broker format -c f --cluster-id=own")),
             ("kafka-storage random-uuid", Some("ottla-broker random-uuid")),
             ("kafka-server-start.sh f --override a=b", Some("ottla-broker --config f --override a=b")),
-            ("opt/kafka/bin/kafka-topics.sh --create --topic a", Some("ottla topics --create --topic a")),
-            ("kafka-topics --list --bootstrap-server k:1", Some("a\nb")),
-            ("kafka-consumer-groups --list", Some("ottla consumer-groups --list")),
-            ("kafka-console-producer --broker-list k:1", Some("ottla produce --bootstrap-server k:1")),
-            ("kafka-console-consumer --topic a", Some("ottla consume --new --topic a")),
-            ("kafka-console-consumer --from-beginning", Some("ottla consume --from-beginning")),
+            ("opt/kafka/bin/kafka-topics.sh --create --topic a", Some("ottla script topics --create --topic a")),
+            ("kafka-get-offsets --topic a", Some("ottla script get-offsets --topic a")),
+            ("kafka-dump-log --files f", Some("ottla dump-log --files f")),
+            ("kafka-cluster cluster-id -b k:1", Some("Cluster ID: c\nc")),
             ("cub kafka-ready -b k:1 2 0", Some("")),
             ("cub kafka-ready -b k:1 3 0", None),
             ("cub zk-ready z:1 0", None),

@@ -1,0 +1,244 @@
+//! `kafka-console-consumer`: runs `ottla consume` with Kafka's defaults, and prints records as Kafka's formatter does.
+
+use std::io::Write;
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail, ensure};
+use ottla_client::{ConsumerSettings, Edge, Record};
+use ottla_config::Properties;
+
+use super::properties::{flag, has_any, note_unused, of_client, of_lines, take};
+use super::session::{Cluster, PAUSE};
+use super::{Next, inspect};
+use crate::clusters;
+use crate::print::print_error;
+
+/// The properties of a consumer that `-X` does not take.
+const KEYS: &str = "group.id group.protocol isolation.level auto.offset.reset enable.auto.commit max.poll.records \
+                    max.poll.interval.ms fetch.min.bytes fetch.max.bytes fetch.max.wait.ms max.partition.fetch.bytes \
+                    session.timeout.ms heartbeat.interval.ms request.timeout.ms auto.commit.interval.ms";
+
+/// The defaults of this process, if it runs as the script.
+static DEFAULTS: OnceLock<Defaults> = OnceLock::new();
+
+struct Defaults {
+    /// The start of a group without offsets.
+    reset: Option<Edge>,
+    formatter: Option<Formatter>,
+}
+
+/// The layout of Kafka's `DefaultMessageFormatter`.
+pub(crate) struct Formatter {
+    fields: Vec<Field>,
+    key_separator: String,
+    line_separator: String,
+    headers_separator: String,
+    null: String,
+}
+
+#[derive(Clone, Copy)]
+enum Field {
+    Timestamp,
+    Partition,
+    Offset,
+    Headers(Encoding),
+    Key(Encoding),
+    Value(Encoding),
+}
+
+#[derive(Clone, Copy)]
+enum Encoding {
+    Bytes,
+    Integer,
+    Long,
+}
+
+/// Returns the settings of a group's member, with Kafka's start if this process runs as the script.
+pub(crate) fn with_reset(settings: ConsumerSettings) -> ConsumerSettings {
+    ConsumerSettings { reset: DEFAULTS.get().map_or(settings.reset, |defaults| defaults.reset), ..settings }
+}
+
+/// Returns Kafka's formatter, if this process runs as the script and no option of `ottla` chooses a layout.
+pub(crate) fn formatter() -> Option<&'static Formatter> {
+    DEFAULTS.get()?.formatter.as_ref()
+}
+
+/// Prints the last line of Kafka's script, if this process runs as the script.
+pub(crate) fn report(records: u64) {
+    if DEFAULTS.get().is_some() {
+        print_error(&format!("Processed a total of {records} messages"));
+    }
+}
+
+/// Waits for a broker and the topic, and returns the line for `ottla consume`.
+pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
+    let layout = layout(&mut words)?;
+    let mut client = of_client(&mut words, KEYS)?;
+    words.insert(0, "consume".to_owned());
+    let (cluster, options) = inspect(&words)?;
+    let has = |ids: &[&str]| has_any(&options, ids);
+    // A file may be an application's, whose offsets must not move, so these two count only on the command line.
+    let group = client.remove("group.id");
+    let commits = flag(&mut client, "enable.auto.commit").unwrap_or(true);
+    let mut property =
+        |key: &str| client.remove(key).as_deref().or(cluster.properties.get(key)).map(|value| value.trim().to_owned());
+    let has_start = has(&["new", "since", "until", "offset", "last"]);
+    let has_group = group.is_some() || has(&["group"]);
+    let protocol = property("group.protocol").filter(|_| has_group && !has(&["group_protocol"]));
+    let isolation = property("isolation.level").filter(|_| !has(&["isolation_level", "read_committed"]));
+    words.splice(1..1, group.map(|id| format!("--group={id}")));
+    words.splice(1..1, protocol.map(|name| format!("--group-protocol={}", name.to_lowercase())));
+    words.splice(1..1, isolation.map(|level| format!("--isolation-level={level}")));
+    ensure!(
+        commits || !has_group,
+        "enable.auto.commit must be true in a group (got false); read without a group to leave its offsets unchanged"
+    );
+    if !has_group && cluster.properties.contains("group.id") {
+        print_error("note: group.id in a file has no effect; add --group to join the group and move its offsets");
+    }
+    let mut reset = match property("auto.offset.reset").as_deref() {
+        _ if has(&["from_beginning", "end"]) => Some(Edge::Beginning),
+        Some("earliest") => Some(Edge::Beginning),
+        Some("latest") | None => Some(Edge::End),
+        Some("none") => None,
+        Some(other) => bail!("auto.offset.reset must be earliest, latest or none (got {other:?})"),
+    };
+    note_unused(&client, "it tunes only Java's consumer");
+    let has_layout = has(&["key_separator", "print", "layout", "format", "delimiter", "null_marker"]);
+    ensure!(!has_layout || layout.is_empty(), "--property cannot be combined with --output, --format, --print or -K");
+    let formatter = if has_layout { None } else { Some(Formatter::new(layout)?) };
+    let wait_max = options.get_one::<u64>("timeout_ms").copied().map_or(Duration::MAX, Duration::from_millis);
+    let topic = options.get_one::<String>("topic").filter(|_| !has(&["end", "until", "regex"]));
+    let found = clusters::runtime()?.block_on(await_topic(&cluster, topic.map(String::as_str), wait_max))?;
+    if found == Found::Later {
+        // All records of a topic that was created meanwhile are new.
+        reset = Some(Edge::Beginning);
+    }
+    if !has_group && !has_start && reset != Some(Edge::Beginning) {
+        words.insert(1, "--new".to_owned());
+    }
+    DEFAULTS.get_or_init(|| Defaults { reset, formatter });
+    if found == Found::Never {
+        report(0);
+        return Ok(Next::Exit);
+    }
+    Ok(Next::Run(words))
+}
+
+/// Removes the options of the formatter, and returns its properties.
+fn layout(words: &mut Vec<String>) -> Result<Properties> {
+    let mut properties = of_lines(words, "formatter")?;
+    for (option, key) in [("--key-deserializer", "key.deserializer"), ("--value-deserializer", "value.deserializer")] {
+        if let Some(class) = take(words, &[option])?.pop() {
+            properties.set(key, class);
+        }
+    }
+    for class in take(words, &["--formatter"])? {
+        ensure!(
+            class.ends_with(".DefaultMessageFormatter"),
+            "--formatter must be Kafka's DefaultMessageFormatter, because there is no JVM (got {class})"
+        );
+    }
+    Ok(properties)
+}
+
+/// The result of waiting for a topic.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Found {
+    AtOnce,
+    Later,
+    Never,
+}
+
+async fn await_topic(cluster: &Cluster, topic: Option<&str>, wait_max: Duration) -> Result<Found> {
+    let mut found = Found::AtOnce;
+    if !cluster.may_probe {
+        return Ok(found);
+    }
+    let start = Instant::now();
+    let mut session = cluster.open(wait_max).await?;
+    let Some(topic) = topic else { return Ok(found) };
+    // The command itself reports any error.
+    while matches!(session.admin.topic(topic).await, Ok(None)) {
+        if found == Found::AtOnce {
+            print_error(&format!("there is no topic {topic} yet; waiting for it"));
+        }
+        if wait_max <= start.elapsed() {
+            return Ok(Found::Never);
+        }
+        found = Found::Later;
+        tokio::time::sleep(PAUSE).await;
+    }
+    Ok(found)
+}
+
+impl Formatter {
+    fn new(mut properties: Properties) -> Result<Formatter> {
+        let all = [
+            ("print.timestamp", Field::Timestamp),
+            ("print.partition", Field::Partition),
+            ("print.offset", Field::Offset),
+            ("print.headers", Field::Headers(encoding(&mut properties, "headers.deserializer")?)),
+            ("print.key", Field::Key(encoding(&mut properties, "key.deserializer")?)),
+            ("print.value", Field::Value(encoding(&mut properties, "value.deserializer")?)),
+        ];
+        let printed = all.into_iter().filter(|(key, _)| flag(&mut properties, key).unwrap_or(*key == "print.value"));
+        let fields = printed.map(|(_, field)| field).collect();
+        let mut text = |key: &str, default: &str| properties.remove(key).unwrap_or_else(|| default.to_owned());
+        let formatter = Formatter {
+            fields,
+            key_separator: text("key.separator", "\t"),
+            line_separator: text("line.separator", "\n"),
+            headers_separator: text("headers.separator", ","),
+            null: text("null.literal", "null"),
+        };
+        note_unused(&properties, "the formatter does not know it");
+        Ok(formatter)
+    }
+
+    /// Writes a record.
+    pub(crate) fn write(&self, record: &Record, output: &mut impl Write) -> std::io::Result<()> {
+        for (index, field) in self.fields.iter().enumerate() {
+            match *field {
+                Field::Timestamp => write!(output, "CreateTime:{}", record.timestamp.0)?,
+                Field::Partition => write!(output, "Partition:{}", record.partition)?,
+                Field::Offset => write!(output, "Offset:{}", record.offset.0)?,
+                Field::Headers(_) if record.headers.is_empty() => output.write_all(b"NO_HEADERS")?,
+                Field::Headers(encoding) => {
+                    for (index, header) in record.headers.iter().enumerate() {
+                        let separator = if index == 0 { "" } else { self.headers_separator.as_str() };
+                        write!(output, "{separator}{}:", String::from_utf8_lossy(&header.name))?;
+                        self.write_bytes(header.value.as_deref(), encoding, output)?;
+                    }
+                }
+                Field::Key(encoding) => self.write_bytes(record.key.as_deref(), encoding, output)?,
+                Field::Value(encoding) => self.write_bytes(record.value.as_deref(), encoding, output)?,
+            }
+            let separator = if index + 1 < self.fields.len() { &self.key_separator } else { &self.line_separator };
+            output.write_all(separator.as_bytes())?;
+        }
+        Ok(())
+    }
+
+    fn write_bytes(&self, bytes: Option<&[u8]>, encoding: Encoding, output: &mut impl Write) -> std::io::Result<()> {
+        let Some(bytes) = bytes else { return output.write_all(self.null.as_bytes()) };
+        let number = match encoding {
+            Encoding::Bytes => return output.write_all(bytes),
+            Encoding::Integer => <[u8; 4]>::try_from(bytes).ok().map(i32::from_be_bytes).map(i64::from),
+            Encoding::Long => <[u8; 8]>::try_from(bytes).ok().map(i64::from_be_bytes),
+        };
+        let misfit = || std::io::Error::other(format!("an Integer has 4 bytes, and a Long 8 (got {})", bytes.len()));
+        write!(output, "{}", number.ok_or_else(misfit)?)
+    }
+}
+
+fn encoding(properties: &mut Properties, key: &str) -> Result<Encoding> {
+    let Some(class) = properties.remove(key) else { return Ok(Encoding::Bytes) };
+    match class.trim().strip_prefix("org.apache.kafka.common.serialization.") {
+        Some("StringDeserializer" | "ByteArrayDeserializer") => Ok(Encoding::Bytes),
+        Some("IntegerDeserializer") => Ok(Encoding::Integer),
+        Some("LongDeserializer") => Ok(Encoding::Long),
+        _ => bail!("{key} must be Kafka's deserializer for String, ByteArray, Integer or Long (got {class})"),
+    }
+}

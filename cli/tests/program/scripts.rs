@@ -1,0 +1,172 @@
+//! The `kafka-*` scripts of the image, alone and beside Apache's tools.
+
+use std::time::Duration;
+
+use ottla_harness::process::Process;
+use ottla_harness::{OttlaBroker, pages, ports};
+use ottla_test_clients::tool::Tools;
+use ottla_test_cluster::until;
+
+use crate::shell::Shell;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+const AUTHORIZER: [&str; 2] =
+    ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"];
+
+/// Puts the scripts into the working directory.
+fn install(shell: &Shell) {
+    let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/../images/kafka/scripts.sh");
+    let names = "topics configs acls consumer-groups console-producer console-consumer get-offsets log-dirs cluster \
+                 metadata-quorum broker-api-versions";
+    shell.run(&format!("for name in {names}; do install {scripts} kafka-$name; done"));
+}
+
+fn start() -> (Shell, OttlaBroker) {
+    let (shell, broker) = Shell::with_broker(&AUTHORIZER);
+    install(&shell);
+    (shell, broker)
+}
+
+/// Returns the words of each line, without ids, warnings, the columns that we omit, and the order of Java's hash maps.
+fn comparable(output: &str, address: &str) -> Vec<String> {
+    let mut lines = Vec::new();
+    for line in output.replace(address, "ADDRESS").lines().filter(|line| !line.contains("deprecated")) {
+        let columns = line.split('\t').filter(|column| !column.starts_with("TopicId:") && !column.contains("Elr:"));
+        let words = columns.flat_map(str::split_whitespace).map(|word| {
+            let mut parts: Vec<&str> = word.split(',').collect();
+            if word.contains('=') {
+                parts.sort_unstable();
+            }
+            parts.join(",")
+        });
+        lines.push(words.collect::<Vec<_>>().join(" "));
+    }
+    lines.retain(|line| !line.is_empty());
+    lines.sort();
+    lines
+}
+
+/// Each side has its own broker, so the descriptions also compare the effects. The words after `<` are the input's lines.
+#[test]
+#[ignore = "needs java"]
+fn the_scripts_do_and_print_the_same_as_apaches() {
+    let (shell, _broker) = start();
+    let (other, _other_broker) = Shell::with_broker(&AUTHORIZER);
+    let mut tools = Tools::start().unwrap();
+    for line in include_str!("scripts/lines.txt").lines() {
+        let (call, input) = line.split_once(" < ").unwrap_or((line, ""));
+        let input = input.replace(' ', "\n");
+        let (name, options) = call.split_once(' ').unwrap();
+        let arguments: Vec<&str> = options.split(' ').chain(["--bootstrap-server", other.bootstrap.as_str()]).collect();
+        let script = format!("./kafka-{name} '{}' <<<'{input}'", options.replace(' ', "' '"));
+        let is_query = options.starts_with("--list") || options.starts_with("--describe");
+        let mut results = Vec::new();
+        // A broker may answer a query before it has applied the last change.
+        let waited = until(line, || {
+            let ours = shell.command(&script).output()?;
+            let theirs = tools.run(name, &arguments, Some(input.as_str()))?;
+            results = vec![
+                (ours.status.code(), comparable(&String::from_utf8_lossy(&ours.stdout), &shell.bootstrap)),
+                (Some(theirs.status), comparable(&theirs.output, &other.bootstrap)),
+            ];
+            Ok((!is_query || results[0] == results[1]).then_some(()))
+        });
+        assert_eq!(results.first(), results.last(), "{line}");
+        waited.unwrap();
+    }
+}
+
+#[test]
+fn steps_that_start_before_the_broker_wait_for_it() {
+    let [port, controller, metrics] = ports::free::<3>().unwrap().map(|port| format!("127.0.0.1:{port}"));
+    let shell = Shell::new(&port);
+    install(&shell);
+    shell.fails("ottla topics", "cannot connect");
+    shell.fails("./kafka-broker-api-versions", "cannot connect");
+    shell.fails("echo default.api.timeout.ms=1 >c; ./kafka-topics --list --command-config c", "cannot connect");
+    let spawn = |name: &str, line: &str| {
+        Process::start(name, &mut shell.command(&format!("exec {line}")), &shell.folder.path().join(name)).unwrap()
+    };
+    let mut steps = [
+        ("create", "./kafka-topics --create --if-not-exists --topic orders", "Created topic orders."),
+        ("json", "./kafka-topics --create --topic other --output json", r#""created":true"#),
+        ("write", "./kafka-console-producer --topic lines <<<hello", "sent 1 record"),
+        ("read", "./kafka-console-consumer --topic lines --from-beginning --max-messages 1", "hello"),
+    ]
+    .map(|(name, line, expected)| (spawn(name, line), expected));
+    for (step, _) in &mut steps {
+        step.wait_for_output("waiting for a broker", PATIENCE).unwrap();
+    }
+    let listeners = format!("--listen {port} --controller-listen {controller} --metrics {metrics}");
+    let _broker = spawn("broker", &format!("ottla broker --dev --data-dir data {listeners}"));
+    for (step, expected) in &mut steps {
+        let status = until("the step to end", || step.ended()).unwrap();
+        assert!(status.success() && step.output().contains(*expected), "{}", step.output());
+    }
+}
+
+#[test]
+fn only_the_script_starts_a_new_group_at_the_end() {
+    let (shell, _broker) = start();
+    shell.run("echo old | ottla produce orders");
+    assert_eq!(shell.run("ottla consume orders --group plain -n 1"), "old\n");
+    let read = "./kafka-console-consumer --topic orders --max-messages 1";
+    let early = shell.run(&format!("{read} --group early --consumer-property auto.offset.reset=earliest 2>&1"));
+    assert_eq!(early, "old\nProcessed a total of 1 messages\n");
+    for group in ["", "--group late", "--consumer-property group.id=later"] {
+        let line = format!("{read} {group} & while kill -0 $!; do echo new | ottla produce orders; done; wait $!");
+        assert_eq!(shell.run(&line), "new\n", "{group}");
+    }
+}
+
+#[test]
+fn the_options_and_the_json_of_ottla_keep_working() {
+    let (shell, _broker) = start();
+    shell.run("./kafka-topics create orders -p 1 && ./kafka-topics --alter --topic orders --config retention.ms=1d");
+    shell.await_cells("./kafka-configs --describe --topic orders", "key value", "retention.ms 86400000");
+    shell.run("echo k:v | ./kafka-console-producer orders -K : --broker-list $OTTLA_BOOTSTRAP_SERVER");
+    let read = "./kafka-console-consumer orders --from-beginning --end";
+    assert_eq!(shell.run(&format!("{read} -K =")), "k=v\n");
+    assert!(shell.run(&format!("{read} --output json")).contains(r#""key":"k""#));
+    let piped = format!("--consumer.config <(echo bootstrap.servers={})", shell.bootstrap);
+    assert_eq!(shell.run(&format!("unset OTTLA_BOOTSTRAP_SERVER; {read} {piped}")), "v\n");
+    let id = shell.cells("./kafka-log-dirs --describe", "broker");
+    assert_eq!(shell.cells(&format!("./kafka-log-dirs --describe --broker-list {id}"), "broker"), id);
+}
+
+#[test]
+fn health_checks_and_the_guides_step_find_their_words() {
+    let (shell, _broker) = start();
+    let blocks = pages::blocks().unwrap();
+    let step = blocks.iter().find(|one| one.place.contains("containers") && one.text.starts_with("kafka-topics"));
+    let step = format!("set -e; PATH=$PWD:$PATH\n{}", step.unwrap().text.replace("kafka:19092", &shell.bootstrap));
+    for (line, words) in [
+        (step.as_str(), "Created topic orders.\nada\ttea\n"),
+        ("./kafka-broker-api-versions", " rack: null isFenced: false) -> (\n\tProduce(0): 0 to "),
+        ("./kafka-metadata-quorum describe --status", "\nMaxFollowerLag:         0\n"),
+        ("./kafka-cluster cluster-id", "Cluster ID: "),
+    ] {
+        let output = shell.run(line);
+        assert!(output.contains(words), "{line}: {output}");
+    }
+}
+
+#[test]
+fn a_line_that_would_do_more_or_less_than_it_says_is_refused() {
+    let (shell, _broker) = start();
+    shell.run("./kafka-topics --create --topic a-b");
+    for (line, words) in [
+        ("topics --delete --topic a.b", "does not exist"),
+        ("topics --delete", "--topic"),
+        ("consumer-groups --delete", "--group"),
+        ("acls --remove --topic a-b", "--force"),
+        ("acls --add --deny-principal User:a,User:b --topic a-b", "repeat the option"),
+        ("configs --alter --entity-type users --add-config producer_byte_rate=1", "--entity-name"),
+        ("configs --alter --user a --add-config 'SCRAM-SHA-512=[iterations=1,password=p]'", "from 4096"),
+        ("console-producer --topic a-b --property parse.key=true <<<bare", "line 1: No key separator"),
+        ("console-consumer --topic a-b --group g --consumer-property enable.auto.commit=false", "must be true"),
+        ("console-consumer --topic a-b --formatter com.example.Own", "no JVM"),
+    ] {
+        shell.fails(&format!("./kafka-{line}"), words);
+    }
+}
