@@ -265,6 +265,11 @@ impl Group {
         !matches!(&*self.state, "Empty" | "Dead")
     }
 
+    /// Returns whether its members only elect a leader or share work, as those of Connect and of a registry do.
+    pub fn is_for_coordination(&self) -> bool {
+        &*self.kind == "classic" && !matches!(&*self.protocol, "" | "consumer")
+    }
+
     pub(crate) fn reading(&self, topic: &str) -> Option<&Reading> {
         self.readings.binary_search_by(|reading| (*reading.topic).cmp(topic)).ok().map(|place| &self.readings[place])
     }

@@ -4,6 +4,7 @@ import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Cluster, expect, IS_MEASURED, jsonLine, test } from "./rig";
 import { holdPartition } from "./rig/member";
+import { Worker } from "./rig/worker";
 
 const messages = (count: number) => Array.from({ length: count }, (_, number) => ({ value: `message ${number}` }));
 
@@ -179,5 +180,19 @@ test("offsets beyond 2^53 are exact, also through a deletion and the journal", a
     await journey.dialog.getByRole("button", { name: "Put back" }).click();
     await expect(journey.dialog).toHaveCount(0);
     expect(await committed(cluster, "archive")).toBe("9007199254740995");
+  });
+});
+
+test("the groups of a registry and of Connect have no delay to worry about", async ({ start, journey, page }) => {
+  const cluster = await start.cluster({ registry: true });
+  await cluster.createTopic("quiet");
+  await cluster.commit("billing", "quiet", 0);
+  start.own(await Worker.start(cluster, "quiet"));
+  await journey.open("groups", await start.server([cluster]));
+  await expect(page.getByRole("row", { name: "Reads no topics" })).toHaveCount(2);
+  await expect(journey.sentence).toHaveText("Group billing keeps up.");
+  await journey.step("open the workers' group", async () => {
+    await page.getByRole("link", { name: /^worker-/ }).click();
+    await expect(journey.sentence).toContainText("only coordinates its members");
   });
 });

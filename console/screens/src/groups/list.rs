@@ -47,7 +47,8 @@ struct GroupRow {
 pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     let (view, window) = (call.view().await?, call.window(&["-behind", "name", "direction", "lag"])?);
     let mut groups: Vec<GroupLag<'_>> = view.groups().collect();
-    let standings = groups.iter().map(|one| Standing {
+    let readers = groups.iter().filter(|one| one.lag.is_some() || !one.group.is_for_coordination());
+    let standings = readers.map(|one| Standing {
         id: &one.group.id,
         lag: one.lag.map(|lag| lag.messages),
         seconds_behind: one.lag.and_then(|lag| lag.time).map(|time| time.as_secs_f64()),
@@ -70,10 +71,9 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
 
 fn row(one: GroupLag<'_>) -> GroupRow {
     let group = one.group;
-    let is_other = &*group.kind == "classic" && !matches!(&*group.protocol, "" | "consumer");
     GroupRow {
         id: group.id.to_string(),
-        kind: if is_other { group.protocol.to_string() } else { group.kind.to_string() },
+        kind: if group.is_for_coordination() { group.protocol.to_string() } else { group.kind.to_string() },
         has_members: group.has_members(),
         direction: one.lag.map(|lag| lag.direction),
         lag: one.lag.map(|lag| lag.messages.into()),

@@ -109,8 +109,12 @@ pub(super) struct GroupRights {
 pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     let (id, view, window) = (call.required("id")?, call.view().await?, call.window(&["behind"])?);
     let watched = call.visitor.watch_group(&view, id).await?;
-    let WatchedGroup { facts, report, is_still_watching } = watched.ok_or_else(|| Problem::not_found("group", id))?;
+    let WatchedGroup { facts, mut report, is_still_watching } =
+        watched.ok_or_else(|| Problem::not_found("group", id))?;
     let (listed, progress, latest) = (view.group(id).ok(), facts.progress(), &facts.latest.value);
+    if listed.is_some_and(|one| one.group.is_for_coordination()) && progress.is_empty() && report.findings.is_empty() {
+        report.summary = format!("Group {id} only coordinates its members. It reads no topics, so it has no lag.");
+    }
     let row = |(id, one): (&String, &Member)| MemberRow::new(id, &one.client_id, &one.host, one.partitions.len());
     let former = facts.earlier.iter().flat_map(|sample| &sample.value.members);
     let former: BTreeMap<_, _> = former.filter(|(id, _)| !latest.members.contains_key(*id)).collect();

@@ -28,6 +28,9 @@ import { DIRECTIONS } from "./Trend";
 
 const isBehind = (row: GroupRow) => row.direction !== null && row.direction !== "keeps-up";
 
+/** Other kinds, such as those of Connect and of a registry, only coordinate their members. */
+const isReader = (row: GroupRow) => ["classic", "consumer", "share", "streams"].includes(row.kind);
+
 function name({ id, kind }: GroupRow) {
   return (
     <>
@@ -38,13 +41,13 @@ function name({ id, kind }: GroupRow) {
 }
 
 function behind(row: GroupRow) {
-  if (row.secondsBehind === null) return <None label="not known" />;
+  if (row.secondsBehind === null) return <None label={isReader(row) ? "not known" : "no lag"} />;
   const text = formatEstimate(row.secondsBehind);
   return isBehind(row) ? <span className="strong">{text}</span> : <Soft>{text}</Soft>;
 }
 
 function trend(row: GroupRow) {
-  if (row.direction === null) return <Soft>No offsets</Soft>;
+  if (row.direction === null) return <Soft>{isReader(row) ? "No offsets" : "Reads no topics"}</Soft>;
   const [state, words] = DIRECTIONS[row.direction];
   return isBehind(row) ? <Mark state={state}>{words}</Mark> : <Soft>{row.hasMembers ? words : "No members"}</Soft>;
 }
