@@ -284,3 +284,27 @@ test("a masked value cannot be seen, found, exported or copied", async ({ cluste
   expect(texts.map((text) => text.slice(0, 3))).toEqual(["200", "403", "200", "403", "200", "200"]);
   expect([...texts, server.log].join()).not.toMatch(/510510|35 31 30 35/);
 });
+
+test("several topics are followed, each under its own masks", async ({ cluster, start, journey, page }) => {
+  await Promise.all([cluster.createTopic("both-open"), cluster.createTopic("both-masked")]);
+  await cluster.produce("both-open", [{ value: { pin: "public" } }], ["--timestamp", "1m"]);
+  await cluster.produce("both-masked", [{ value: { pin: "canary", name: "Ada" } }]);
+  const server = await start.server([cluster], { "mask.pins.topics": "both-masked", "mask.pins.fields": "pin" });
+  await journey.open("messages", server);
+  await journey.step("follow", async () => {
+    await search(page, "both-open, both-masked");
+    await expect(journey.sentence).toHaveText("Following both-open, both-masked.");
+    await expect(rows(page)).toHaveText([/both-masked.*Ada/, /both-open.*public/]);
+  });
+  await journey.step("go on after a pause", async () => {
+    await button(page, "Pause").click();
+    await cluster.produce("both-open", [{ value: "later" }]);
+    await button(page, "Go on").click();
+    await expect(rows(page)).toHaveText([/later/, /Ada/, /public/]);
+  });
+  await journey.step("open a message of the second topic", async () => {
+    await rows(page).nth(1).getByRole("link").click();
+    await expect(opened(page)).toContainText('"name": "Ada"');
+    expect(await page.content()).not.toContain("canary");
+  });
+});

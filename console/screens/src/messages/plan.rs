@@ -131,7 +131,7 @@ fn times(line: &Line, zone: &Zone) -> Result<Range<i64>, Problem> {
     Ok(times)
 }
 
-fn refused(error: &LineError) -> Problem {
+pub(super) fn refused(error: &LineError) -> Problem {
     let problem =
         Problem::new(StatusCode::BAD_REQUEST, "read the search line", format!("{error}."), "Correct the line.");
     Problem { field: Some(error.term.into()), ..problem }

@@ -20,13 +20,15 @@ pub(super) struct Row {
     partition: i32,
     offset: Exact,
     /// `null` if the producer has set none.
-    time: Option<Time>,
+    pub(super) time: Option<Time>,
     /// The beginning of the key; `null` if it is null.
     key: Option<String>,
     /// The beginning of the value, or the part that was searched for; `null` if it is null.
     value: Option<String>,
     /// The value could not be decoded.
     is_failed: bool,
+    /// Its topic, if several are followed.
+    pub(super) topic: Option<String>,
 }
 
 /// The key, the value or a header's value of an open message.
@@ -75,6 +77,7 @@ impl Row {
             key: preview(&key, None),
             value: preview(&value, wanted),
             is_failed: value.failure.is_some(),
+            topic: None,
         })
     }
 }

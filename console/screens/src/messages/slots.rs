@@ -15,9 +15,9 @@ const SEARCHES_MAX: usize = 4;
 /// The requests that read a few messages. Each has one reader.
 const GLANCES_MAX: usize = 8;
 const GLANCES_OF_USER_MAX: usize = 4;
-/// The live tails. Each keeps its readers between rounds.
+/// The topics that are followed. Each keeps its readers between rounds.
 const TAILS_MAX: usize = 16;
-const TAILS_OF_USER_MAX: usize = 4;
+pub(super) const TAILS_OF_USER_MAX: usize = 4;
 /// A search that the page has just replaced gives up its slot a moment after the new one arrives.
 const SLOT_WAIT: Duration = Duration::from_secs(2);
 /// The time for a request that reads a few messages, including its wait for a turn.
@@ -116,7 +116,7 @@ pub(super) async fn take(call: &Call) -> Result<Slot, Problem> {
     call.cluster.part::<Slots>().searches.take(call.visitor.principal(), SLOT_WAIT).await
 }
 
-/// Takes the slot that a tail holds while it is open.
+/// Takes the slot that a tail holds for each topic while it is open.
 pub(super) async fn take_for_tail(call: &Call) -> Result<Slot, Problem> {
     call.cluster.part::<Slots>().tails.take(call.visitor.principal(), SLOT_WAIT).await
 }

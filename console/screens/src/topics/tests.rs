@@ -16,9 +16,9 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 #[derive(Debug)]
-struct Recorder {
-    facts: Arc<Facts>,
-    written: Mutex<Vec<String>>,
+pub(crate) struct Recorder {
+    pub(crate) facts: Arc<Facts>,
+    pub(crate) written: Mutex<Vec<String>>,
 }
 
 impl Platform for Recorder {

@@ -47,7 +47,11 @@ value: string | null,
 /**
  * The value could not be decoded.
  */
-isFailed: boolean, };
+isFailed: boolean,
+/**
+ * Its topic, if several are followed.
+ */
+topic: string | null, };
 
 export type MessageSelection = { topic: string,
 /**

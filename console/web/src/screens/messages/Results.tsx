@@ -33,11 +33,13 @@ interface ResultsProps {
   topic: string;
   format: Encoding | null;
   isLive: boolean;
+  /** The rows come from several topics. Selecting, exporting and a new message need a single one. */
+  isMixed: boolean;
   onAgain: () => void;
 }
 
-export function Results({ line, topic, format, isLive, onAgain }: ResultsProps) {
-  const search = useSearch({ line, format }, isLive);
+export function Results({ line, topic, format, isLive, isMixed, onAgain }: ResultsProps) {
+  const search = useSearch({ line, format: isMixed ? null : format }, isLive);
   const { head, step, rows, dropped, problem, isRunning } = search;
   const { open, send } = useParams();
   const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
@@ -46,7 +48,7 @@ export function Results({ line, topic, format, isLive, onAgain }: ResultsProps) 
     setParams({ open: place, send: null }, { replace: true });
     if (!isLive) onAgain();
   };
-  const sendButton = (
+  const sendButton = !isMixed && (
     <Button forbidden={head?.sendRefusal} aria-haspopup="dialog" onClick={() => setParams({ send: 1 })}>
       Send a message
     </Button>
@@ -55,7 +57,7 @@ export function Results({ line, topic, format, isLive, onAgain }: ResultsProps) 
     <>
       <div className={styles.standing}>
         {head && <Terms head={head} />}
-        {step && <Standing {...{ search, isLive }} actions={sendButton} />}
+        {step && <Standing {...{ search, isLive, isMixed }} actions={sendButton} />}
         {problem && <Problem problem={problem} onRetry={problem.field || step ? undefined : search.goOn} />}
         {problem?.status === 403 && !step && sendButton}
         {!step && !problem && <Loading>Asking the brokers…</Loading>}
@@ -65,27 +67,38 @@ export function Results({ line, topic, format, isLive, onAgain }: ResultsProps) 
           {0 < rows.length && (
             <div className={styles.list}>
               <Stack gap={8}>
-                <Row spread>
-                  <span className="small soft" role="status">
-                    {places.length ? `${places.length} selected` : !open && "Select messages to send them on."}
-                    {0 < dropped && ` The first ${dropped} are no longer listed.`}
-                  </span>
-                  <Row gap={16}>
-                    {0 < places.length && (
-                      <Opener kind="quiet" small dialog={(close) => <SendTo {...{ topic, places }} onClose={close} />}>
-                        Send to
+                {!isMixed && (
+                  <Row spread>
+                    <span className="small soft" role="status">
+                      {places.length ? `${places.length} selected` : !open && "Select messages to send them on."}
+                      {0 < dropped && ` The first ${dropped} are no longer listed.`}
+                    </span>
+                    <Row gap={16}>
+                      {0 < places.length && (
+                        <Opener
+                          kind="quiet"
+                          small
+                          dialog={(close) => <SendTo {...{ topic, places }} onClose={close} />}
+                        >
+                          Send to
+                        </Opener>
+                      )}
+                      <Opener
+                        kind="quiet"
+                        small
+                        dialog={(close) => <Export {...{ line, format, places }} onClose={close} />}
+                      >
+                        Export
                       </Opener>
-                    )}
-                    <Opener
-                      kind="quiet"
-                      small
-                      dialog={(close) => <Export {...{ line, format, places }} onClose={close} />}
-                    >
-                      Export
-                    </Opener>
+                    </Row>
                   </Row>
-                </Row>
-                <Rows rows={rows} texts={head?.texts} open={open} selection={{ keys: ticked, onChange: setTicked }} />
+                )}
+                <Rows
+                  rows={rows}
+                  texts={head?.texts}
+                  open={open && isMixed ? `${topic}/${open}` : open}
+                  selection={isMixed ? undefined : { keys: ticked, onChange: setTicked }}
+                />
                 {step?.state === "enough" && (
                   <Row>
                     <Button busy={isRunning} onClick={search.goOn}>
@@ -96,7 +109,7 @@ export function Results({ line, topic, format, isLive, onAgain }: ResultsProps) 
               </Stack>
             </div>
           )}
-          {open && <OpenMessage {...{ topic, format, onSent }} place={open} />}
+          {open && <OpenMessage key={topic} {...{ topic, format, onSent }} place={open} />}
         </div>
       )}
       {send && <Send topic={topic} onSent={onSent} onClose={() => setParams({ send: null }, { replace: true })} />}
@@ -126,11 +139,12 @@ function Terms({ head: { terms, isMasked } }: { head: SearchHead }) {
 interface StandingProps {
   search: ReturnType<typeof useSearch>;
   isLive: boolean;
+  isMixed: boolean;
   actions: React.ReactNode;
 }
 
 /** The sentence, the progress, and the ways to go on. A search that has not read everything always offers to. */
-function Standing({ search: { step, isRunning, problem, stop, goOn }, isLive, actions }: StandingProps) {
+function Standing({ search: { step, isRunning, problem, stop, goOn }, isLive, isMixed, actions }: StandingProps) {
   if (!step) return null;
   const isInterrupted = !isRunning && step.state === "running";
   const isUnfinished = isInterrupted || (!isRunning && step.state === "stopped");
@@ -140,7 +154,7 @@ function Standing({ search: { step, isRunning, problem, stop, goOn }, isLive, ac
       {isLive ? (
         <>
           <Button onClick={isRunning ? stop : goOn}>{isRunning ? "Pause" : "Go on"}</Button>
-          <Button onClick={() => setParams({ live: null })}>Stop following</Button>
+          {!isMixed && <Button onClick={() => setParams({ live: null })}>Stop following</Button>}
         </>
       ) : isRunning || isUnfinished ? (
         <Button onClick={isRunning ? stop : goOn}>{isRunning ? "Stop" : "Go on"}</Button>

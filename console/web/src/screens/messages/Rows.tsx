@@ -15,14 +15,14 @@ import {
   useIsPhone,
   withParams,
 } from "../../parts";
-import { placeOf } from "./formats";
+import { keyOf, placeOf } from "./formats";
 import styles from "./messages.module.css";
 
 interface RowsProps {
   rows: readonly MessageRow[];
   /** The texts that were searched for. */
   texts?: readonly string[];
-  /** The place of the open message. */
+  /** The row key of the open message. */
   open?: string;
   selection?: Selection;
 }
@@ -45,6 +45,15 @@ export function Rows({ rows, texts = [], open, selection }: RowsProps) {
     { id: "key", header: "Key", width: keyWidth(rows), cell: (row) => <Preview text={row.key} texts={texts} /> },
     { id: "value", header: "Value", phone: true, cell: (row) => <Value row={row} texts={texts} /> },
   ];
+  if (rows[0]?.topic) {
+    columns.splice(1, 0, {
+      id: "topic",
+      header: "Topic",
+      width: open || isPhone ? 104 : 180,
+      phone: true,
+      cell: (row) => <Name>{row.topic}</Name>,
+    });
+  }
   if (!open) {
     columns.push(
       { id: "partition", header: "Partition", width: 84, align: "end", cell: (row) => row.partition },
@@ -56,8 +65,8 @@ export function Rows({ rows, texts = [], open, selection }: RowsProps) {
       oneLine
       label="Messages"
       {...{ columns, rows, selection }}
-      rowKey={placeOf}
-      rowTo={(row) => withParams({ open: placeOf(row) })}
+      rowKey={keyOf}
+      rowTo={(row) => withParams({ open: placeOf(row), ...(row.topic && { of: row.topic, as: null }) })}
       current={open}
     />
   );

@@ -28,7 +28,9 @@ export function Start() {
           </Sentence>
         ) : (
           <>
-            <Sentence detail="Type the name of a topic, and then what you know about the message.">{sentence}</Sentence>
+            <Sentence detail="Type the name of a topic, and then what you know about the message. To follow several topics, put commas between them.">
+              {sentence}
+            </Sentence>
             <Columns wide="last">
               <Section title="Topics" actions={<Link to={to("topics")}>All topics</Link>}>
                 <div className={styles.headless}>

@@ -31,6 +31,17 @@ export function placeOf({ partition, offset }: Pick<MessageRow, "partition" | "o
   return `${partition}:${offset}`;
 }
 
+/** Returns a key that also tells the messages of several topics apart. */
+export function keyOf(row: MessageRow): string {
+  return row.topic ? `${row.topic}/${placeOf(row)}` : placeOf(row);
+}
+
+/** Splits a line such as `orders, payments key:7` into its topics and the rest, as the server does. */
+export function splitLine(line: string): { topics: string[]; terms: string } {
+  const [list = ""] = line.match(/^\s*(?:,\s*|[^\s,])*/) ?? [];
+  return { topics: [...new Set(list.split(/[\s,]+/).filter(Boolean))], terms: line.slice(list.length) };
+}
+
 const storageKey = (cluster: string, topic: string) => `ottla.format.${cluster}/${topic}`;
 
 /** Returns the format that the visitor has chosen for a topic's values in this browser. */

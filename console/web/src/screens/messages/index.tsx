@@ -14,24 +14,27 @@ import {
   useSettled,
   useZone,
 } from "../../parts";
-import { PLAIN_FORMATS, rememberedFormat } from "./formats";
+import { PLAIN_FORMATS, rememberedFormat, splitLine } from "./formats";
 import styles from "./messages.module.css";
 import { Results } from "./Results";
 import { Start } from "./Start";
 
 export default function Messages() {
-  const { q: line = "", live, open, as } = useParams();
+  const { q: line = "", live, open, as, of } = useParams();
   const { cluster } = useAddress();
   const zone = useZone();
   // The same line may be searched again, for what has arrived since.
   const [round, setRound] = useState(0);
   const again = () => setRound((before) => before + 1);
-  const [topic = ""] = line.trim().split(/\s/);
+  const { topics, terms } = splitLine(line);
+  // Several topics are always followed. The topic and the format are then those of the open message.
+  const isMixed = 1 < topics.length;
+  const topic = topics.find((one) => one === of) ?? topics[0] ?? "";
   const chosen = as ?? rememberedFormat(cluster, topic);
   const format: Encoding | null = PLAIN_FORMATS.find(({ value }) => value === chosen)?.value ?? null;
   const search = (typed: string) => {
-    const isSameTopic = typed.split(/\s/)[0] === topic;
-    setParams({ q: typed, open: null, send: null, as: isSameTopic ? as : null });
+    const isSameTopic = splitLine(typed).topics.join() === topic;
+    setParams({ q: typed, open: null, of: null, send: null, as: isSameTopic ? as : null });
     again();
   };
   return (
@@ -40,9 +43,10 @@ export default function Messages() {
         <SearchLine line={line} onSearch={search} />
         {topic ? (
           <Results
-            key={[cluster, line, format, live, zone, round].join("\n")}
-            {...{ line, topic, format }}
-            isLive={!!live}
+            key={[cluster, line, isMixed || format, live, zone, round].join("\n")}
+            line={topics.join() + terms}
+            {...{ topic, format, isMixed }}
+            isLive={isMixed || !!live}
             onAgain={again}
           />
         ) : (
@@ -64,10 +68,11 @@ function SearchLine({ line, onSearch }: { line: string; onSearch: (line: string)
     const timer = setTimeout(() => isBlank && input.current?.focus());
     return () => clearTimeout(timer);
   }, [isBlank]);
-  const isNamingTopic = typed !== line && /^[\w.-]+$/.test(typed);
-  const settled = useSettled(typed);
+  const [, earlier = "", last = ""] = typed.match(/^((?:[\w.-]+, ?)*)([\w.-]+)$/) ?? [];
+  const isNamingTopic = typed !== line && last !== "";
+  const settled = useSettled(last);
   const topics = useApi<TopicNames>(isNamingTopic ? "messages/topics" : null, { q: settled }, { keep: true });
-  const offered = isNamingTopic ? topics.data?.names.filter((name) => name.includes(typed) && name !== typed) : [];
+  const offered = isNamingTopic ? topics.data?.names.filter((name) => name.includes(last) && name !== last) : [];
   return (
     <search className={styles.line}>
       <form
@@ -87,7 +92,7 @@ function SearchLine({ line, onSearch }: { line: string; onSearch: (line: string)
           value={typed}
           // No topic begins with the key that focuses this line, which it may be already.
           onChange={(text) => setTyped(text.replace(/^\//, ""))}
-          suggestions={offered?.map((name) => `${name} `) ?? []}
+          suggestions={offered?.map((name) => `${earlier}${name} `) ?? []}
         />
         <Button kind="primary" type="submit">
           Search

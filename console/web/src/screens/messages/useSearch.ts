@@ -4,7 +4,7 @@ import { useEffect, useState, useSyncExternalStore } from "react";
 import type { MessageRow, SearchHead, SearchQuery, SearchStep } from "../../api/types/messages";
 import type { Problem } from "../../api/types/shared";
 import { postLines, problemOf } from "../../parts";
-import { placeOf } from "./formats";
+import { keyOf } from "./formats";
 
 /** The rows of a search, and of a live tail, whose table is drawn again twice a second. Older ones are dropped. */
 const ROWS_MAX = { search: 500, live: 200 };
@@ -29,8 +29,8 @@ function withSteps(results: Results, steps: SearchStep[], isLive: boolean): Resu
   for (step of steps) {
     head = step.head ?? head;
     if (step.hits.length === 0) continue;
-    const fresh = new Set(step.hits.map(placeOf));
-    const known = rows.filter((row) => !fresh.has(placeOf(row)));
+    const fresh = new Set(step.hits.map(keyOf));
+    const known = rows.filter((row) => !fresh.has(keyOf(row)));
     rows = isLive ? [...step.hits, ...known].slice(0, ROWS_MAX.live) : [...known, ...step.hits];
     dropped += Math.max(0, rows.length - ROWS_MAX.search);
     rows = rows.slice(-ROWS_MAX.search);
