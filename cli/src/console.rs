@@ -42,6 +42,9 @@ pub(crate) struct Arguments {
     /// Refuse all changes.
     #[arg(long)]
     read_only: bool,
+    /// Allow changes to the settings of connectors, which run code in Connect's workers.
+    #[arg(long, conflicts_with_all = ["read_only", "kubernetes"])]
+    edit_connectors: bool,
     /// The schema registry of another cluster [default: schema.registry.url in the properties file].
     #[arg(long, value_name = "URL")]
     registry: Option<String>,
@@ -120,6 +123,7 @@ fn local_names(state: &Path, Arguments { target, registry, connect, .. }: &Argum
 fn properties(state: &Path, arguments: &Arguments) -> Result<Properties> {
     let Arguments { port, read_only, registry, connect, target, .. } = arguments;
     let mut all = Properties::new();
+    all.set("connectors.editable", arguments.edit_connectors.to_string());
     all.set("listener", format!("http://127.0.0.1:{}", port.unwrap_or_else(usual_port)));
     all.set("read.only", read_only.to_string());
     if !target.is_explicit() {

@@ -64,6 +64,8 @@ pub struct ClusterSettings {
     pub name: String,
     /// True if the console refuses all changes.
     pub is_read_only: bool,
+    /// True if its owner lets visitors change the settings of connectors.
+    pub edits_connectors: bool,
     /// Its schema registry and its Connect clusters.
     pub services: Services,
     /// The parts of messages that no visitor sees.

@@ -1,7 +1,7 @@
 //! The HTTP services beside a cluster: its schema registry, and its groups of Connect workers.
 //!
 //! The console calls them with its own credentials, because neither accepts a visitor's delegation token. So every caller
-//! must ask the brokers for the visitor's matching right first; docs/observe/console-setup.md lists those rights.
+//! must ask the brokers for the visitor's matching right first; docs/reference/console.md lists those rights.
 
 mod registry;
 

@@ -96,12 +96,14 @@ fn keys_of<'a>(config: &'a Config, name: &'a str) -> impl Iterator<Item = (&'a s
 
 /// Adds the file's keys to those of a cluster that was found.
 ///
-/// Its name depends on the number of watched namespaces, so masks and `read.only=true` count under either name. The keys
+/// Its name depends on the number of watched namespaces, so masks and other restrictions count under either name. The keys
 /// of a Connect cluster count only while that exists.
 fn with_overrides(config: &Config, scope: &Scope, name: &str, found: &Properties) -> Properties {
     let other = if name == scope.name { format!("{}_{name}", scope.namespace) } else { scope.name.clone() };
     let restricts = |(key, value): &(&str, &str)| {
-        key.starts_with("mask.") || (*key == "read.only" && value.trim().eq_ignore_ascii_case("true"))
+        key.starts_with("mask.")
+            || (*key == "read.only" && value.trim().eq_ignore_ascii_case("true"))
+            || (*key == "connectors.editable" && value.trim().eq_ignore_ascii_case("false"))
     };
     let all = found.iter().chain(keys_of(config, &other).filter(restricts)).chain(keys_of(config, name));
     let all: Properties = all.collect();
@@ -131,6 +133,7 @@ fn serve(
     let settings = ClusterSettings {
         name: name.to_owned(),
         is_read_only: config.is_read_only,
+        edits_connectors: config.edits_connectors,
         masks: config.masks.clone(),
         zone_price: config.zone_price,
         services: config.services.clone(),
@@ -156,11 +159,12 @@ mod tests {
     #[test]
     fn restrictions_survive_a_renaming_and_keys_of_missing_workers_hide_no_cluster() {
         let file = "cluster.shop.read.only=true\ncluster.shop.mask.a.fields=card\ncluster.shop.kafka.client.id=old\n\
-                    cluster.a_shop.connect.etl.username=kept\ncluster.a_shop.connect.gone.username=dropped";
+                    cluster.a_shop.connect.etl.username=kept\ncluster.a_shop.connect.gone.username=dropped\n\
+                    cluster.shop.connectors.editable=false";
         let config = Config::read(&ottla_http::Keys::new(Properties::parse(file).unwrap()), true).unwrap();
         let scope = Scope { namespace: "a".to_owned(), name: "shop".to_owned(), ..Scope::default() };
         let properties = with_overrides(&config, &scope, "a_shop", &Properties::parse("connect=etl").unwrap());
         let keys: Vec<&str> = properties.iter().map(|(key, _)| key).collect();
-        assert_eq!(keys, ["connect", "connect.etl.username", "mask.a.fields", "read.only"]);
+        assert_eq!(keys, ["connect", "connect.etl.username", "connectors.editable", "mask.a.fields", "read.only"]);
     }
 }

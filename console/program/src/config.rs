@@ -26,6 +26,7 @@ pub(crate) struct Config {
     pub(crate) tls: Option<TlsSettings>,
     pub(crate) methods: Methods,
     pub(crate) is_read_only: bool,
+    pub(crate) edits_connectors: bool,
     /// The masks of all clusters.
     pub(crate) masks: Vec<MaskRule>,
     /// The price of traffic between zones, for clusters that set none.
@@ -58,6 +59,7 @@ impl Config {
             public_url: keys.convert("public.url", "https://HOST[:PORT], without a path", public_url)?,
             tls: listener.is_tls.then(tls).transpose()?,
             is_read_only: keys.flag("read.only")?.unwrap_or(false),
+            edits_connectors: keys.flag("connectors.editable")?.unwrap_or(false),
             masks: cluster::masks(keys)?,
             zone_price: cluster::zone_price(keys)?,
             clusters: keys

@@ -1,10 +1,12 @@
 //! Connectors: the state of each connector and its tasks, its errors, configuration and offsets.
 //!
 //! Connect has no permissions, so rights on the Kafka cluster stand in: `Describe` for states, `DescribeConfigs` for
-//! errors, configurations and offsets, and `Alter` for the actions in `control`. The console never creates or configures a
-//! connector, because that runs code in the workers.
+//! errors, configurations and offsets, and `Alter` for the actions in `control` and `edit`. Editing also needs the consent
+//! of the console's owner, because a connector runs code in the workers.
 
 mod control;
+mod edit;
+mod patch;
 mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,6 +84,7 @@ struct ConnectorPage {
     resource: Option<String>,
     /// The reason why errors, settings and offsets are left out.
     concealment: Option<Refusal>,
+    edit_refusal: Option<Refusal>,
     refusal: Option<Refusal>,
 }
 
@@ -105,6 +108,7 @@ struct OffsetRow {
 
 pub(crate) fn types(types: &mut Types) {
     types.add::<Connectors>().add::<ConnectorPage>().add::<OffsetRow>().add::<control::Control>();
+    types.add::<patch::Patch>();
 }
 
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
@@ -113,6 +117,7 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
         (Verb::Get, [connect, name]) => Box::pin(show(call, connect, name)).await,
         (Verb::Get, [connect, name, "offsets"]) => Box::pin(offsets(call, connect, name)).await,
         (Verb::Post, [connect, name]) => Box::pin(control::route(call, connect, name)).await,
+        (Verb::Post, [connect, name, "config"]) => Box::pin(edit::route(call, connect, name)).await,
         _ => Err(call.unknown()),
     }
 }
@@ -193,11 +198,13 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
         let (task, error) = (one["id"].as_u64().map(|id| id as u32), trace.as_deref().map(trace_summary));
         Instance { task, state: text(&one["state"]), worker: text(&one["worker_id"]), error, trace }
     };
+    let resource = control::resource_of(call, group, name);
     Ok(Reply::json(&ConnectorPage {
         connector: row(&connect, name, &status, secrets.as_ref()),
         instances: instances(&status).map(instance).collect(),
         settings: secrets.map(|secrets| secrets.settings).unwrap_or_default(),
-        resource: control::resource_of(call, group, name).map(|one| format!("{} {}", one.kind.name(), one.name)),
+        edit_refusal: concealment.clone().or_else(|| edit::refusal(call, allowed, resource.as_deref())),
+        resource: resource.map(|one| format!("{} {}", one.kind.name(), one.name)),
         concealment,
         refusal: refusal(call, allowed),
     }))
@@ -211,16 +218,19 @@ async fn offsets(call: &Call, group: &str, name: &str) -> Result<Reply, Problem>
     let secrets = Secrets::of(&config, &password_keys(&connect, class_of(&config)).await?);
     let listed = read(&connect, name, &ConnectCall::ListOffsets).await?;
     // A connector may name a partition by its URL.
-    let fields = |value: &Value| {
-        let fields = value.as_object().into_iter().flatten();
-        let fields =
-            fields.map(|(key, value)| format!("{key}: {}", value.as_str().map_or(value.to_string(), str::to_owned)));
-        secrets.scrubbed(&fields.collect::<Vec<_>>().join(", "))
-    };
+    let fields = |value: &Value| secrets.scrubbed(&offset_text(value));
     let rows = listed["offsets"].as_array().into_iter().flatten();
     let rows = rows.map(|one| OffsetRow { partition: fields(&one["partition"]), offset: fields(&one["offset"]) });
     let rows = rows.filter(|row| window.admits(&row.partition)).collect();
     Ok(Reply::json(&window.page_by_key(rows, |row| row.partition.clone())))
+}
+
+/// Returns the fields of a partition or an offset as they are shown.
+fn offset_text(value: &Value) -> String {
+    let fields = value.as_object().into_iter().flatten();
+    let fields =
+        fields.map(|(key, value)| format!("{key}: {}", value.as_str().map_or(value.to_string(), str::to_owned)));
+    fields.collect::<Vec<_>>().join(", ")
 }
 
 /// Asks a broker for the visitor's rights on the cluster, and fails unless they include one.

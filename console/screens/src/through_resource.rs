@@ -5,13 +5,19 @@
 use ottla_console_cluster::kubernetes::{Change, ChangeError, Kind};
 use ottla_console_cluster::{Call, Preview, Problem, Severity};
 use ottla_http::StatusCode;
+use serde_json::{Value, json};
 
 /// Replaces a preview's command by the change of the resource, and refuses a change that cannot be written. The YAML has only
 /// the changed `field` of the spec, because others may hold secrets, or take other rights to see.
 pub(crate) async fn preview(call: &Call, preview: Preview, change: &Change, field: &str) -> Preview {
+    let part = json!({field: change.manifest()["spec"][field]});
+    preview_part(call, preview, change, &part).await
+}
+
+/// Works like [`preview`], with any part of the spec as the YAML.
+pub(crate) async fn preview_part(call: &Call, preview: Preview, change: &Change, part: &Value) -> Preview {
     let resource = format!("{} {}", change.kind.map_or("Pod", Kind::name), change.name);
-    let part = serde_json::json!({"spec": {field: change.manifest()["spec"][field]}});
-    let yaml = ottla_yaml::write(&part);
+    let yaml = ottla_yaml::write(&json!({"spec": part}));
     let preview = Preview { command: None, ..preview }.yaml(format!("# Part of the {resource}\n{yaml}"));
     if let Some(owner) = &change.owner {
         return preview.refused(format!("The {resource} is managed by {owner}."), owner.remedy());
@@ -22,7 +28,7 @@ pub(crate) async fn preview(call: &Call, preview: Preview, change: &Change, fiel
     let Some(platform) = call.cluster.platform().filter(|_| preview.refusal.is_none()) else { return preview };
     match platform.check(change).await {
         Ok(()) => preview,
-        Err(error) => preview.refused(error.to_string(), error.remedy()),
+        Err(error) => preview.refused(explain(change.kind, &error), error.remedy()),
     }
 }
 
@@ -48,6 +54,31 @@ pub(crate) async fn apply(call: &Call, change: &Change) -> Result<(), Problem> {
             ChangeError::Invalid(_) => StatusCode::UNPROCESSABLE_ENTITY,
             ChangeError::Unavailable(_) => StatusCode::BAD_GATEWAY,
         };
-        Problem::new(status, format!("change {}", change.name), error.to_string(), error.remedy())
+        Problem::new(status, format!("change {}", change.name), explain(change.kind, &error), error.remedy())
     })
+}
+
+/// Returns the text of an error. An admission policy may quote the whole resource, and that of a connector holds secrets.
+fn explain(kind: Option<Kind>, error: &ChangeError) -> String {
+    let hidden = "its answer is hidden, because it may quote a secret. The command shows it.".to_owned();
+    match (kind, error) {
+        (Some(Kind::KafkaConnector), ChangeError::Forbidden(_)) => ChangeError::Forbidden(hidden).to_string(),
+        (Some(Kind::KafkaConnector), ChangeError::Invalid(_)) => ChangeError::Invalid(hidden).to_string(),
+        (Some(Kind::KafkaConnector), ChangeError::Unavailable(_)) => "Kubernetes gave no usable answer.".to_owned(),
+        _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kubernetes_is_not_quoted_about_a_connector() {
+        for variant in [ChangeError::Forbidden, ChangeError::Invalid, ChangeError::Unavailable] {
+            let error = variant("canary".to_owned());
+            assert!(!explain(Some(Kind::KafkaConnector), &error).contains("canary"));
+            assert!(explain(Some(Kind::KafkaTopic), &error).contains("canary"));
+        }
+    }
 }

@@ -45,6 +45,49 @@ test("on a phone, a failed connector is seen and restarted", async ({ cluster, s
   await expect(journey.sentence).toHaveText("The workers of mirror do not answer.");
 });
 
+test("a connector is edited, and its secrets stay where they are", async ({ start, journey, page }) => {
+  const cluster = await start.cluster();
+  await cluster.createTopic("edited");
+  const worker = start.own(await Worker.start(cluster, "edited"));
+  const server = await start.server([cluster], { ...worker.properties(cluster), "connectors.editable": "true" });
+  const field = (name: string) => journey.dialog.getByLabel(name, { exact: true });
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  const before = await worker.config();
+  await journey.open(`connectors/mirror/${encodeURIComponent(Worker.CONNECTOR)}?tab=configuration`, server);
+  await journey.step("another address does not get the password", async () => {
+    await button("Edit").click();
+    await expect(field("source.cluster.sasl.jaas.config")).toHaveValue("");
+    await field("source.cluster.bootstrap.servers").fill(`${cluster.bootstrap},${cluster.bootstrap}`);
+    await expect(journey.dialog).toContainText("could send a stored secret elsewhere");
+    await expect(button("Change settings")).toBeDisabled();
+  });
+  await journey.step("tuning keeps it", async () => {
+    await field("source.cluster.bootstrap.servers").fill(cluster.bootstrap);
+    await button("Add a setting").click();
+    await field("New key").fill("tasks.max");
+    await field("Its value").fill("2");
+    await button("Change settings").click();
+    await expect(journey.announcement).toContainText("Changed tasks.max of");
+    await expect.poll(() => worker.config()).toEqual({ ...before, "tasks.max": "2" });
+    await expect(page.getByRole("row", { name: "tasks.max" })).toContainText("2");
+  });
+  const login = 'PlainLoginModule required username="a" password="canary-that-was-typed";';
+  await journey.step("a new password reaches only the workers", async () => {
+    await button("Edit").click();
+    await field("topics").fill("edited");
+    await field("source.cluster.sasl.jaas.config").fill(login);
+    await button("Remove tasks.max").click();
+    await button("Change settings").click();
+    await expect(journey.announcement).toContainText("tasks.max, topics of");
+    await expect
+      .poll(() => worker.config())
+      .toEqual({ ...before, topics: "edited", "source.cluster.sasl.jaas.config": login });
+  });
+  const journal = async () => JSON.stringify(await cluster.consume("__ottla_console_changes"));
+  await expect(async () => expect(await journal()).toContain("tasks.max, topics of")).toPass();
+  expect((await journal()) + server.log + (await page.content())).not.toContain("canary");
+});
+
 test("without Connect, a registry or an authorizer, each screen says so", async ({ cluster, start, journey }) => {
   const server = await start.server([
     { name: "bare", properties: { "cluster.bare.kafka.bootstrap.servers": cluster.bootstrap } },

@@ -32,6 +32,7 @@ pub(crate) struct ClusterConfig {
     /// Turns the subject of a visitor's certificate into a user name.
     pub(crate) principal_rules: PrincipalRules,
     pub(crate) is_read_only: bool,
+    pub(crate) edits_connectors: bool,
     pub(crate) masks: Vec<MaskRule>,
     pub(crate) zone_price: Option<Price>,
     pub(crate) services: Services,
@@ -67,6 +68,7 @@ impl ClusterConfig {
             identity,
             principal_rules: rules.map_err(|why| anyhow!("principal.mapping.rules: {why}"))?.unwrap_or_default(),
             is_read_only: keys.flag("read.only")?.unwrap_or(is_shared) || console.is_read_only,
+            edits_connectors: keys.flag("connectors.editable")?.unwrap_or(console.edits_connectors),
             masks: [console.masks.clone(), masks(&keys)?].concat(),
             zone_price: zone_price(&keys)?.or(console.zone_price),
             services: Services::read(&keys.under("", |key, _| Services::honors(key)))?,
@@ -125,6 +127,16 @@ mod tests {
             ("read.only=true", "read.only=false", true),
         ] {
             assert_eq!(read(console, cluster).unwrap().is_read_only, expected, "{console} {cluster}");
+        }
+    }
+
+    #[test]
+    fn connectors_are_editable_only_on_request() {
+        let on = "connectors.editable=true";
+        for (console, cluster, expected) in
+            [("", "", false), (on, "", true), ("", on, true), (on, "connectors.editable=false", false)]
+        {
+            assert_eq!(read(console, cluster).unwrap().edits_connectors, expected, "{console} {cluster}");
         }
     }
 

@@ -51,12 +51,9 @@ impl Secrets {
         let mut secrets = Secrets { settings: Vec::new(), texts: Vec::new() };
         for (key, value) in config.as_object().into_iter().flatten() {
             let value = value.as_str().map_or(value.to_string(), str::to_owned);
-            let inner = embedded(&value);
-            let is_secret =
-                declared.contains(key) || is_secret_key(key) || !inner.is_empty() || value.contains("PRIVATE KEY");
-            let is_hidden = is_secret && !is_placeholder(&value);
+            let is_hidden = is_hidden(key, &value, declared);
             if is_hidden {
-                secrets.texts.extend(inner.into_iter().chain([value.as_str()]).map(str::to_owned));
+                secrets.texts.extend(embedded(&value).into_iter().chain([value.as_str()]).map(str::to_owned));
             }
             secrets.settings.push(Setting { key: key.clone(), value: (!is_hidden).then_some(value) });
         }
@@ -81,6 +78,13 @@ impl Secrets {
         };
         is_secret.chunk_by(bool::eq).map(piece).collect()
     }
+}
+
+/// Returns whether a setting holds a secret itself, rather than a placeholder for one.
+pub(super) fn is_hidden(key: &str, value: &str, declared: &BTreeSet<String>) -> bool {
+    let is_secret =
+        declared.contains(key) || is_secret_key(key) || !embedded(value).is_empty() || value.contains("PRIVATE KEY");
+    is_secret && !is_placeholder(value)
 }
 
 fn is_secret_key(key: &str) -> bool {

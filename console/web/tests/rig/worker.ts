@@ -84,6 +84,10 @@ export class Worker {
     await expect(async () => expect((await this.call("GET", "status")).tasks[0].state).toBe(state)).toPass(PATIENCE);
   }
 
+  config(): Promise<Record<string, string>> {
+    return this.call("GET", "config");
+  }
+
   async stop() {
     this.end();
   }

@@ -17,7 +17,12 @@ resource: string | null,
 /**
  * The reason why errors, settings and offsets are left out.
  */
-concealment: Refusal | null, refusal: Refusal | null, };
+concealment: Refusal | null, editRefusal: Refusal | null, refusal: Refusal | null, };
+
+/**
+ * The settings to change; `null` removes one.
+ */
+export type ConnectorPatch = { values: Record<string, string | null>, };
 
 export type ConnectorRow = {
 /**

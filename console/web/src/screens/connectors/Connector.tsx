@@ -9,6 +9,7 @@ import {
   Empty,
   Loaded,
   Name,
+  Opener,
   Page,
   Sentence,
   Soft,
@@ -21,6 +22,7 @@ import {
   WindowTable,
 } from "../../parts";
 import { Control, Failures, State } from "./Control";
+import { Edit } from "./Edit";
 
 export function Connector({ connect, name }: { connect: string; name: string }) {
   const query = useApi<ConnectorPage>(["connectors", connect, name], {}, { every: 2 });
@@ -40,6 +42,9 @@ function Content({ page }: { page: ConnectorPage }) {
     <>
       {health !== "stopped" && <Control of={connector} input="restart" refusal={refusal} isPrimary={isFailed} />}
       <Control of={connector} input={isResting ? "resume" : "pause"} refusal={refusal} />
+      <Opener forbidden={page.editRefusal} dialog={(close) => <Edit page={page} onClose={close} />}>
+        Edit
+      </Opener>
     </>
   );
   const detail = (

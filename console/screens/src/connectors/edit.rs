@@ -1,0 +1,160 @@
+//! Changes the settings of a connector, in its KafkaConnector if it has one. `patch` has the rules about secrets.
+//!
+//! A preview sends nothing that was typed to the workers, whose validation would log in at every half-typed address.
+
+use std::collections::BTreeSet;
+
+use ottla_advice::connectors::phrase;
+use ottla_console_cluster::journal::{Change, Subject, Undo};
+use ottla_console_cluster::kubernetes::{self, Kind, Resource};
+use ottla_console_cluster::services::{Connect, ConnectCall, RestError, escaped};
+use ottla_console_cluster::{Action, Call, Operation, Operations, Preview, Problem, Refusal, Reply, Severity, command};
+use ottla_http::StatusCode;
+use serde_json::{Value, json};
+
+use super::control::resource_of;
+use super::patch::{ELSEWHERE, Patch, secret_keys};
+use super::secrets::Secrets;
+use super::{class_of, connect, instances, offset_text, password_keys, read, rights, text};
+use crate::through_resource;
+
+const RESTART: &str = "The workers restart it with the new settings, so some messages may be handled twice.";
+
+/// Returns why the visitor cannot edit a connector that comes from this resource, or from none.
+pub(super) fn refusal(call: &Call, allowed: Operations, resource: Option<&Resource>) -> Option<Refusal> {
+    let disabled = (!call.cluster.settings().edits_connectors).then(|| Refusal {
+        reason: "This console does not edit connectors, because they run code in the workers.".to_owned(),
+        remedy: "Its owner can set connectors.editable=true, or run ottla console --edit-connectors.".to_owned(),
+    });
+    let mirrored = resource.filter(|one| one.kind != Kind::KafkaConnector).map(|one| Refusal {
+        reason: format!("The operator keeps this connector as the {} {} says.", one.kind.name(), one.name),
+        remedy: "Make the change in that resource.".to_owned(),
+    });
+    super::refusal(call, allowed).or(disabled).or(mirrored)
+}
+
+pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
+    let action: Action<Patch> = call.json()?;
+    let allowed = rights(call, Operation::DescribeConfigs).await?;
+    let resource = resource_of(call, group, name);
+    if let Some(Refusal { reason, remedy }) = refusal(call, allowed, resource.as_deref()) {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "edit the connector", reason, remedy));
+    }
+    let patch = &action.input;
+    patch.validate()?;
+    let connect = connect(call, group, name)?;
+    let running = read(&connect, name, &ConnectCall::Config).await?;
+    let mut declared = password_keys(&connect, class_of(&running)).await?;
+    // The resource may have a class and secrets that have not reached the workers yet.
+    let spec = resource.as_deref().map(Resource::spec);
+    if let Some(class) = spec.as_ref().and_then(|spec| spec["class"].as_str()) {
+        declared.extend(password_keys(&connect, class).await?);
+    }
+    let kept = secret_keys(&patch.kept(spec.as_ref().map_or(&running, |spec| &spec["config"])), &declared);
+    let keys = Vec::from_iter(patch.values.keys().map(String::as_str)).join(", ");
+    let object = format!("{keys} of {}", phrase(name));
+    let mut preview = Preview::new(call, format!("Change {object}")).consequence(Severity::Look, RESTART);
+    if let Some(key) = patch.risky_key().filter(|_| !kept.is_empty()) {
+        let reason = format!("Changing {key} could send a stored secret elsewhere.");
+        let remedy = format!("Enter a new value for {}, or make this change outside the console.", kept.join(", "));
+        preview = preview.refused(reason, remedy);
+    } else if Box::pin(uncovers_secret(&connect, name, patch, &running, &declared)).await? {
+        preview = preview.refused("An error or an offset quotes the old secret, which would then be shown.", ELSEWHERE);
+    }
+    let change = resource.as_deref().map(|resource| change_of(resource, patch)).transpose()?;
+    let preview = match (&change, patch.has_secret(&declared)) {
+        (Some(_), true) => preview.refused(
+            "The console writes no secret into a KafkaConnector, where all its readers would see it.",
+            "Put it into a Secret, and name that in the resource with a config provider.",
+        ),
+        (Some((change, part)), false) => Box::pin(through_resource::preview_part(call, preview, change, part)).await,
+        (None, has_secret) => {
+            let command = (!has_secret).then(|| curl(&connect, name, patch));
+            through_resource::doubt(call, Preview { command, ..preview }, Kind::KafkaConnector)
+        }
+    };
+    if !action.is_cleared(&preview)? {
+        return Ok(preview.reply(()));
+    }
+    if let Some((change, _)) = &change {
+        through_resource::apply(call, change).await?;
+    } else {
+        // The whole configuration is sent, so that a secret that was stored meanwhile cannot join the new settings.
+        let after = patch.applied(&running);
+        let typed = kept.is_empty().then(|| Secrets::of(&after, &declared));
+        let request = ConnectCall::Update(after);
+        Box::pin(connect.api.call(name, &request)).await.map_err(|error| rejection(error, typed.as_ref()))?;
+    }
+    // Reading the journal takes fewer rights than reading a configuration, so it gets neither values nor the command.
+    let what = format!("Changed {object}.");
+    let undo = Undo::Impossible { reason: "The console keeps no values of a connector's settings.".to_owned() };
+    let entry = Change { undo, ..Change::new(Subject::Connector(name.to_owned()), &what) };
+    call.cluster.journal().record(call.visitor.principal(), entry).await;
+    Ok(preview.done(what, ()))
+}
+
+/// Returns whether a trace or an offset quotes a secret that the patch replaces. Only stored secrets can be recognized there.
+async fn uncovers_secret(
+    connect: &Connect,
+    name: &str,
+    patch: &Patch,
+    running: &Value,
+    declared: &BTreeSet<String>,
+) -> Result<bool, Problem> {
+    if !secret_keys(running, declared).iter().any(|key| patch.values.contains_key(key)) {
+        return Ok(false);
+    }
+    let status = read(connect, name, &ConnectCall::Status).await?;
+    let listed = match read(connect, name, &ConnectCall::ListOffsets).await {
+        // Workers before Kafka 3.5 do not show offsets.
+        Err(problem) if problem.status == 404 => Value::Null,
+        listed => listed?,
+    };
+    let offsets = listed["offsets"].as_array().into_iter().flatten();
+    let offsets = offsets.flat_map(|one| [offset_text(&one["partition"]), offset_text(&one["offset"])]);
+    let shown: Vec<String> = instances(&status).map(|one| text(&one["trace"])).chain(offsets).collect();
+    let before = Secrets::of(running, declared);
+    let after = Secrets::of(&patch.kept(running), declared);
+    Ok(shown.iter().any(|one| before.scrubbed(one) != after.scrubbed(one)))
+}
+
+/// Returns the change of a KafkaConnector, and the part of its spec that the visitor has typed.
+fn change_of(resource: &Resource, patch: &Patch) -> Result<(kubernetes::Change, Value), Problem> {
+    let mut part = json!({});
+    for (key, value) in &patch.values {
+        if key != "tasks.max" {
+            part["config"][key.as_str()] = json!(value);
+            continue;
+        }
+        let parse = |typed: &str| {
+            let count = typed.parse::<i32>().ok().filter(|count| 0 < *count);
+            count.ok_or_else(|| Problem::invalid(key, "must be a positive whole number", typed, "Correct it."))
+        };
+        let count = value.as_deref().map(parse).transpose()?;
+        part["tasksMax"] = json!(count);
+        if !resource.spec()["config"]["tasks.max"].is_null() {
+            part["config"]["tasks.max"] = Value::Null;
+        }
+    }
+    Ok((resource.change_spec(part.clone()), part))
+}
+
+/// Explains a rejected configuration. The workers' words are shown only if the visitor has typed all its secrets: they may
+/// quote a part of one, or the value of a placeholder, and neither could be recognized.
+fn rejection(mut error: RestError, typed: Option<&Secrets>) -> Problem {
+    if let RestError::Refused { message, .. } = &mut error {
+        *message = match typed {
+            Some(secrets) => secrets.scrubbed(message),
+            None => "the workers reject the new values; their reason is hidden, because it may quote a secret".into(),
+        };
+    }
+    Problem::of_service("change the connector", &error)
+}
+
+fn curl(connect: &Connect, name: &str, patch: &Patch) -> String {
+    let url = format!("{}/connectors/{}/config", connect.api.url(), escaped(name));
+    command(["curl", "-X", "PATCH", "--json", &json!(patch.values).to_string(), &url])
+}
+
+#[cfg(test)]
+mod tests;

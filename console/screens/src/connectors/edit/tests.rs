@@ -1,0 +1,147 @@
+//! Edits, with a real broker, and with workers and a platform that record what they are asked to write.
+
+use std::sync::Arc;
+
+use ottla_client::authorization::ResourceType;
+use ottla_console_cluster::kubernetes::{Facts, Item, Kind, Scope};
+use ottla_console_cluster::services::{Connect, RestApi, Services};
+use ottla_console_cluster::{Cluster, ClusterSettings, Connection, Reply};
+use ottla_harness::ottla_broker::OttlaBroker;
+use ottla_http::{Method, Request, Response, Server, StatusCode, Stop};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+
+use crate::topics::tests::{Recorder, post, restrict};
+
+const REDIRECTS: &str = "could send a stored secret elsewhere";
+const READS: &str = "must not name a config provider or a file";
+
+/// The connector, the typed values, and a part of the refusal. Every secret contains `canary`.
+const REFUSED: &[(&str, &str, &str)] = &[
+    ("plain", r#"{"url": "other"}"#, REDIRECTS),
+    ("plain", r#"{"url": null}"#, REDIRECTS),
+    ("plain", r#"{"port": "81"}"#, REDIRECTS),
+    ("plain", r#"{"batch.size": "1&host=other"}"#, REDIRECTS),
+    ("provided", r#"{"url": "other"}"#, REDIRECTS),
+    ("ahead", r#"{"url": "other"}"#, REDIRECTS),
+    ("plain", r#"{"pin": null, "url": "other/${env:PIN}"}"#, READS),
+    ("plain", r#"{"pin": null, "file": "pin.txt"}"#, READS),
+    ("plain", r#"{"pin": null, "source.config.providers": "env"}"#, READS),
+    ("plain", r#"{"pin": null, "producer.override.bootstrap.servers": "other:1"}"#, "the workers' own credentials"),
+    ("plain", r#"{"connector.class": "Other"}"#, "cannot be changed"),
+    ("plain", "{}", "must have 1 to 100 settings"),
+    ("plain", r#"{"a b": "1"}"#, "without spaces"),
+    ("failed", r#"{"pin": null}"#, "quotes the old secret"),
+    ("provided", r#"{"batch.size": "-1"}"#, "their reason is hidden"),
+    ("plain", r#"{"batch.size": "-1", "pin": "canary-2"}"#, "with [hidden]"),
+    ("managed", r#"{"pin": "canary-2"}"#, "writes no secret into a KafkaConnector"),
+    ("managed", r#"{"tasks.max": "0"}"#, "must be a positive whole number"),
+    ("synced", r#"{"batch.size": "5"}"#, "is managed by"),
+];
+
+/// The connector, the typed values, and a part of the write.
+const WRITTEN: &[(&str, &str, &str)] = &[
+    ("plain", r#"{"batch.size": "5"}"#, r#""pin":"canary-1""#),
+    ("provided", r#"{"consumer.override.max.poll.records": "5"}"#, "${env:PIN}"),
+    ("plain", r#"{"url": "other/${topic}", "pin": "canary-2"}"#, r#""pin":"canary-2""#),
+    ("managed", r#"{"batch.size": "5"}"#, r#"--patch '{"spec":{"config":{"batch.size":"5"}}}'"#),
+    ("managed", r#"{"tasks.max": "2"}"#, r#"--patch '{"spec":{"tasksMax":2}}'"#),
+];
+
+fn answer_as_worker(request: &Request, recorder: &Recorder) -> Response {
+    let mut status = StatusCode::OK;
+    let body = match request.uri.path() {
+        _ if request.method == Method::PUT => {
+            let config: Value = serde_json::from_slice(&request.body).unwrap();
+            if config["batch.size"] == "-1" {
+                status = StatusCode::BAD_REQUEST;
+            } else {
+                recorder.written.lock().push(config.to_string());
+            }
+            json!({"message": "tried to log in with canary-2"})
+        }
+        "/connector-plugins/Sink/config" => json!([{"name": "pin", "type": "PASSWORD"}]),
+        "/connectors/failed/status" => json!({"connector": {"state": "FAILED", "trace": "cannot use canary-1"}}),
+        "/connectors/provided/config" => json!({"connector.class": "Sink", "login": "ada/${env:PIN}"}),
+        "/connectors/ahead/config" => json!({"connector.class": "Sink"}),
+        path if path.ends_with("/config") => json!({"connector.class": "Sink", "url": "db", "pin": "canary-1"}),
+        _ => json!({}),
+    };
+    ottla_http::response(status, "application/json", body.to_string())
+}
+
+fn facts() -> Facts {
+    let connector = |name: &str, annotations: Value| {
+        let labels = json!({"strimzi.io/cluster": "etl"});
+        let metadata = json!({"name": name, "namespace": "kafka", "labels": labels, "annotations": annotations});
+        let spec = json!({"class": "Sink", "config": {"url": "db", "pin": "canary-1"}});
+        Item::read(&json!({"kind": "KafkaConnector", "metadata": metadata, "spec": spec})).unwrap()
+    };
+    let items = [
+        connector("managed", json!({})),
+        connector("ahead", json!({})),
+        connector("synced", json!({"argocd.argoproj.io/tracking-id": "shop:x"})),
+    ];
+    let services = [(Kind::KafkaConnect, "kafka".to_owned(), "etl".to_owned())].into();
+    let scope = Scope { namespace: "kafka".to_owned(), services, is_on_kubernetes: true, ..Scope::default() };
+    Facts::gather(scope, items.iter())
+}
+
+/// Previews and applies an edit. Returns the last answer and the writes.
+async fn edit(cluster: &Arc<Cluster>, recorder: &Recorder, name: &str, values: &str) -> (String, String) {
+    let values: Value = serde_json::from_str(values).unwrap();
+    let mut answer = String::new();
+    for step in ["preview", "apply"] {
+        assert!(recorder.written.lock().is_empty(), "a preview writes nothing");
+        let body = json!({"step": step, "input": {"values": values}});
+        let call = post(cluster, &format!("connectors/etl/{name}/config"), &body);
+        answer = match Box::pin(crate::route(&call)).await {
+            Ok(Reply::Json(bytes)) => String::from_utf8(bytes).unwrap(),
+            Ok(_) => panic!("an action answers with JSON"),
+            Err(problem) => problem.to_string(),
+        };
+        assert!(!answer.contains("canary"), "{name} {values}: {answer}");
+    }
+    (answer, recorder.written.lock().drain(..).collect())
+}
+
+#[tokio::test]
+async fn an_edit_needs_consent_and_neither_reveals_nor_redirects_a_secret() {
+    let folder = tempfile::tempdir().unwrap();
+    let properties = [
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
+    ];
+    let broker = OttlaBroker::start_configured(folder.path(), &properties.map(str::to_owned)).unwrap();
+    let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
+    let recorder = Arc::new(Recorder { facts: Arc::new(facts()), written: Mutex::default() });
+    let socket = ottla_http::bind(Some("127.0.0.1"), 0).unwrap();
+    let api = RestApi::new(&format!("http://{}", socket.local_addr().unwrap()));
+    let of_worker = Arc::clone(&recorder);
+    let respond = move |request: Request| std::future::ready(answer_as_worker(&request, &of_worker));
+    tokio::spawn(Server::default().serve(socket, Stop::default(), respond));
+    let services = Services { connects: vec![Connect { name: "etl".to_owned(), api }], ..Services::default() };
+    let disabled = ClusterSettings { services, platform: Some(recorder.clone()), ..ClusterSettings::default() };
+    let enabled = ClusterSettings { edits_connectors: true, ..disabled.clone() };
+    let read_only = ClusterSettings { is_read_only: true, ..enabled.clone() };
+    let cluster = Cluster::start(enabled, connection.clone());
+    let check_refused = async |cluster: &Arc<Cluster>, name: &str, values: &str, expected: &str| {
+        let (answer, written) = edit(cluster, &recorder, name, values).await;
+        assert!(answer.contains(expected) && written.is_empty(), "{name} {values}: {answer} {written}");
+    };
+
+    for &(name, values, expected) in REFUSED {
+        check_refused(&cluster, name, values, expected).await;
+    }
+    for &(name, values, expected) in WRITTEN {
+        let (answer, written) = edit(&cluster, &recorder, name, values).await;
+        assert!(written.contains(expected), "{name} {values}: {answer} {written}");
+    }
+    let harmless = r#"{"batch.size": "5"}"#;
+    for (settings, expected) in [(disabled, "connectors.editable=true"), (read_only, "is read-only")] {
+        check_refused(&Cluster::start(settings, connection.clone()), "plain", harmless, expected).await;
+    }
+    restrict(&mut connection.admin().await.unwrap(), ResourceType::Cluster, "kafka-cluster").await;
+    check_refused(&cluster, "plain", harmless, "You lack the right Alter").await;
+    cluster.close();
+}
