@@ -14,6 +14,8 @@ use anyhow::{Context, Result, ensure};
 use crate::{packages, place, program, progress};
 
 const MDBOOK_VERSION: &str = "0.5.2";
+/// The version of mdbook-mermaid, which draws the `mermaid` blocks. It must be made for this version of mdBook.
+const MERMAID_VERSION: &str = "0.17.0";
 
 /// The options of `cargo xtask docs`.
 #[derive(clap::Args, Default)]
@@ -29,13 +31,18 @@ pub struct Arguments {
 /// Fails if mdBook cannot be installed or warns about a page, if a page is missing from the summary, or if a link is broken.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let mdbook = packages::rust_program("mdbook", MDBOOK_VERSION)?;
+    let mermaid = packages::rust_program("mdbook-mermaid", MERMAID_VERSION)?;
     let step = progress::step("build the documentation site");
     let root = place::target().join("docs");
     if root.exists() {
         fs::remove_dir_all(&root).with_context(|| format!("clear {}", root.display()))?;
     }
     let mut findings = stage::stage(&root)?;
+    // This adds the preprocessor and its own copy of Mermaid to the staged book, so the site loads nothing from other hosts.
+    program::run(Command::new(&mermaid).arg("install").arg(&root))?;
     let mut build = Command::new(mdbook);
+    // mdBook splits the command as a shell does.
+    build.env("MDBOOK_PREPROCESSOR__MERMAID__COMMAND", format!("'{}'", mermaid.display()));
     build.arg("build").arg(&root).args(arguments.open.then_some("--open"));
     program::run_logged(&mut build, &root.join("build.log"), |line| {
         // An unclosed tag, for example: `<name>` outside of backticks disappears from the page.
