@@ -1,4 +1,4 @@
-//! Publishes a release in a registry on loopback, and checks it with the commands of docs/start/install.md. The tests do so
+//! Publishes a release in a registry on loopback, and checks it with the commands of docs/reference/installation.md. The tests do so
 //! with stand-in programs, and `cargo xtask long release` with the real ones.
 
 use std::fs;

@@ -129,7 +129,7 @@ fn the_consent_for_a_tiered_cluster_is_printed_only_if_every_segment_is_readable
 #[test]
 fn the_command_of_the_guides_debug_container_describes_the_log_directories() {
     let blocks = pages::blocks().unwrap();
-    let block = blocks.iter().find(|one| one.place.contains("from-strimzi") && one.text.starts_with("kubectl debug"));
+    let block = blocks.iter().find(|one| one.place.contains("/strimzi.md") && one.text.starts_with("kubectl debug"));
     let command = block.unwrap().text.split_once(" -- ").unwrap().1;
     let (shell, _broker) = Shell::with_broker(&[]);
     let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/../images/kafka/scripts.sh");
