@@ -1,4 +1,4 @@
-//! Reads a page as a script. This package plays the tutorial and the guide to failover on one machine, and `tests/end-to-end`
+//! Reads a page as a script. This package plays the tutorial and several guides on one machine, and `tests/end-to-end`
 //! plays the tutorial on Kubernetes.
 //!
 //! A `yaml` block is a file, named in its first line. A `console` block has commands after `$ `, each followed by its

@@ -8,6 +8,7 @@ mod commands;
 mod conditions;
 mod failover;
 mod local;
+mod guides;
 mod markdown;
 mod released;
 mod resources;
