@@ -12,6 +12,7 @@ mod guides;
 mod markdown;
 mod released;
 mod resources;
+mod servers;
 mod sources;
 mod surface;
 mod tables;
