@@ -29,7 +29,7 @@ use crate::print::one_line;
 /// If no cluster was ever started there.
 pub(crate) fn view(state: &Path) -> Result<View> {
     let view = folder::view(state)?;
-    view.with_context(|| format!("nothing was started in {} yet: `ottla up -f FILE` starts a cluster", state.display()))
+    view.with_context(|| format!("nothing was started in {} yet: `ottla up` starts a cluster", state.display()))
 }
 
 /// The heading of the options that choose a cluster.
@@ -193,7 +193,7 @@ impl Target {
     fn cluster(&self, state: &Path, topic: &str) -> Result<Kafka> {
         let view = view(state)?;
         if process(state)?.is_none() {
-            bail!("nothing runs in {}: `ottla up -f FILE` starts it again", state.display());
+            bail!("nothing runs in {}: `ottla up` starts it again", state.display());
         }
         if view.kafkas.is_empty() {
             bail!("only workers or servers run in {}, and no Kafka", state.display());

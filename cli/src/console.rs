@@ -107,7 +107,7 @@ fn local_names(state: &Path, Arguments { target, registry, connect, .. }: &Argum
     let hint = "hint: for any other cluster, give --bootstrap-server HOST:PORT or --command-config FILE";
     ensure!(
         clusters::process(state)?.is_some(),
-        "nothing runs in {}: `ottla up -f FILE` starts a cluster\n{hint}",
+        "nothing runs in {}: `ottla up` starts a cluster\n{hint}",
         state.display()
     );
     ensure!(

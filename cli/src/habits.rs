@@ -20,7 +20,7 @@ const CLUSTER: [&str; 7] =
     ["-b", "--bootstrap-server", "--brokers", "--command-config", "--cluster", "--context", "--profile"];
 
 /// The commands of other tools, and ours.
-const COMMANDS: [(&[&str], &[&str]); 20] = [
+const COMMANDS: [(&[&str], &[&str]); 24] = [
     (&["version"], &["--version"]),
     (&["topic", "consume"], &["consume"]),
     (&["topic", "produce"], &["produce"]),
@@ -39,6 +39,10 @@ const COMMANDS: [(&[&str], &[&str]); 20] = [
     (&["config", "get-contexts"], &["contexts", "list"]),
     (&["config", "use-context"], &["contexts", "use"]),
     (&["config", "current-context"], &["contexts", "current"]),
+    (&["registry", "schema"], &["schemas"]),
+    (&["registry", "subject"], &["schemas"]),
+    (&["registry", "compatibility-level", "get"], &["schemas", "compatibility"]),
+    (&["registry", "compatibility-level", "set"], &["schemas", "compatibility"]),
     (&["cluster", "health"], &["status"]),
     (&["cluster", "logdirs"], &["log-dirs"]),
 ];

@@ -46,6 +46,7 @@ mod schemas;
 mod scripts;
 mod sender;
 mod services;
+mod session;
 mod state;
 mod status;
 mod tokens;
@@ -118,7 +119,7 @@ enum Command {
     Down(down::Arguments),
     /// Send the lines of the input to a topic.
     Produce(produce::Arguments),
-    /// Print the records of a topic.
+    /// Print the records of topics.
     Consume(consume::Arguments),
     /// List, describe, create and delete topics.
     #[command(alias = "topic")]
@@ -250,7 +251,7 @@ fn main() -> ExitCode {
         Command::ConnectStandalone(arguments) => arguments.run(),
         Command::Configs(arguments) => arguments.run_beside_operator(&state, configs::run),
         Command::Quotas(arguments) => arguments.run_beside_operator(&state, quotas::run),
-        Command::Users(arguments) => arguments.run_beside_operator(&state, users::run),
+        Command::Users(arguments) => users::run(&state, arguments),
         Command::Acls(arguments) => arguments.run_beside_operator(&state, acls::run),
         Command::Tokens(arguments) => arguments.run(&state, tokens::run),
         Command::Transactions(arguments) => arguments.run(&state, transactions::run),

@@ -24,8 +24,9 @@ use clap::{ArgMatches, Args, Command};
 
 use crate::clusters::{self, Target};
 use crate::print::{check_written, print_error};
+use crate::session::Session;
 use crate::{habits, hints, state};
-use session::{Cluster, Session};
+use session::Cluster;
 
 /// The step after a script has done its part.
 enum Next {

@@ -8,14 +8,18 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use clap::{Args, Subcommand};
-use ottla_client::admin::credentials::NewCredential;
+use ottla_client::admin::check;
 use ottla_client::{Admin, ScramMechanism, Secret};
+use ottla_sasl::{ITERATIONS_MIN, salted_password};
+use ottla_wire::AlterUserScramCredentialsResponse;
+use ottla_wire::alter_user_scram_credentials_request::{AlterUserScramCredentialsRequest, ScramCredentialUpsertion};
 use rustix::rand::{GetRandomFlags, getrandom};
 use serde_json::json;
 
 use crate::help::Examples;
 use crate::output::{Output, Table};
-use crate::owners;
+use crate::session::Session;
+use crate::{Administration, clusters, owners};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Create a user with a random password, and print it", "ottla users create alice"),
@@ -83,8 +87,18 @@ pub(crate) struct NewPassword {
 }
 
 /// Runs a subcommand.
-pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
-    let users = admin.scram_credentials().await.context("cannot list the users")?;
+pub(crate) fn run(state: &Path, arguments: Administration<Action>) -> Result<()> {
+    let Administration { action, target, output } = arguments;
+    let (addresses, settings) = target.connection(state, "")?;
+    clusters::runtime()?.block_on(async {
+        let admin = Admin::connect(&addresses, settings.clone()).await?;
+        let mut session = Session { admin, addresses, settings };
+        Box::pin(act(state, &mut session, action, output)).await
+    })
+}
+
+async fn act(state: &Path, session: &mut Session, action: Option<Action>, output: Output) -> Result<()> {
+    let users = session.admin.scram_credentials().await.context("cannot list the users")?;
     let present = |name: &str, only: Option<ScramMechanism>| -> Mechanisms {
         users.get(name).into_iter().flatten().copied().filter(|one| only.is_none_or(|only| only == *one)).collect()
     };
@@ -102,7 +116,7 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
             ensure!(!name.starts_with("User:"), "a user's name has no `User:`, unlike its principal (got {name:?})");
             if present(name, options.mechanism).is_empty() {
                 let mechanisms = Mechanisms::from([options.mechanism.unwrap_or(ScramMechanism::Sha512)]);
-                return set(state, admin, &options, &mechanisms, "created", output).await;
+                return set(state, session, &options, &mechanisms, "created", output).await;
             }
             ensure!(if_not_exists, "user {name} exists already; `ottla users update` replaces its password");
             output.done(&format!("user {name} exists already"), &json!({"user": name, "created": false}));
@@ -110,7 +124,7 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
         Action::Update(options) => {
             let mechanisms = present(&options.name, options.mechanism);
             ensure!(!mechanisms.is_empty(), missing(&options.name, options.mechanism));
-            set(state, admin, &options, &mechanisms, "updated", output).await?;
+            set(state, session, &options, &mechanisms, "updated", output).await?;
         }
         Action::Delete { name, mechanism, if_exists } => {
             let mechanisms = present(&name, mechanism);
@@ -120,35 +134,60 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
                 return Ok(());
             }
             for mechanism in &mechanisms {
-                change(admin, &name, *mechanism, None).await?;
+                change(session, &name, *mechanism, None).await?;
             }
             let sentence = format!("deleted user {name} for {}", names_of(&mechanisms).join(" and "));
             output.done(&sentence, &json!({"user": name, "deleted": true}));
-            owners::note_user(state, admin, &format!("User:{name}")).await;
+            owners::note_user(state, &mut session.admin, &format!("User:{name}")).await;
         }
     }
     Ok(())
 }
 
-/// Sets one password, or deletes it if there is none. Kafka takes one change for a user in each request.
+/// Sets one password with its iterations, or deletes it if there is none. Kafka takes one change for a user in each request.
 pub(crate) async fn change(
-    admin: &mut Admin,
+    session: &mut Session,
     user: &str,
     mechanism: ScramMechanism,
-    password: Option<&Secret>,
+    new: Option<(u32, &str)>,
 ) -> Result<()> {
-    let answers = match password {
-        Some(password) => {
-            let new = NewCredential::new(user, mechanism, password, random_text()?.into_bytes());
-            admin.alter_scram_credentials(&[new], &[]).await
-        }
-        None => admin.alter_scram_credentials(&[], &[(user, mechanism)]).await,
-    };
     let failed = || format!("cannot change the password of user {user} for {mechanism}");
-    for answer in answers.with_context(failed)?.into_values() {
-        answer.with_context(failed)?;
+    if let Some(new) = new {
+        Box::pin(upsert(session, user, mechanism, new)).await.with_context(failed)?;
+    } else {
+        let answers = session.admin.alter_scram_credentials(&[], &[(user, mechanism)]).await;
+        for answer in answers.with_context(failed)?.into_values() {
+            answer.with_context(failed)?;
+        }
     }
-    await_listed(admin, user, mechanism, password.is_some()).await;
+    await_listed(&mut session.admin, user, mechanism, new.is_some()).await;
+    Ok(())
+}
+
+/// Sets a password. [`Admin::alter_scram_credentials`] cannot choose the iterations.
+async fn upsert(
+    session: &Session,
+    user: &str,
+    mechanism: ScramMechanism,
+    (iterations, password): (u32, &str),
+) -> Result<()> {
+    let salt = random_text()?.into_bytes();
+    let salted = salted_password(mechanism, password, &salt, iterations);
+    let upsertion = ScramCredentialUpsertion {
+        name: user.into(),
+        mechanism: mechanism.code(),
+        iterations: iterations as i32,
+        salt: salt.into(),
+        salted_password: salted.into(),
+        ..Default::default()
+    };
+    let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
+    let mut connection = session.connection();
+    let answer = connection.call_idempotent(session.bounds(i16::MAX), &request).await?;
+    let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
+    for result in &response.results {
+        check("AlterUserScramCredentials", result.error_code, result.error_message.as_deref())?;
+    }
     Ok(())
 }
 
@@ -168,7 +207,7 @@ pub(crate) fn read_password(path: &Path) -> Result<String> {
 
 async fn set(
     state: &Path,
-    admin: &mut Admin,
+    session: &mut Session,
     options: &NewPassword,
     mechanisms: &Mechanisms,
     verb: &str,
@@ -190,10 +229,10 @@ async fn set(
     };
     ensure!(!password.reveal().is_empty(), "--password must not be empty; leave it out for a random one");
     for mechanism in mechanisms {
-        change(admin, name, *mechanism, Some(&password)).await?;
+        change(session, name, *mechanism, Some((ITERATIONS_MIN, password.reveal()))).await?;
     }
     output.done(&sentence, &details);
-    owners::note_user(state, admin, &format!("User:{name}")).await;
+    owners::note_user(state, &mut session.admin, &format!("User:{name}")).await;
     Ok(())
 }
 

@@ -16,8 +16,8 @@ use crate::print::{confirm, print_error};
 /// The variable that names the context of one shell or script.
 pub(super) const VARIABLE: &str = "OTTLA_CONTEXT";
 /// The beginnings of the commands and actions that can lose data. A changed retention does too.
-const DESTRUCTIVE: [&str; 9] =
-    ["delete", "remove", "revoke", "reset", "abort", "force-terminate", "alter", "update", "downgrade"];
+const DESTRUCTIVE: [&str; 10] =
+    ["delete", "remove", "revoke", "reset", "abort", "force-terminate", "alter", "update", "downgrade", "apply"];
 
 /// The context that the environment or `ottla contexts use` has chosen. It is read once, so that all connections of a
 /// command go to one cluster.

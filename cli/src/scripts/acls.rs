@@ -10,9 +10,9 @@ use ottla_client::authorization::resource::CLUSTER_NAME;
 use ottla_client::authorization::{Code, Filter, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 
 use super::joined;
-use super::session::Session;
 use crate::acls::{of_roles, operation};
 use crate::print::{confirm, one_line, print_line};
+use crate::session::Session;
 
 /// Lists, adds and removes access rules. Principals, hosts, operations and resources may be repeated.
 #[derive(Debug, Args)]

@@ -5,16 +5,13 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, bail, ensure};
 use ottla_advice::access::read_limit;
 use ottla_client::admin::quotas::{CLIENT_ID, IP, QuotaChanges, QuotaEntity, USER};
-use ottla_client::{Admin, Effect, ErrorCode, ScramMechanism};
-use ottla_sasl::{ITERATIONS_MAX, ITERATIONS_MIN, salted_password};
-use ottla_wire::AlterUserScramCredentialsResponse;
-use ottla_wire::alter_user_scram_credentials_request::{AlterUserScramCredentialsRequest, ScramCredentialUpsertion};
-use rustix::rand::{GetRandomFlags, getrandom};
+use ottla_client::{Admin, Effect, ScramMechanism};
+use ottla_sasl::{ITERATIONS_MAX, ITERATIONS_MIN};
 
 use super::configs::DEFAULT;
 use super::joined;
-use super::session::Session;
 use crate::print::{one_line, print_line};
+use crate::session::Session;
 
 /// Prints the quotas and credentials of the entities with exactly these types. A type without a name matches every name.
 pub(super) async fn describe(admin: &mut Admin, types: &[String], names: &[String]) -> Result<()> {
@@ -70,14 +67,7 @@ pub(super) async fn alter(
     }
     // A request may change only one credential of a user.
     for (mechanism, new) in passwords {
-        let user = names[0].as_str();
-        if let Some(new) = new {
-            set_password(session, user, mechanism, new).await?;
-        } else {
-            for answer in session.admin.alter_scram_credentials(&[], &[(user, mechanism)]).await?.into_values() {
-                answer.with_context(|| format!("cannot delete {mechanism} of user {user}"))?;
-            }
-        }
+        crate::users::change(session, &names[0], mechanism, new).await?;
     }
     Ok(())
 }
@@ -113,33 +103,4 @@ fn password<'t>(key: &str, text: &'t str) -> Result<(u32, &'t str)> {
     iterations.zip(password).with_context(|| {
         format!("{key} must be [password=TEXT] or [iterations=N,password=TEXT], with N from {ITERATIONS_MIN} to {ITERATIONS_MAX}")
     })
-}
-
-/// Sets a password. [`Admin::alter_scram_credentials`] cannot choose the iterations.
-async fn set_password(
-    session: &Session,
-    user: &str,
-    mechanism: ScramMechanism,
-    (iterations, password): (u32, &str),
-) -> Result<()> {
-    let mut salt = [0_u8; 24];
-    getrandom(&mut salt, GetRandomFlags::empty()).context("draw a salt")?;
-    let upsertion = ScramCredentialUpsertion {
-        name: user.into(),
-        mechanism: mechanism.code(),
-        iterations: iterations as i32,
-        salt: salt.to_vec().into(),
-        salted_password: salted_password(mechanism, password, &salt, iterations).into(),
-        ..Default::default()
-    };
-    let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
-    let mut connection = session.connection();
-    let answer = connection.call_idempotent(session.bounds(i16::MAX), &request).await?;
-    let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
-    for result in &response.results {
-        let code = ErrorCode::from(result.error_code);
-        let message = result.error_message.as_deref().unwrap_or_default();
-        ensure!(result.error_code == 0, "cannot set {mechanism} of user {user}: {code:?}: {message}");
-    }
-    Ok(())
 }

@@ -7,8 +7,8 @@ use ottla_client::connection::Connection;
 use ottla_wire::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, MetadataRequest, MetadataResponse};
 
 use super::joined;
-use super::session::Session;
 use crate::print::{one_line, print_line};
+use crate::session::Session;
 
 /// Shows the versions of the requests that each broker supports.
 #[derive(Debug, Args)]

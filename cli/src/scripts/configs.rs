@@ -8,9 +8,9 @@ use clap::{ArgGroup, Args};
 use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::{Admin, ConfigChange, Effect};
 
-use super::session::Session;
 use super::{clients, joined};
 use crate::print::{one_line, print_line};
+use crate::session::Session;
 use crate::values::Changes;
 
 /// The entity types that have settings.

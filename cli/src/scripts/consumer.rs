@@ -109,7 +109,8 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     ensure!(!has_layout || layout.is_empty(), "--property cannot be combined with --output, --format, --print or -K");
     let formatter = if has_layout { None } else { Some(Formatter::new(layout)?) };
     let wait_max = options.get_one::<u64>("timeout_ms").copied().map_or(Duration::MAX, Duration::from_millis);
-    let topic = options.get_one::<String>("topic").filter(|_| !has(&["end", "until", "regex"]));
+    let topic =
+        options.get_one::<String>("topic").filter(|name| !name.starts_with('^') && !has(&["end", "until", "regex"]));
     let found = clusters::runtime()?.block_on(await_topic(&cluster, topic.map(String::as_str), wait_max))?;
     if found == Found::Later {
         // All records of a topic that was created meanwhile are new.

@@ -8,10 +8,10 @@ use ottla_wire::{FindCoordinatorRequest, FindCoordinatorResponse};
 use serde_json::{Value, json};
 
 use super::joined;
-use super::session::Session;
 use crate::groups::{lag_rows, reset};
 use crate::output::{Table, aligned, cell};
 use crate::print::{one_line, print_error, print_line};
+use crate::session::Session;
 
 /// Lists, describes and deletes consumer groups. See also `--reset-offsets --help`.
 #[derive(Debug, Args)]

@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::{ArgMatches, FromArgMatches};
-use ottla_client::connection::Connection;
 use ottla_client::error::OtherProtocol;
-use ottla_client::socket::Bounds;
-use ottla_client::{Admin, ClientError, Settings};
+use ottla_client::{Admin, ClientError};
 use ottla_config::Properties;
 
 use crate::clusters::{self, Target};
 use crate::print::print_error;
+use crate::session::Session;
 
 /// Kafka's default for `default.api.timeout.ms` and `max.block.ms`.
 const WAIT_MAX: Duration = Duration::from_secs(60);
@@ -29,13 +28,6 @@ pub(super) struct Cluster {
     pub(super) properties: Properties,
     /// False if the settings are invalid, or come from a pipe that only the command itself may read.
     pub(super) may_probe: bool,
-}
-
-/// A cluster that has answered.
-pub(super) struct Session {
-    pub(super) admin: Admin,
-    addresses: Vec<String>,
-    pub(super) settings: Settings,
 }
 
 impl Cluster {
@@ -73,18 +65,6 @@ impl Cluster {
             clusters::runtime()?.block_on(async { self.open(wait_max).await.map(drop) })?;
         }
         Ok(())
-    }
-}
-
-impl Session {
-    /// Returns a connection for the requests that [`Admin`] has no method for.
-    pub(super) fn connection(&self) -> Connection {
-        Connection::new(self.addresses.clone(), self.settings.clone())
-    }
-
-    /// Returns the bounds of such a request.
-    pub(super) fn bounds(&self, version_max: i16) -> Bounds {
-        Bounds { version_max, timeout: self.settings.timeout }
     }
 }
 

@@ -9,8 +9,8 @@ use ottla_client::{Admin, ClientError, Edge, ErrorCode, NewTopic, NodeId, Offset
 use regex_lite::Regex;
 
 use super::joined;
-use super::session::Session;
 use crate::print::{one_line, print_line};
+use crate::session::Session;
 use crate::topics::{await_partitions, partitions};
 use crate::values;
 

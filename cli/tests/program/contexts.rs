@@ -123,6 +123,9 @@ fn the_current_context_is_never_used_unawares() {
     for line in ["topics delete a --yes", "topic rm a", "topics delete-records a --all", "groups delete g"] {
         shell.fails(&bare(&format!("ottla {line}")), "add --context prod");
     }
+    for line in ["schemas delete s --yes", "connectors rm c --yes", "connectors apply c --config tasks.max=1"] {
+        shell.fails(&bare(&format!("ottla {line}")), "add --context prod");
+    }
     for options in ["-b $B", "-X brokers=$B", "--command-config <(echo bootstrap.servers=$B)"] {
         assert!(!run(&format!("OTTLA_CONTEXT=missing ottla topics {options} 2>&1")).contains("context"));
         shell.fails(&bare(&format!("ottla topics --context prod list {options}")), "cannot be combined");

@@ -39,6 +39,6 @@ fn commands_without_a_cluster_say_how_to_start_one() {
     let place = tempfile::tempdir().expect("a folder for temporary files");
     for command in [&["status"][..], &["get"], &["logs", "0"], &["consume", "a"]] {
         let said = refused(place.path(), command);
-        assert!(said.contains("nothing was started in .ottla yet: `ottla up -f FILE`"), "{command:?}: {said}");
+        assert!(said.contains("nothing was started in .ottla yet: `ottla up`"), "{command:?}: {said}");
     }
 }

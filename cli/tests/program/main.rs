@@ -24,8 +24,8 @@ mod records;
 mod released;
 #[path = "../../../lib/client/tests/client/scripted/mod.rs"]
 mod scripted;
-mod services;
 mod scripts;
+mod services;
 mod shell;
 mod text;
 mod topics;

@@ -79,7 +79,7 @@ fn fill(store: &Store, Snapshot { items, publications, has_several_namespaces }:
 }
 
 fn read(state: &Path) -> Result<Snapshot> {
-    let missing = || format!("nothing was started in {} yet: `ottla up -f FILE` starts a cluster", state.display());
+    let missing = || format!("nothing was started in {} yet: `ottla up` starts a cluster", state.display());
     let view: View = folder::view(state)?.with_context(missing)?;
     let namespaces: BTreeSet<&str> = view.kafkas.iter().map(Kafka::namespace).collect();
     let mut snapshot = Snapshot { has_several_namespaces: 1 < namespaces.len(), ..Snapshot::default() };

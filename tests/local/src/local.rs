@@ -136,6 +136,8 @@ impl Local {
         let mut command = Command::new(process::built("ottla", "OTTLA", "ottla-cli")?);
         // Java workers live for seconds here, so the optimizing compiler only costs time.
         command.env("OTTLA_JAVA_PROFILE", "short");
+        // The contexts of the developer must not apply.
+        command.env("XDG_CONFIG_HOME", self.state()).env_remove("OTTLA_CONTEXT");
         command.arg("--state").arg(self.state()).args(arguments).stdin(Stdio::null());
         Ok(command)
     }

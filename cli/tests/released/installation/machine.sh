@@ -9,6 +9,7 @@ PATH=$PATH:/usr/sbin ip link set lo up
 mount -t tmpfs none /run
 mkdir /run/sample
 cd /run/sample
+export XDG_CONFIG_HOME=/run/config OTTLA_CONTEXT=
 export OTTLA_BOOTSTRAP_SERVER=127.0.0.1:9092
 trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR
 trap '[ $? = 0 ] || tail -n 20 .ottla/up.log .ottla/default/{nodes,workers}/*/*log >&2' EXIT

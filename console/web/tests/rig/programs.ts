@@ -10,6 +10,10 @@ export const TARGET = resolve(WEB, "../..", process.env.CARGO_TARGET_DIR ?? "tar
 export const OTTLA = process.env.OTTLA_TEST_CLI ?? join(TARGET, "debug/ottla");
 export const OTTLA_CONSOLE = process.env.OTTLA_TEST_CONSOLE ?? join(TARGET, "debug/ottla-console");
 
+// The contexts of the developer must not apply to any `ottla` that a test starts.
+process.env.XDG_CONFIG_HOME = join(TARGET, "tmp/config");
+process.env.OTTLA_CONTEXT = "";
+
 /** Returns the path of the system's Chromium. Playwright's own browsers are never downloaded. */
 export function chromium(): string {
   const name = "chromium-headless-shell";

@@ -79,6 +79,7 @@ fn objects_are_selected_as_with_kubectl_from_any_directory_below() {
     std::os::unix::fs::symlink(local.state(), local.state().with_file_name(".ottla")).unwrap();
     let below = |words: &[&str]| {
         let mut command = std::process::Command::new(local.command(&[]).unwrap().get_program());
+        command.env("XDG_CONFIG_HOME", local.state()).env_remove("OTTLA_CONTEXT");
         let output = command.args(words).env_remove("OTTLA_STATE").current_dir(local.manifests()).output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     };

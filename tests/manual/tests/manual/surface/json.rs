@@ -91,6 +91,7 @@ fn run(line: &str, folder: &Path, broker: &OttlaBroker) -> String {
     let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
     let mut shell = Command::new("bash");
     shell.args(["-c", line]).current_dir(folder).stdin(Stdio::null()).env("OTTLA_BOOTSTRAP_SERVER", &broker.bootstrap);
+    shell.env("XDG_CONFIG_HOME", folder).env_remove("OTTLA_CONTEXT");
     let output = shell.env("PATH", format!("{}:/usr/bin:/bin", ottla.parent().unwrap().display())).output().unwrap();
     assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
