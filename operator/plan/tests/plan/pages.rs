@@ -59,7 +59,7 @@ fn statuses(documents: &[String]) -> String {
     for user in &resources.users {
         text += &users::summary(user);
     }
-    for access in resources.others {
+    for access in resources.others.into_iter().filter(|other| other["kind"] != "KafkaRebalance") {
         if let Err(status) = Binding::read(&serde_json::from_value(access).unwrap(), NOW) {
             text += &status.to_string();
         }
