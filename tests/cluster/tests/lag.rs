@@ -333,7 +333,7 @@ fn the_series_equal_those_of_kafka_exporter() {
     }
 }
 
-/// Waits until both have the same series and values, apart from the differences that `docs/observe/lag.md` lists. Returns their number.
+/// Waits until both have the same series and values, apart from the differences that `docs/reference/status.md` lists. Returns their number.
 fn compare(fixture: &Fixture, exporter: &str, shows_all: bool, leaderless: Option<(i32, &str)>) -> usize {
     let is_comparable = |name: &str| {
         let is_ours = name.starts_with("ottla_") || name.starts_with("kafka_consumergroup_lag_seconds");

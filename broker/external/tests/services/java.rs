@@ -142,6 +142,6 @@ async fn tokens_are_judged_as_by_kafka_and_strimzi() {
             }
         }
     }
-    // docs/secure/authentication.md lists them.
+    // docs/reference/authentication.md lists them.
     assert_eq!(differences, ["no time of issue: kafka says -", "not valid yet: strimzi says alice"]);
 }

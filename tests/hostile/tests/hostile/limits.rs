@@ -1,4 +1,4 @@
-//! The limits of docs/secure/hardening.md, observed from outside the broker's process.
+//! The limits of docs/reference/hardening.md, observed from outside the broker's process.
 
 use std::io::Write;
 use std::net::TcpStream;
