@@ -28,7 +28,7 @@ pub(super) struct ContentOptions {
     decode: Vec<Parts>,
     #[arg(short = 's', hide = true, value_name = "PART=avro", value_parser = deserializer)]
     deserializers: Vec<Parts>,
-    /// Skip a record that cannot be decoded, instead of stopping at it.
+    /// Skip a record that cannot be decoded or tested by a filter, instead of stopping at it.
     #[arg(long, alias = "skip-message-on-error")]
     skip_undecodable: bool,
     /// Only records with this key.
@@ -74,7 +74,6 @@ pub(super) struct Content {
 enum Outcome<'r> {
     Shown(Shown<'r>),
     Miss,
-    Unchecked(String),
     Undecodable(String),
 }
 
@@ -134,7 +133,7 @@ impl Content {
     /// Returns a record as it is printed, or `None` if it is left out.
     ///
     /// # Errors
-    /// If the registry does not answer, or the record cannot be decoded and may not be skipped.
+    /// If the registry does not answer, or the record cannot be decoded or tested and may not be skipped.
     pub(super) async fn show<'r>(&mut self, record: &'r Record) -> Result<Option<Shown<'r>>> {
         let place = || format!("topic {}, partition {}, offset {}", record.topic, record.partition, record.offset.0);
         let bytes = as_batch(record)?;
@@ -144,13 +143,13 @@ impl Content {
         let new_decoder = || Decoder::new(&record.topic, Masks::of_topic(&[], &record.topic, b"unused"), None);
         let decoder = self.decoders.entry(Arc::clone(&record.topic)).or_insert_with(new_decoder);
         let reason = loop {
-            match decide(record, &stored, decoder, self.filter.as_ref(), &self.decoded) {
+            match decide(record, &stored, decoder, self.filter.as_ref(), &self.decoded, self.registry.is_ok()) {
                 Ok(Outcome::Shown(shown)) => return Ok(Some(shown)),
                 Ok(Outcome::Miss) => return Ok(None),
                 Ok(Outcome::Undecodable(reason)) if !self.skips_undecodable => {
                     bail!("{}: {}\nhint: --skip-undecodable reads past such records", place(), one_line(&reason))
                 }
-                Ok(Outcome::Undecodable(reason) | Outcome::Unchecked(reason)) => break reason,
+                Ok(Outcome::Undecodable(reason)) => break reason,
                 Err(id) => {
                     let schema = match &self.registry {
                         Ok(registry) => Box::pin(look_up(registry, id)).await.with_context(place)?,
@@ -192,10 +191,16 @@ fn decide<'r>(
     decoder: &Decoder,
     filter: Option<&Filter>,
     decoded: &[Side],
+    has_registry: bool,
 ) -> Result<Outcome<'r>, SchemaId> {
     match filter.map(|filter| filter.test(decoder, record.partition, stored)).transpose()? {
         Some(Verdict::Miss) => return Ok(Outcome::Miss),
-        Some(Verdict::Unchecked(reason)) => return Ok(Outcome::Unchecked(reason)),
+        Some(Verdict::Unchecked(reason)) => {
+            // An expression about fields fails on every tombstone, and compacted topics have many.
+            let is_tombstone = record.value.is_none() && decoder.part(stored, Side::Key)?.failure.is_none();
+            let reason = format!("cannot test the record. {reason}");
+            return Ok(if is_tombstone { Outcome::Miss } else { Outcome::Undecodable(reason) });
+        }
         Some(Verdict::Match) | None => {}
     }
     let mut shown = Shown::unchanged(record);
@@ -204,6 +209,10 @@ fn decide<'r>(
         let part = decoder.part(stored, *side)?;
         if let (Some(_), Some(failure)) = (part.schema, &part.failure) {
             return Ok(Outcome::Undecodable(format!("cannot decode the {name}. {failure}")));
+        }
+        if part.format == Format::Int64 && !has_registry && part.raw.and_then(SchemaId::read_prefix).is_some() {
+            let reason = "the key may be a number or have a schema; give --registry, or use --decode=value";
+            return Ok(Outcome::Undecodable(reason.to_owned()));
         }
         let text = match part.compact_json() {
             Some(json) => {

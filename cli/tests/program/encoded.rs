@@ -74,6 +74,25 @@ fn a_group_does_not_commit_a_record_that_it_cannot_decode() {
 }
 
 #[test]
+fn a_group_does_not_commit_a_record_that_its_filter_cannot_test() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run(r#"printf '%s\n' NULL '{"m":1}' '{"n":1}' | ottla produce a --null-marker NULL"#);
+    let consume = "ottla consume a -e -f %o";
+    shell.fails(&format!("{consume} -g g --where 'value.n == 1'"), "offset 1: cannot test the record");
+    assert_eq!(shell.run(&format!("{consume} -g g")), "12");
+    assert_eq!(shell.run(&format!("{consume} --where 'has(value.n) && value.n == 1'")), "2");
+    assert_eq!(shell.run(&format!("{consume} --where 'value.n == 1' --skip-undecodable")), "2");
+}
+
+#[test]
+fn a_key_that_may_have_a_schema_is_no_number_without_a_registry() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run(r"printf '\0\0\0\0\0\0\0\x07=v\n\0\0\0\0\x01\x04ab=v\n' | ottla produce a --raw -K =");
+    assert_eq!(shell.run("ottla consume a -n 1 --decode -f %k"), "7");
+    shell.fails("ottla consume a -e --decode", "offset 1: the key may be a number or have a schema");
+}
+
+#[test]
 fn the_guide_runs_as_it_is_written() {
     let (shell, _broker) = Shell::with_broker(&[]);
     let mut blocks = pages::blocks().unwrap();

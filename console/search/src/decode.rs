@@ -212,7 +212,8 @@ impl Decoder {
                 }
             },
         };
-        if part.failure.is_some() && side == Side::Key && bytes.len() == 8 {
+        // A large number begins like a schema id, but an id in a header is no coincidence.
+        if part.failure.is_some() && side == Side::Key && bytes.len() == 8 && data.len() < bytes.len() {
             return Ok(as_format(bytes, Format::Int64));
         }
         Ok(Part { schema: Some(id), prefix: &bytes[..bytes.len() - data.len()], raw: Some(bytes), ..part })

@@ -41,7 +41,8 @@ impl SchemaId {
         in_header.map(|id| (id, bytes)).or_else(|| SchemaId::read_prefix(bytes))
     }
 
-    fn read_prefix(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
+    /// Returns the id that the first bytes name, and the bytes of the data.
+    pub fn read_prefix(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
         // No schema has the id 0, so five zeros begin one of Apicurio's ids of eight bytes.
         let rest = bytes.strip_prefix(&[0; 5]).or_else(|| bytes.strip_prefix(&[0]))?;
         let (id, data) = rest.split_first_chunk().map(|(id, data)| (i32::from_be_bytes(*id), data))?;
