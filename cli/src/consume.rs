@@ -118,12 +118,18 @@ pub(crate) struct Arguments {
     /// Print this text for a key or value that is null.
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
+    #[arg(short = 'Z', hide = true, conflicts_with = "null_marker")]
+    marks_null: bool,
+    #[arg(short = 'J', hide = true, conflicts_with_all = ["layout", "print", "delimiter", "null_marker"])]
+    kcat_json: bool,
+    #[arg(long, hide = true, requires = "print", value_name = "TEXT", value_parser = clusters::separator)]
+    separator: Option<String>,
     /// Print these before the value, separated by tabs.
     #[arg(long, value_enum, value_name = "FIELD,…", value_delimiter = ',')]
     print: Vec<Field>,
     /// Print records in this format: %s value, %k key, %t topic, %p partition, %o offset, %T timestamp, %h headers, \n.
     #[arg(id = "layout", long = "format", short = 'f', value_name = "FORMAT", value_parser = Format::parse)]
-    #[arg(conflicts_with_all = ["key_separator", "print", "delimiter", "null_marker"])]
+    #[arg(conflicts_with_all = ["key_separator", "print", "delimiter"])]
     format: Option<Format>,
     /// Show no notes and no progress on a terminal.
     #[arg(long, short)]
@@ -219,13 +225,16 @@ impl Arguments {
             !shapes_lines || !self.output.is_json(),
             "--delimiter and --null-marker cannot be combined with --output json"
         );
+        let null = self.null_marker.as_deref().unwrap_or(if self.marks_null { "NULL" } else { "" }).as_bytes();
         Ok(match &self.format {
-            Some(format) => Layout::Format(format),
+            Some(format) => Layout::Format { format, null },
+            None if self.kcat_json => Layout::KcatJson,
             None if self.output.is_json() => Layout::Json,
             None => Layout::Line {
                 fields: &self.print,
+                field_end: self.separator.as_deref().unwrap_or("\t"),
                 separator: self.key_separator.as_deref(),
-                null: self.null_marker.as_deref().unwrap_or_default().as_bytes(),
+                null,
                 delimiter: self.delimiter.as_ref().map_or(b"\n".as_slice(), |delimiter| delimiter.0.as_slice()),
             },
         })

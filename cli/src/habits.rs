@@ -51,6 +51,16 @@ const COMMANDS: [(&[&str], &[&str]); 24] = [
 const MODES: [(&str, &[&str]); 4] =
     [("-C", &["consume"]), ("-P", &["produce"]), ("-L", &["topics", "describe"]), ("-G", &["consume"])];
 
+/// The options with which kafkactl prints more than the value, and ours.
+const FIELDS: [(&str, &str); 6] = [
+    ("-k", "--print=key"),
+    ("--print-keys", "--print=key"),
+    ("--print-headers", "--print=headers"),
+    ("--print-timestamps", "--print=timestamp"),
+    ("--print-partitions", "--print=partition"),
+    ("--print-all", "--print=partition,offset,timestamp,headers,key"),
+];
+
 /// Parses a command line, whose first word is the program.
 ///
 /// # Errors
@@ -65,6 +75,7 @@ pub(crate) fn parse(program: &mut Command, mut words: Vec<OsString>) -> Result<A
     rename_command(&mut words);
     if words.get(command_place(&words)).is_some_and(|word| word == "consume") {
         rename_start(&mut words);
+        rename_fields(&mut words);
     }
     let words = help::with_action_first(program, &words).unwrap_or(words);
     program.try_get_matches_from_mut(&words).map_err(|error| tips::improve(program, &words, error))
@@ -152,6 +163,15 @@ fn rename_start(words: &mut [OsString]) {
             }
             Some(value) if is_start(value) => words[place] = format!("--offset={value}").into(),
             _ => {}
+        }
+    }
+}
+
+fn rename_fields(words: &mut [OsString]) {
+    let end = options_end(words);
+    for word in &mut words[..end] {
+        if let Some((_, ours)) = FIELDS.into_iter().find(|(theirs, _)| word.to_str() == Some(*theirs)) {
+            *word = ours.into();
         }
     }
 }

@@ -81,6 +81,8 @@ pub(crate) struct Arguments {
     /// A key or value that is exactly this text is sent as null.
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
+    #[arg(long, short = 'Z', hide = true, conflicts_with_all = ["null_marker", "json"])]
+    tombstone: bool,
     /// Each line is JSON with `key`, `value`, `headers` and `timestamp`, as `ottla consume --output json` prints it.
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json: bool,
@@ -203,7 +205,7 @@ impl Reader<'_> {
 
     /// Returns the record for the line with this number.
     fn record(&mut self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
-        let Arguments { json, key_separator, key, null_marker, header, partition, timestamp, .. } = self.arguments;
+        let Arguments { json, key_separator, key, header, partition, timestamp, .. } = self.arguments;
         let has_schema = [self.arguments.schemas.encodes_keys(), self.arguments.schemas.encodes_values()];
         let (mut record, notes) = match json {
             true => {
@@ -219,7 +221,7 @@ impl Reader<'_> {
         }
         crate::scripts::producer::split(&mut record, number)?;
         record.key = key.clone().map(String::into_bytes).or(record.key);
-        if let Some(marker) = null_marker {
+        if let Some(marker) = self.arguments.null_marker() {
             record.key.take_if(|key| key == marker.as_bytes());
             record.value.take_if(|value| value == marker.as_bytes());
         }
@@ -241,6 +243,10 @@ impl Arguments {
         Ok(Some(Box::new(file)))
     }
 
+    fn null_marker(&self) -> Option<&str> {
+        self.null_marker.as_deref().or(self.tombstone.then_some(""))
+    }
+
     fn is_one_record(&self) -> bool {
         self.whole || self.value.is_some() || self.null_value
     }
@@ -260,7 +266,7 @@ impl Arguments {
         if self.is_one_record() || !line.trim_ascii().is_empty() {
             return false;
         }
-        let is_null = self.null_marker.as_ref().is_some_and(|marker| marker.as_bytes() == line);
+        let is_null = self.null_marker().is_some_and(|marker| marker.as_bytes() == line);
         let needs_json = self.json || (self.schemas.encodes_values() && !is_null);
         needs_json || record(line.to_vec(), self.key_separator.as_deref(), 0).is_err()
     }

@@ -52,14 +52,14 @@ impl Format {
     }
 
     /// Writes a record. As in kcat, no line break is added, and null has the length -1.
-    pub(super) fn write(&self, record: &Record, output: &mut impl Write) -> std::io::Result<()> {
+    pub(super) fn write(&self, record: &Record, null: &[u8], output: &mut impl Write) -> std::io::Result<()> {
         let length = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
         self.0.iter().try_for_each(|part| match part {
             Part::Byte(byte) => output.write_all(&[*byte]),
-            Part::Value => output.write_all(value.unwrap_or_default()),
+            Part::Value => output.write_all(value.unwrap_or(null)),
             Part::ValueLength => write!(output, "{}", length(value)),
-            Part::Key => output.write_all(key.unwrap_or_default()),
+            Part::Key => output.write_all(key.unwrap_or(null)),
             Part::KeyLength => write!(output, "{}", length(key)),
             Part::Topic => output.write_all(record.topic.as_bytes()),
             Part::Partition => write!(output, "{}", record.partition),
@@ -110,7 +110,10 @@ mod tests {
             ],
         };
         let mut written = Vec::new();
-        Format::parse(r"%t[%p]@%o %T %k(%K)\t%s(%S) %h 5%% ü\x21\n").unwrap().write(&record, &mut written).unwrap();
+        Format::parse(r"%t[%p]@%o %T %k(%K)\t%s(%S) %h 5%% ü\x21\n")
+            .unwrap()
+            .write(&record, b"", &mut written)
+            .unwrap();
         assert_eq!(String::from_utf8(written).unwrap(), "t[1]@2 3 (-1)\té(2) a=b,c=NULL 5% ü!\n");
         for text in ["", "yaml", "%", "%z", "%v{hex}", r"\x4"] {
             assert!(Format::parse(text).is_err(), "{text}");

@@ -31,12 +31,18 @@ pub(super) enum Layout<'a> {
     /// The fields, then the key if there is a separator, then the value and the delimiter.
     Line {
         fields: &'a [Field],
+        field_end: &'a str,
         separator: Option<&'a str>,
         null: &'a [u8],
         delimiter: &'a [u8],
     },
     Json,
-    Format(&'a Format),
+    /// JSON with the names of kcat's `-J`, which scripts pass to `jq`.
+    KcatJson,
+    Format {
+        format: &'a Format,
+        null: &'a [u8],
+    },
 }
 
 /// Prints records, and counts them.
@@ -103,11 +109,14 @@ impl Layout<'_> {
 
     fn write(self, shown: &Shown<'_>, output: &mut impl Write) -> std::io::Result<()> {
         let record: &Record = &shown.record;
-        let (fields, separator, null, delimiter) = match self {
-            Layout::Line { fields, separator, null, delimiter } => (fields, separator, null, delimiter),
+        let (fields, field_end, separator, null, delimiter) = match self {
+            Layout::Line { fields, field_end, separator, null, delimiter } => {
+                (fields, field_end, separator, null, delimiter)
+            }
             Layout::Json if shown.json_parts.is_empty() => return writeln!(output, "{}", as_json(record)),
-            Layout::Json => return writeln!(output, "{}", as_nested_json(shown)),
-            Layout::Format(format) => return format.write(record, output),
+            Layout::Json => return writeln!(output, "{}", nested(&as_json(record), &shown.json_parts)),
+            Layout::KcatJson => return writeln!(output, "{}", nested(&as_kcat_json(record), &shown.json_parts)),
+            Layout::Format { format, null } => return format.write(record, null, output),
         };
         if let Some(formatter) = crate::scripts::consumer::formatter() {
             return formatter.write(record, output);
@@ -125,7 +134,7 @@ impl Layout<'_> {
                 Field::Key if record.key.is_none() && !null.is_empty() => bytes(Some(null)),
                 Field::Key => bytes(record.key.as_deref()),
             };
-            write!(output, "{}\t", cell(&value))?;
+            write!(output, "{}{field_end}", cell(&value))?;
         }
         if let Some(separator) = separator {
             output.write_all(record.key.as_deref().unwrap_or(null))?;
@@ -137,10 +146,10 @@ impl Layout<'_> {
 }
 
 /// Returns a record whose decoded parts are nested as JSON. `serde_json` would round their numbers if it parsed them.
-fn as_nested_json(shown: &Shown<'_>) -> String {
-    let record = as_json(&shown.record);
+fn nested(record: &Value, json_parts: &[&str]) -> String {
+    let is_json = |name: &str| json_parts.iter().any(|part| *part == name || (*part == "value" && name == "payload"));
     let members = record.as_object().into_iter().flatten().map(|(name, value)| match value {
-        Value::String(json) if shown.json_parts.contains(&name.as_str()) => format!("\"{name}\":{json}"),
+        Value::String(json) if is_json(name) => format!("\"{name}\":{json}"),
         _ => format!("\"{name}\":{value}"),
     });
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))
@@ -159,6 +168,22 @@ fn as_json(record: &Record) -> Value {
         "value": bytes(record.value.as_deref()),
         "headers": headers.collect::<Value>(),
     })
+}
+
+fn as_kcat_json(record: &Record) -> Value {
+    let mut object = json!({
+        "topic": &*record.topic,
+        "partition": record.partition,
+        "offset": record.offset.0,
+        "ts": record.timestamp.0,
+        "key": bytes(record.key.as_deref()),
+        "payload": bytes(record.value.as_deref()),
+    });
+    if !record.headers.is_empty() {
+        let headers = record.headers.iter();
+        object["headers"] = headers.flat_map(|one| [bytes(Some(&one.name)), bytes(one.value.as_deref())]).collect();
+    }
+    object
 }
 
 #[cfg(test)]
@@ -180,7 +205,7 @@ mod tests {
         };
         let mut printer = Printer {
             output: Vec::new(),
-            layout: Layout::Line { fields: &[], separator: Some(":"), null: b"", delimiter: b"\n" },
+            layout: Layout::Line { fields: &[], field_end: "", separator: Some(":"), null: b"", delimiter: b"\n" },
             is_terminal: false,
             left: 3,
             printed: ProgressBar::hidden(),

@@ -63,7 +63,6 @@ fn a_habit_without_an_equivalent_gets_its_tip() {
         ("cluster info", "tip: `ottla status`"),
         ("-b k -t a", "tip: name a command first"),
         ("-Q -b k -t a:0:1", "tip: `ottla topics offsets"),
-        ("-C -t a -J", "tip: use --output json"),
         ("consume a --property print.key=true", "tip: choose the fields with --print"),
         ("-P -t a picture.png", "with --whole"),
         ("consume a -g g -o end", "tip: a group continues at its offsets"),

@@ -105,7 +105,8 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
         Some(other) => bail!("auto.offset.reset must be earliest, latest or none (got {other:?})"),
     };
     note_unused(&client, "it tunes only Java's consumer");
-    let has_layout = has(&["key_separator", "print", "layout", "format", "delimiter", "null_marker"]);
+    let has_layout =
+        has(&["key_separator", "print", "layout", "format", "delimiter", "null_marker", "marks_null", "kcat_json"]);
     ensure!(!has_layout || layout.is_empty(), "--property cannot be combined with --output, --format, --print or -K");
     let formatter = if has_layout { None } else { Some(Formatter::new(layout)?) };
     let wait_max = options.get_one::<u64>("timeout_ms").copied().map_or(Duration::MAX, Duration::from_millis);

@@ -67,6 +67,19 @@ fn a_record_may_have_several_lines_or_be_a_whole_file() {
 }
 
 #[test]
+fn the_output_options_of_kcat_and_kafkactl_work() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run(r"printf 'k:[1]\n:\n' | ottla -P -t a -K : -Z -H h=1");
+    assert_eq!(shell.run("ottla -C -t a -eZ -K :"), "k:[1]\nNULL:NULL\n");
+    assert_eq!(shell.run("ottla -C -t a -eZ -f %s,"), "[1],NULL,");
+    for (option, payload) in [("", json!("[1]")), ("--decode", json!([1]))] {
+        let record: Value = serde_json::from_str(&shell.run(&format!("ottla -C -t a -c 1 -J {option}"))).unwrap();
+        assert_eq!(json!([record["key"], record["payload"], record["headers"]]), json!(["k", payload, ["h", "1"]]));
+    }
+    assert_eq!(shell.run("ottla consume a -n 1 --print-headers -k --separator '#'"), "h=1#k#[1]\n");
+}
+
+#[test]
 fn perf_moves_exactly_the_records_that_it_reports() {
     let (shell, _broker) = Shell::with_broker(&["num.partitions=2"]);
     assert_eq!(shell.cells("ottla perf produce a -n 1001 --record-size 10 --batch-size 1000", "records"), "1001");
