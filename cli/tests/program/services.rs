@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ottla_harness::certificates::Certificates;
 use ottla_harness::process::Process;
 use ottla_harness::{pages, ports};
 use ottla_test_cluster::until;
@@ -74,6 +75,27 @@ fn schemas_are_registered_checked_and_deleted() {
     shell.fails(&schemas("get --id 2"), "404");
     shell.fails(&schemas("delete orders-value"), "404");
     assert_eq!(shell.run(&schemas("delete orders-value --if-exists")), "there is no subject orders-value\n");
+}
+
+#[test]
+#[ignore = "needs openssl"]
+fn the_registry_of_a_context_is_reached_with_tls() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    let [plain, secure] = ports::free().unwrap();
+    let url = format!("https://127.0.0.1:{secure}");
+    let mut settings = Certificates::create(shell.folder.path()).unwrap().broker_properties();
+    settings.push(format!("listeners=http://127.0.0.1:{plain},{url}\nssl.client.authentication=REQUIRED"));
+    settings.push(format!("kafkastore.bootstrap.servers={}", shell.bootstrap));
+    std::fs::write(shell.folder.path().join("registry.properties"), settings.join("\n")).unwrap();
+    let _registry = start(&shell, "ottla registry --config-file registry.properties");
+    shell.run(&format!("ottla contexts create c -b {} --registry {url}", shell.bootstrap));
+    let list = "env -u OTTLA_BOOTSTRAP_SERVER ottla schemas list --context c";
+    let trust = "--registry-ca authority.crt";
+    let identity = "--registry-cert client.crt --registry-key client.key";
+    await_success(&shell, &format!("{list} {trust} {identity}"));
+    for half in [trust, identity] {
+        shell.fails(&format!("{list} {half}"), "cannot list the subjects");
+    }
 }
 
 #[test]

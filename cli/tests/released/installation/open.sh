@@ -84,6 +84,7 @@ await registry schemas
 registry schemas | diff - expected/schemas
 prints '\[1,2\]' registry 'subjects/avro/versions?deleted=true'
 prints FULL registry config/json
+await prints FULL env -u OTTLA_BOOTSTRAP_SERVER ottla schemas compatibility json --cluster shop
 prints READONLY registry mode/protobuf
 await prints '"id":5' registry subjects/new/versions --data '{"schema": "\"string\""}'
 
