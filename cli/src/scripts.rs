@@ -12,6 +12,7 @@ pub(crate) mod consumer;
 mod groups;
 pub(crate) mod producer;
 mod properties;
+mod replicas;
 mod session;
 mod topics;
 

@@ -9,6 +9,7 @@ use ottla_client::{Admin, ClientError, Edge, ErrorCode, NewTopic, NodeId, Offset
 use regex_lite::Regex;
 
 use super::joined;
+use super::replicas::{Replicas, UNKNOWN, create, eligible, grow};
 use crate::print::{one_line, print_line};
 use crate::session::Session;
 use crate::topics::{await_partitions, partitions};
@@ -42,6 +43,10 @@ pub(super) struct Options {
     /// The number of replicas of a new topic.
     #[arg(long, conflicts_with_all = ["list", "describe", "alter", "delete"])]
     replication_factor: Option<i16>,
+    /// The brokers of every partition, such as `1:2,2:3`.
+    #[arg(long, value_name = "IDS,…", value_delimiter = ',', value_parser = Replicas::parse)]
+    #[arg(conflicts_with_all = ["list", "describe", "delete", "replication_factor"])]
+    replica_assignment: Vec<Replicas>,
     /// A setting of a new topic; may be repeated.
     #[arg(long, value_name = "KEY=VALUE", conflicts_with_all = ["list", "describe", "alter", "delete"])]
     config: Vec<String>,
@@ -90,7 +95,7 @@ pub(super) struct OffsetOptions {
 
 /// Runs `kafka-topics`. Kafka's script prints a refusal to standard output, where init steps look for "already exists".
 pub(super) async fn run(session: &mut Session, options: Options) -> Result<()> {
-    act(&mut session.admin, &options).await.inspect_err(|error| {
+    Box::pin(act(session, &options)).await.inspect_err(|error| {
         let message = match error.downcast_ref::<ClientError>() {
             Some(ClientError::Refused { message, .. }) => message.clone(),
             _ => error.to_string(),
@@ -113,7 +118,7 @@ pub(super) async fn offsets(session: &mut Session, options: OffsetOptions) -> Re
     Ok(())
 }
 
-async fn act(admin: &mut Admin, options: &Options) -> Result<()> {
+async fn act(session: &mut Session, options: &Options) -> Result<()> {
     let name = options.topic.as_deref().unwrap_or_default();
     if options.create {
         let new = NewTopic {
@@ -122,25 +127,27 @@ async fn act(admin: &mut Admin, options: &Options) -> Result<()> {
             replication_factor: options.replication_factor,
             config: values::settings(&options.config)?,
         };
-        match admin.create_topic(&new).await {
+        match create(session, &new, &options.replica_assignment).await {
             Ok(()) => print_line(&format!("Created topic {name}.")),
             Err(error) if options.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
             Err(error) => return Err(error.into()),
         }
-        await_partitions(admin, name, 1).await;
+        await_partitions(&mut session.admin, name, 1).await;
         return Ok(());
     }
-    let topics = matching(admin, options.topic.as_deref(), options.exclude_internal).await?;
+    let topics = matching(&mut session.admin, options.topic.as_deref(), options.exclude_internal).await?;
     let may_be_empty = options.list || options.if_exists || options.topic.is_none();
     ensure!(may_be_empty || !topics.is_empty(), "Topic '{name}' does not exist as expected");
+    let mut connection = session.connection();
     for topic in &topics {
         if options.describe {
-            describe(admin, topic, options).await?;
+            let leaders = eligible(&mut connection, session.bounds(i16::MAX), &topic.name).await?;
+            describe(&mut session.admin, topic, &leaders, options).await?;
         } else if options.delete {
-            admin.delete_topic(&topic.name).await?;
+            session.admin.delete_topic(&topic.name).await?;
         } else if let Some(count) = options.partitions.filter(|_| options.alter) {
-            admin.create_partitions(&topic.name, count).await?;
-            await_partitions(admin, &topic.name, count as usize).await;
+            grow(session, topic, count, &options.replica_assignment).await?;
+            await_partitions(&mut session.admin, &topic.name, count as usize).await;
         } else {
             print_line(&topic.name);
         }
@@ -165,7 +172,12 @@ async fn matching(admin: &mut Admin, wanted: Option<&str>, excludes_internal: bo
     Ok(topics)
 }
 
-async fn describe(admin: &mut Admin, topic: &Topic, options: &Options) -> Result<()> {
+async fn describe(
+    admin: &mut Admin,
+    topic: &Topic,
+    leaders: &BTreeMap<i32, [String; 2]>,
+    options: &Options,
+) -> Result<()> {
     let name = &topic.name;
     let needs_minimum = options.under_min_isr_partitions || options.at_min_isr_partitions;
     let is_filtered = needs_minimum || options.under_replicated_partitions || options.unavailable_partitions;
@@ -188,7 +200,7 @@ async fn describe(admin: &mut Admin, topic: &Topic, options: &Options) -> Result
             one_line(&joined(settings, ","))
         ));
     }
-    for (number, Partition { leader, replicas, in_sync, .. }) in topic.partitions.iter().enumerate() {
+    for (number, Partition { leader, replicas, in_sync, .. }) in (0_i32..).zip(&topic.partitions) {
         let is_unavailable = *leader == NodeId::NONE;
         let reasons = [
             !is_filtered && !options.topics_with_overrides,
@@ -200,8 +212,11 @@ async fn describe(admin: &mut Admin, topic: &Topic, options: &Options) -> Result
         if reasons.contains(&true) {
             let leader = if is_unavailable { "none".to_owned() } else { leader.0.to_string() };
             let [replicas, in_sync] = [replicas, in_sync].map(|ids| joined(ids.iter().map(|id| id.0), ","));
+            let [elr, last_known] =
+                leaders.get(&number).map_or([UNKNOWN; 2], |lists| lists.each_ref().map(String::as_str));
             print_line(&format!(
-                "\tTopic: {name}\tPartition: {number}\tLeader: {leader}\tReplicas: {replicas}\tIsr: {in_sync}"
+                "\tTopic: {name}\tPartition: {number}\tLeader: {leader}\tReplicas: {replicas}\tIsr: {in_sync}\t\
+                 Elr: {elr}\tLastKnownElr: {last_known}"
             ));
         }
     }

@@ -27,11 +27,11 @@ fn start() -> (Shell, OttlaBroker) {
     (shell, broker)
 }
 
-/// Returns the words of each line, without ids, warnings, the columns that we omit, and the order of Java's hash maps.
+/// Returns the words of each line, without ids, warnings, and the order of Java's hash maps.
 fn comparable(output: &str, address: &str) -> Vec<String> {
     let mut lines = Vec::new();
     for line in output.replace(address, "ADDRESS").lines().filter(|line| !line.contains("deprecated")) {
-        let columns = line.split('\t').filter(|column| !column.starts_with("TopicId:") && !column.contains("Elr:"));
+        let columns = line.split('\t').filter(|column| !column.starts_with("TopicId:"));
         let words = columns.flat_map(str::split_whitespace).map(|word| {
             let mut parts: Vec<&str> = word.split(',').collect();
             if word.contains('=') {
@@ -132,6 +132,20 @@ fn the_options_and_the_json_of_ottla_keep_working() {
     assert_eq!(shell.run(&format!("unset OTTLA_BOOTSTRAP_SERVER; {read} {piped}")), "v\n");
     let id = shell.cells("./kafka-log-dirs --describe", "broker");
     assert_eq!(shell.cells(&format!("./kafka-log-dirs --describe --broker-list {id}"), "broker"), id);
+}
+
+#[test]
+fn assigned_replicas_are_created_and_described_across_pages() {
+    let (shell, _broker) = Shell::with_broker(&["max.request.partition.size.limit=2"]);
+    install(&shell);
+    let topics = "./kafka-topics --topic orders";
+    shell.fails(&format!("{topics} --create --replica-assignment 1:x"), "such as 1:2,2:3");
+    shell.fails(&format!("{topics} --create --replica-assignment 77"), "broker 77");
+    shell.run(&format!("{topics} --create --replica-assignment 1,1"));
+    shell.fails(&format!("{topics} --alter --partitions 3 --replica-assignment 1,1,77"), "broker 77");
+    shell.run(&format!("{topics} --alter --partitions 3 --replica-assignment 1,1,1"));
+    let described = shell.run(&format!("{topics} --describe"));
+    assert_eq!(described.matches("Replicas: 1\tIsr: 1\tElr: \tLastKnownElr: \n").count(), 3, "{described}");
 }
 
 #[test]
