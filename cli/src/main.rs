@@ -293,7 +293,10 @@ fn parse() -> (PathBuf, Command) {
     let matches = habits::parse(&mut program(), scripts::command_line()).unwrap_or_else(|error| error.exit());
     let Arguments { command } = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let state = state::folder(&matches);
-    contexts::choice::prepare(&state, &matches);
+    // Kafka's scripts have no current context, and all their lines must reach the same cluster.
+    if !scripts::is_running() {
+        contexts::choice::prepare(&state, &matches);
+    }
     (state, command)
 }
 

@@ -36,10 +36,15 @@ enum Next {
     Run(Vec<String>),
 }
 
+/// Returns whether this process runs as a script.
+pub(crate) fn is_running() -> bool {
+    std::env::args_os().nth(1).is_some_and(|word| word == "script")
+}
+
 /// Returns the command line that `ottla` runs. It does not return for a script that does all its work itself.
 pub(crate) fn command_line() -> Vec<OsString> {
     let words: Vec<OsString> = std::env::args_os().collect();
-    if words.len() < 3 || words[1] != "script" {
+    if words.len() < 3 || !is_running() {
         return words;
     }
     let name = words[2].to_string_lossy();
@@ -126,9 +131,9 @@ impl Script<'_> {
         act: impl AsyncFnOnce(&mut Session, Options) -> Result<()>,
     ) -> Result<Next> {
         let syntax = Command::new("ottla").bin_name(format!("kafka-{}", self.name)).version(env!("CARGO_PKG_VERSION"));
-        let matches = match Options::augment_args(Target::augment_args(syntax))
-            .try_get_matches_from(with_program(words))
-        {
+        let syntax = Target::augment_args(syntax)
+            .mut_arg("context", |option| option.help("A cluster that `ottla contexts` has saved"));
+        let matches = match Options::augment_args(syntax).try_get_matches_from(with_program(words)) {
             Ok(matches) => matches,
             Err(error) if !error.use_stderr() || parse(&self.line).is_err_and(|ours| ours.use_stderr()) => error.exit(),
             Err(_) => return self.delegate(),

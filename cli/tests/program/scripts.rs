@@ -149,6 +149,17 @@ fn assigned_replicas_are_created_and_described_across_pages() {
 }
 
 #[test]
+fn a_script_uses_only_the_context_that_its_line_names() {
+    let (shell, _broker) = start();
+    let bare = "unset OTTLA_BOOTSTRAP_SERVER;";
+    shell.run(&format!("{bare} ottla contexts create prod -b {} && ottla contexts use prod", shell.bootstrap));
+    for line in ["topics --list", "topics --list --output json", "console-producer --topic orders <<<tea"] {
+        shell.fails(&format!("{bare} ./kafka-{line}"), "give --bootstrap-server");
+        shell.run(&format!("{bare} ./kafka-{line} --context prod"));
+    }
+}
+
+#[test]
 fn health_checks_and_the_guides_step_find_their_words() {
     let (shell, _broker) = start();
     let blocks = pages::blocks().unwrap();
