@@ -53,7 +53,7 @@ pub(super) struct Options {
     #[arg(long, requires = "who", requires = "topic")]
     producer: bool,
     /// With --producer: also IdempotentWrite on the cluster.
-    #[arg(long, requires = "producer")]
+    #[arg(long, requires = "producer", conflicts_with = "operation")]
     idempotent: bool,
     /// The operations of a consumer.
     #[arg(long, requires = "who", requires = "topic", requires = "group")]

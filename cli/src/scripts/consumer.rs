@@ -79,7 +79,7 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let (cluster, options) = inspect(&words)?;
     let has = |ids: &[&str]| has_any(&options, ids);
     // A file may be an application's, whose offsets must not move, so these two count only on the command line.
-    let group = client.remove("group.id");
+    let group = client.remove("group.id").filter(|id| options.get_one::<String>("group") != Some(id));
     let commits = flag(&mut client, "enable.auto.commit").unwrap_or(true);
     let mut property =
         |key: &str| client.remove(key).as_deref().or(cluster.properties.get(key)).map(|value| value.trim().to_owned());

@@ -113,7 +113,9 @@ fn only_the_script_starts_a_new_group_at_the_end() {
     let read = "./kafka-console-consumer --topic orders --max-messages 1";
     let early = shell.run(&format!("{read} --group early --consumer-property auto.offset.reset=earliest 2>&1"));
     assert_eq!(early, "old\nProcessed a total of 1 messages\n");
-    for group in ["", "--group late", "--consumer-property group.id=later"] {
+    for group in
+        ["", "--group late", "--consumer-property group.id=later", "--group both --consumer-property group.id=both"]
+    {
         let line = format!("{read} {group} & while kill -0 $!; do echo new | ottla produce orders; done; wait $!");
         assert_eq!(shell.run(&line), "new\n", "{group}");
     }
@@ -185,6 +187,7 @@ fn a_line_that_would_do_more_or_less_than_it_says_is_refused() {
         ("topics --delete", "--topic"),
         ("consumer-groups --delete", "--group"),
         ("acls --remove --topic a-b", "--force"),
+        ("acls --add --deny-principal User:a --cluster --operation Alter --idempotent", "--idempotent"),
         ("acls --add --deny-principal User:a,User:b --topic a-b", "repeat the option"),
         ("configs --alter --entity-type users --add-config producer_byte_rate=1", "--entity-name"),
         ("configs --alter --user a --add-config 'SCRAM-SHA-512=[iterations=1,password=p]'", "from 4096"),
