@@ -102,7 +102,7 @@ pub(super) async fn eligible(
             cursor: Some(Cursor { topic_name: name.into(), partition_index: first }),
         };
         let answer = match connection.call_idempotent(bounds, &request).await {
-            Err(ClientError::Unsupported { .. }) => break,
+            Err(ClientError::TooOld { .. } | ClientError::NoCommonVersion { .. }) => break,
             answer => answer?,
         };
         let response: DescribeTopicPartitionsResponse<'_> = answer.read()?;
