@@ -64,7 +64,10 @@ fn of_nodes(part: &Value, path: &Path) -> Vec<Path> {
 }
 
 fn of_storage(storage: &Value, path: &Path) -> Vec<Path> {
-    OF_STORAGE.iter().filter(|field| !storage[**field].is_null()).map(|field| path.field(field)).collect()
+    // A claim must have a size, so no edit could end that warning.
+    let is_required = |field: &str| field == "size" && storage["type"] == "persistent-claim";
+    let fields = OF_STORAGE.into_iter().filter(|field| !storage[*field].is_null() && !is_required(field));
+    fields.map(|field| path.field(field)).collect()
 }
 
 /// Returns the template fields without effect. Only the broker's environment variables with literal values are used.

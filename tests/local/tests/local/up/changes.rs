@@ -29,7 +29,8 @@ fn apply_waits_for_nodes_to_join_and_to_leave_or_says_why_they_stay() {
     let manifest = local.said(&["init", "-"]).unwrap();
     let scale = |nodes: u8| local.write("kafka.yaml", &manifest.replace("replicas: 1", &format!("replicas: {nodes}")));
     let apply = "apply --timeout 3m -f kafka.yaml orders.yaml";
-    run(&local, &format!("up -d --host {}", local.host()), true);
+    let said = run(&local, &format!("up -d --host {}", local.host()), true);
+    assert!(!said.contains("warning"), "{said}");
 
     scale(3).unwrap();
     write_topic(&local, 3);
