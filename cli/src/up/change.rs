@@ -18,6 +18,10 @@ use crate::clusters::{self, Resource};
 use crate::print::{one_line, print_line};
 use crate::values;
 
+/// The end of the error for a change that the supervisor of 1.0.0 cannot make.
+const NEEDS_RESTART: &str =
+    "does not work with the earlier release that still runs: restart with `ottla down` and `ottla up --detach`";
+
 /// Options of `ottla apply` and `ottla delete`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
@@ -47,12 +51,20 @@ pub(crate) fn apply(state: &Path, arguments: &Arguments) -> Result<()> {
         manifests::read(sources)?;
         Ok(())
     };
-    if is_running {
+    if is_running && last.scope.is_some() {
         folder::change_sources(state, last.sources(), add)?;
-        return await_change(state, last.process, Reporter::new(), arguments.timeout);
+        return await_change(state, last.process, Reporter::new(), arguments.timeout, |view| has_read(state, view));
     }
     let mut sources = last.sources();
     add(&mut sources)?;
+    if is_running {
+        ensure!(arguments.namespace.is_none(), "--namespace {NEEDS_RESTART}");
+        folder::add_manifests(state, &sources.paths)?;
+        return await_change(state, last.process, Reporter::new(), arguments.timeout, |view| {
+            let read = view.sources();
+            Ok(sources.paths.iter().all(|path| read.paths.contains(path)) && view.fingerprint == read.fingerprint())
+        });
+    }
     detach(state, &sources, last.host.unwrap_or(LOOPBACK), &last.racks, arguments.timeout)
 }
 
@@ -63,6 +75,7 @@ pub(crate) fn apply(state: &Path, arguments: &Arguments) -> Result<()> {
 pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
     let (last, is_running) = last_run(state)?;
     ensure!(is_running, "nothing runs in {}: start it with `ottla up --detach` first", state.display());
+    ensure!(last.scope.is_some(), "`ottla delete` {NEEDS_RESTART}");
     let removed = folder::change_sources(state, last.sources(), |sources| remove(sources, arguments))?;
     removed.iter().for_each(|title| print_line(&format!("deleted {title}")));
     for topic in last.topics.iter().filter(|topic| removed.contains(&topic.title())) {
@@ -72,7 +85,7 @@ pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
             print_line(&format!("the topic {name} keeps its records: `ottla topics delete {name}` deletes them"));
         }
     }
-    await_change(state, last.process, Reporter::without_tips(), arguments.timeout)
+    await_change(state, last.process, Reporter::without_tips(), arguments.timeout, |view| has_read(state, view))
 }
 
 /// Removes files from the sources, and returns the titles of their resources.
@@ -102,24 +115,30 @@ fn last_run(state: &Path) -> Result<(View, bool)> {
         "the manifests of {} are not known yet: start `ottla up` with all files, or wait for it",
         state.display()
     );
-    let last = last.unwrap_or_default();
-    ensure!(
-        process.is_none() || last.scope.is_some(),
-        "an earlier release of `ottla up` still runs in {}: run `ottla down` first, which keeps the data",
-        state.display()
-    );
-    Ok((last, process.is_some()))
+    Ok((last.unwrap_or_default(), process.is_some()))
 }
 
-fn await_change(state: &Path, process: u32, reporter: Reporter, timeout: Option<Duration>) -> Result<()> {
+/// Returns whether the supervisor has read the requested sources as they are now.
+fn has_read(state: &Path, view: &View) -> Result<bool> {
+    Ok(view.fingerprint == folder::requested_sources(state)?.unwrap_or_default().fingerprint())
+}
+
+fn await_change(
+    state: &Path,
+    process: u32,
+    reporter: Reporter,
+    timeout: Option<Duration>,
+    is_read: impl Fn(&View) -> Result<bool>,
+) -> Result<()> {
     let check_alive = || -> Result<()> {
         (clusters::process(state)? == Some(process.cast_signed())).then_some(()).context("`ottla up` has ended")
     };
     let mut watch = Watch::new(state, process);
     // The statuses are those of the new files once the supervisor has read them as they are now.
     loop {
-        let wanted = folder::requested_sources(state)?.unwrap_or_default().fingerprint();
-        if watch.poll().is_some_and(|(view, _)| view.fingerprint == wanted) {
+        if let Some((view, _)) = watch.poll()
+            && is_read(view)?
+        {
             return await_ready(reporter, Watch::new(state, process), timeout, check_alive);
         }
         check_alive()?;

@@ -28,7 +28,7 @@ const STATE: &str = "state.json";
 const VIEW: &str = "view.json";
 /// One line about a long step of the supervisor, during which it writes no view.
 const PROGRESS: &str = "progress";
-/// The predecessor of [`SOURCES`], which earlier releases leave behind.
+/// The predecessor of [`SOURCES`], which the supervisor of 1.0.0 reads.
 const ADDED: &str = "added.json";
 /// The sources of this run, once `ottla apply` or `ottla delete` has changed them.
 const SOURCES: &str = "sources.json";
@@ -240,6 +240,21 @@ pub fn change_sources<T, E: From<FolderError>>(
     let text = serde_json::to_vec(&sources).map_err(io::Error::other);
     text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))?;
     Ok(outcome)
+}
+
+/// Asks a supervisor of 1.0.0, which reads no sources, to follow these manifests too. The paths must be absolute.
+///
+/// # Errors
+/// When I/O fails, or a path is not UTF-8.
+pub fn add_manifests(path: &Path, manifests: &[PathBuf]) -> Result<(), FolderError> {
+    let file = path.join(ADDED);
+    let turn = File::open(path).map_err(refused(path))?;
+    flock(&turn, FlockOperation::LockExclusive).map_err(io::Error::from).map_err(refused(path))?;
+    let mut all: Vec<PathBuf> = read(&file)?.unwrap_or_default();
+    all.retain(|earlier| !manifests.contains(earlier));
+    all.extend_from_slice(manifests);
+    let text = serde_json::to_vec(&all).map_err(io::Error::other);
+    text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))
 }
 
 /// Returns whether a folder has the state of an earlier run.
