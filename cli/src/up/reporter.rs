@@ -201,8 +201,12 @@ impl Reporter {
         }
     }
 
-    /// Returns whether something has failed that the pending steps may depend on.
+    /// Returns whether something that the pending steps may depend on has failed, or is hibernated.
     fn is_blocked(&self, view: &View) -> bool {
+        let is_hibernated = !view.kafkas.is_empty() && view.kafkas.iter().all(|kafka| readiness(kafka).0 == HIBERNATED);
+        if is_hibernated && hosts(view).any(|host| !is_settled(&readiness(host).0)) {
+            return true;
+        }
         let mut owners = view.kafkas.iter().map(readiness).chain(hosts(view).map(readiness));
         self.is_client_failing(view) || owners.any(|(word, _)| is_settled(&word) && !AS_ASKED.contains(&word.as_str()))
     }
