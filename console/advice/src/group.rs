@@ -66,6 +66,8 @@ impl fmt::Display for LastRebalance {
 pub struct Sample {
     /// Kafka's name of its state, such as `Stable`.
     pub state: String,
+    /// True if its members only elect a leader or share work, as those of Connect and of a registry do.
+    pub is_for_coordination: bool,
     /// Its members by member id.
     pub members: BTreeMap<String, Member>,
     /// The partitions that it has committed on or is assigned, as far as their leaders answered.
@@ -186,6 +188,9 @@ pub fn inspect_group(facts: &GroupFacts, now: Timestamp) -> Report {
     let state = match findings.first() {
         Some(cause) if 0 < lag => format!("is {amount} behind. {}", cause.what),
         Some(cause) => format!("has no lag{is_partial}. {}", cause.what),
+        None if facts.latest.value.is_for_coordination => {
+            "only coordinates its members. It reads no topics, so it has no lag.".to_owned()
+        }
         None if group.partitions.is_empty() => {
             format!("has committed no offsets{is_partial}, so its lag is not known.")
         }

@@ -18,6 +18,9 @@ const SAMPLES: u32 = 30;
 /// The open transactions that are looked up. A finding names only the first.
 const TRANSACTIONS_MAX: usize = 20;
 
+/// Connect's workers and schema registries name these protocols in place of an assignor.
+const COORDINATION_PROTOCOLS: [&str; 5] = ["sessioned", "compatible", "default", "ottla-mirror-1", "v0"];
+
 type Unreads = BTreeMap<PartitionName, Seen<Option<Unread>>>;
 
 impl Observer {
@@ -72,6 +75,8 @@ impl Observer {
         let commits = self.admin.offsets_of_group(id, group.is_share()).await?;
         let assigned = group.members.iter().flat_map(|member| &member.partitions);
         let names: BTreeSet<&PartitionName> = commits.keys().chain(assigned).collect();
+        let is_for_coordination =
+            names.is_empty() && group.kind == "classic" && COORDINATION_PROTOCOLS.contains(&group.assignor.as_str());
         let topics: BTreeSet<&str> = names.iter().map(|name| name.0.as_str()).collect();
         self.relay.refresh(&Vec::from_iter(topics)).await?;
         let mut starts = self.relay.edges(names.iter().copied(), Edge::Beginning, Isolation::ReadUncommitted).await;
@@ -100,7 +105,7 @@ impl Observer {
         let members = group.members.into_iter();
         let members = members
             .map(|one| (one.id, Member { client_id: one.client_id, host: one.host, partitions: one.partitions }));
-        Ok(Some(seen(Sample { state: group.state, members: members.collect(), partitions })))
+        Ok(Some(seen(Sample { state: group.state, is_for_coordination, members: members.collect(), partitions })))
     }
 
     /// Adds the facts that could explain the lag in the latest sample.

@@ -195,3 +195,11 @@ fn reading_too_slowly() {
     cases.group("catching up", &[CatchingUp], watched(2, &[other, fast]), |_| ());
     insta::assert_snapshot!(cases.0);
 }
+
+#[test]
+fn a_group_that_only_coordinates_has_no_lag() {
+    let mut facts = watched(2, &[]);
+    facts.latest.value.is_for_coordination = true;
+    let expected = "Group billing only coordinates its members. It reads no topics, so it has no lag.";
+    assert_eq!(inspect_group(&facts, at(1)).summary, expected);
+}
