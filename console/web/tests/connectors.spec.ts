@@ -54,15 +54,15 @@ test("a connector is edited, and its secrets stay where they are", async ({ star
   const button = (name: string) => page.getByRole("button", { name, exact: true });
   const before = await worker.config();
   await journey.open(`connectors/mirror/${encodeURIComponent(Worker.CONNECTOR)}?tab=configuration`, server);
-  await journey.step("another address does not get the password", async () => {
+  await journey.step("other changes do not keep the password", async () => {
     await button("Edit").click();
     await expect(field("source.cluster.sasl.jaas.config")).toHaveValue("");
-    await field("source.cluster.bootstrap.servers").fill(`${cluster.bootstrap},${cluster.bootstrap}`);
+    await field("source.cluster.alias").fill("west");
     await expect(journey.dialog).toContainText("could send a stored secret elsewhere");
     await expect(button("Change settings")).toBeDisabled();
   });
   await journey.step("tuning keeps it", async () => {
-    await field("source.cluster.bootstrap.servers").fill(cluster.bootstrap);
+    await field("source.cluster.alias").fill("east");
     await button("Add a setting").click();
     await field("New key").fill("tasks.max");
     await field("Its value").fill("2");
@@ -72,19 +72,19 @@ test("a connector is edited, and its secrets stay where they are", async ({ star
     await expect(page.getByRole("row", { name: "tasks.max" })).toContainText("2");
   });
   const login = 'PlainLoginModule required username="a" password="canary-that-was-typed";';
+  await worker.stopWithPlainTopic();
   await journey.step("a new password reaches only the workers", async () => {
     await button("Edit").click();
-    await field("topics").fill("edited");
     await field("source.cluster.sasl.jaas.config").fill(login);
     await button("Remove tasks.max").click();
     await button("Change settings").click();
-    await expect(journey.announcement).toContainText("tasks.max, topics of");
+    await expect(journey.announcement).toContainText("config, tasks.max of");
     await expect
       .poll(() => worker.config())
       .toEqual({ ...before, topics: "edited", "source.cluster.sasl.jaas.config": login });
   });
   const journal = async () => JSON.stringify(await cluster.consume("__ottla_console_changes"));
-  await expect(async () => expect(await journal()).toContain("tasks.max, topics of")).toPass();
+  await expect(async () => expect(await journal()).toContain("config, tasks.max of")).toPass();
   expect((await journal()) + server.log + (await page.content())).not.toContain("canary");
 });
 

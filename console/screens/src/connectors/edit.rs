@@ -54,21 +54,24 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let keys = Vec::from_iter(patch.values.keys().map(String::as_str)).join(", ");
     let object = format!("{keys} of {}", phrase(name));
     let mut preview = Preview::new(call, format!("Change {object}")).consequence(Severity::Look, RESTART);
+    let has_secret = patch.has_secret(&declared);
     if let Some(key) = patch.risky_key().filter(|_| !kept.is_empty()) {
         let reason = format!("Changing {key} could send a stored secret elsewhere.");
         let remedy = format!("Enter a new value for {}, or make this change outside the console.", kept.join(", "));
         preview = preview.refused(reason, remedy);
-    } else if Box::pin(uncovers_secret(&connect, name, patch, &running, &declared)).await? {
-        preview = preview.refused("An error or an offset quotes the old secret, which would then be shown.", ELSEWHERE);
-    }
-    let change = resource.as_deref().map(|resource| change_of(resource, patch)).transpose()?;
-    let preview = match (&change, patch.has_secret(&declared)) {
-        (Some(_), true) => preview.refused(
+    } else if has_secret && resource.is_some() {
+        preview = preview.refused(
             "The console writes no secret into a KafkaConnector, where all its readers would see it.",
             "Put it into a Secret, and name that in the resource with a config provider.",
-        ),
-        (Some((change, part)), false) => Box::pin(through_resource::preview_part(call, preview, change, part)).await,
-        (None, has_secret) => {
+        );
+    } else if let Some((reason, remedy)) = Box::pin(exposure(&connect, name, patch, &running, &declared)).await? {
+        preview = preview.refused(reason, remedy);
+    }
+    let change = resource.as_deref().map(|resource| change_of(resource, patch)).transpose()?;
+    let preview = match &change {
+        Some(_) if has_secret => preview,
+        Some((change, part)) => Box::pin(through_resource::preview_part(call, preview, change, part)).await,
+        None => {
             let command = (!has_secret).then(|| curl(&connect, name, patch));
             through_resource::doubt(call, Preview { command, ..preview }, Kind::KafkaConnector)
         }
@@ -93,16 +96,17 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     Ok(preview.done(what, ()))
 }
 
-/// Returns whether a trace or an offset quotes a secret that the patch replaces. Only stored secrets can be recognized there.
-async fn uncovers_secret(
+/// Returns a reason and a remedy if a trace or an offset quotes a secret that the patch replaces, or still could. Only stored
+/// secrets can be recognized there.
+async fn exposure(
     connect: &Connect,
     name: &str,
     patch: &Patch,
     running: &Value,
     declared: &BTreeSet<String>,
-) -> Result<bool, Problem> {
+) -> Result<Option<(&'static str, &'static str)>, Problem> {
     if !secret_keys(running, declared).iter().any(|key| patch.values.contains_key(key)) {
-        return Ok(false);
+        return Ok(None);
     }
     let status = read(connect, name, &ConnectCall::Status).await?;
     let listed = match read(connect, name, &ConnectCall::ListOffsets).await {
@@ -115,7 +119,15 @@ async fn uncovers_secret(
     let shown: Vec<String> = instances(&status).map(|one| text(&one["trace"])).chain(offsets).collect();
     let before = Secrets::of(running, declared);
     let after = Secrets::of(&patch.kept(running), declared);
-    Ok(shown.iter().any(|one| before.scrubbed(one) != after.scrubbed(one)))
+    // Paused and failed tasks keep their settings, and may be restarted with them. Only stopping discards those.
+    if status["connector"]["state"] != "STOPPED" || instances(&status).nth(1).is_some() {
+        return Ok(Some((
+            "Its tasks still have the old secret, and a later error could quote it.",
+            "Stop the connector first, with ottla connectors stop or in its resource, and resume it afterwards.",
+        )));
+    }
+    let is_quoted = shown.iter().any(|one| before.scrubbed(one) != after.scrubbed(one));
+    Ok(is_quoted.then_some(("An error or an offset quotes the old secret, which would then be shown.", ELSEWHERE)))
 }
 
 /// Returns the change of a KafkaConnector, and the part of its spec that the visitor has typed.

@@ -23,7 +23,12 @@ const OVERRIDES: [&str; 3] = ["producer.override.", "consumer.override.", "admin
 /// The last words of keys whose numbers are amounts. A port or an account is a number too.
 const AMOUNTS: [&str; 8] = ["ms", "seconds", "bytes", "size", "records", "rows", "retries", "max"];
 /// The last words of keys that name a file of the workers.
-const FILES: [&str; 5] = ["location", "file", "keyfile", "keytab", "keystore"];
+const FILES: [&str; 11] =
+    ["location", "file", "files", "filename", "keytab", "keystore", "path", "paths", "dir", "directory", "keyfile"];
+/// Keys with these parts choose the topics that a connector reads or writes. One topic holds the secrets of all connectors.
+const ROUTES: [&str; 6] = ["topic", "kcql", "bootstrap.servers", "replication.policy", "transforms", "predicates"];
+/// Keys with these endings hold random text, in which a slash means nothing.
+const PASSWORDS: [&str; 4] = ["password", "secret", "token", "access.key"];
 
 pub(super) const ELSEWHERE: &str = "Make this change in the connector's resource, or through Connect's REST API.";
 
@@ -103,7 +108,11 @@ fn broken_rule(key: &str, value: Option<&str>) -> Option<&'static str> {
         Some("cannot be changed in the console")
     } else if OVERRIDES.iter().any(|prefix| key.starts_with(prefix)) && !is_tuning(key, value) {
         Some("cannot be changed in the console, because that client has the workers' own credentials")
-    } else if key.contains("config.providers") || value.is_some_and(|value| is_reference(key, value)) {
+    } else if ROUTES.iter().any(|part| key.to_ascii_lowercase().contains(part)) && !is_tuning(key, value) {
+        Some("cannot be changed in the console, because it could select the topic in which Connect stores secrets")
+    } else if key.contains("config.providers")
+        || value.is_some_and(|value| is_reference(key, value) || !possible_paths(key, value).is_empty())
+    {
         Some("must not name a config provider or a file, because that could read any secret of the workers")
     } else {
         None
@@ -120,8 +129,24 @@ fn is_tuning(key: &str, value: Option<&str>) -> bool {
 fn is_reference(key: &str, value: &str) -> bool {
     let key = key.to_ascii_lowercase();
     let names_provider = value.split_once("${").is_some_and(|(_, rest)| rest.contains(':'));
-    let names_file = FILES.contains(&last_word(&key)) && !key.contains("truststore");
+    // A stored value such as `Europe/Berlin` is no secret, although a visitor cannot type one.
+    let has_path = possible_paths(&key, value).iter().any(|path| path.starts_with(['/', '~']) || path.contains("./"));
+    let names_file = (has_path || FILES.contains(&last_word(&key))) && !key.contains("truststore");
     names_provider || names_file || value.to_ascii_lowercase().contains("file:/")
+}
+
+/// Returns the words of a value that have a slash and are not the URL of a host. A URL's parameters are words of their own.
+fn possible_paths(key: &str, value: &str) -> Vec<String> {
+    if PASSWORDS.iter().any(|ending| key.ends_with(ending)) {
+        return Vec::new();
+    }
+    let value = value.to_ascii_lowercase().replace("%2f", "/").replace('\\', "/");
+    let is_path = |word: &&str| match word.split_once("://") {
+        Some((scheme, rest)) => scheme.contains('/') || rest.starts_with('/') || rest.contains("../"),
+        None => word.contains('/'),
+    };
+    let words = value.split(|one: char| one.is_whitespace() || "=,;&?'\"".contains(one));
+    words.filter(is_path).map(str::to_owned).collect()
 }
 
 fn last_word(key: &str) -> &str {

@@ -88,6 +88,15 @@ export class Worker {
     return this.call("GET", "config");
   }
 
+  /** Names the topic without a config provider, stops the connector, and returns once it has no task. */
+  async stopWithPlainTopic() {
+    const config = { ...(await this.config()), topics: this.topic };
+    await expect(() => this.call("PUT", "config", config)).toPass(PATIENCE);
+    await expect(() => this.call("PUT", "stop")).toPass(PATIENCE);
+    const stopped = { connector: { state: "STOPPED" }, tasks: [] };
+    await expect(async () => expect(await this.call("GET", "status")).toMatchObject(stopped)).toPass(PATIENCE);
+  }
+
   async stop() {
     this.end();
   }

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::topics::tests::{Recorder, post, restrict};
 
 const REDIRECTS: &str = "could send a stored secret elsewhere";
+const SELECTS: &str = "could select the topic";
 const READS: &str = "must not name a config provider or a file";
 
 /// The connector, the typed values, and a part of the refusal. Every secret contains `canary`.
@@ -31,7 +32,16 @@ const REFUSED: &[(&str, &str, &str)] = &[
     ("plain", r#"{"connector.class": "Other"}"#, "cannot be changed"),
     ("plain", "{}", "must have 1 to 100 settings"),
     ("plain", r#"{"a b": "1"}"#, "without spaces"),
-    ("failed", r#"{"pin": null}"#, "quotes the old secret"),
+    ("plain", r#"{"pin": null, "input": "/mnt/pin"}"#, READS),
+    ("plain", r#"{"pin": null, "input": "mnt/pin"}"#, READS),
+    ("plain", r#"{"pin": null, "url": "db://other/shop?login=%2Fmnt%2Fpin"}"#, READS),
+    ("mounted", r#"{"url": "other"}"#, REDIRECTS),
+    ("plain", r#"{"pin": null, "topics": "connect-configs"}"#, SELECTS),
+    ("plain", r#"{"pin": null, "topics.exclude": null}"#, SELECTS),
+    ("plain", r#"{"pin": null, "source.cluster.bootstrap.servers": "other:1"}"#, SELECTS),
+    ("failed", r#"{"pin": null}"#, "a later error could quote it"),
+    ("stopping", r#"{"pin": null}"#, "a later error could quote it"),
+    ("quoted", r#"{"pin": null}"#, "quotes the old secret"),
     ("provided", r#"{"batch.size": "-1"}"#, "their reason is hidden"),
     ("plain", r#"{"batch.size": "-1", "pin": "canary-2"}"#, "with [hidden]"),
     ("managed", r#"{"pin": "canary-2"}"#, "writes no secret into a KafkaConnector"),
@@ -43,7 +53,9 @@ const REFUSED: &[(&str, &str, &str)] = &[
 const WRITTEN: &[(&str, &str, &str)] = &[
     ("plain", r#"{"batch.size": "5"}"#, r#""pin":"canary-1""#),
     ("provided", r#"{"consumer.override.max.poll.records": "5"}"#, "${env:PIN}"),
-    ("plain", r#"{"url": "other/${topic}", "pin": "canary-2"}"#, r#""pin":"canary-2""#),
+    ("failed", r#"{"refresh.topics.interval.seconds": "5"}"#, r#""pin":"canary-1""#),
+    ("plain", r#"{"pin": null, "password": "/canary/2"}"#, "/canary/2"),
+    ("plain", r#"{"url": "db://other/${topic}", "pin": "canary-2"}"#, r#""pin":"canary-2""#),
     ("managed", r#"{"batch.size": "5"}"#, r#"--patch '{"spec":{"config":{"batch.size":"5"}}}'"#),
     ("managed", r#"{"tasks.max": "2"}"#, r#"--patch '{"spec":{"tasksMax":2}}'"#),
 ];
@@ -62,6 +74,10 @@ fn answer_as_worker(request: &Request, recorder: &Recorder) -> Response {
         }
         "/connector-plugins/Sink/config" => json!([{"name": "pin", "type": "PASSWORD"}]),
         "/connectors/failed/status" => json!({"connector": {"state": "FAILED", "trace": "cannot use canary-1"}}),
+        "/connectors/stopping/status" => json!({"connector": {"state": "STOPPED"}, "tasks": [{"state": "RUNNING"}]}),
+        path if path.ends_with("/status") => json!({"connector": {"state": "STOPPED"}}),
+        "/connectors/quoted/offsets" => json!({"offsets": [{"partition": {"login": "canary-1"}}]}),
+        "/connectors/mounted/config" => json!({"connector.class": "Sink", "login": "/mnt/pin"}),
         "/connectors/provided/config" => json!({"connector.class": "Sink", "login": "ada/${env:PIN}"}),
         "/connectors/ahead/config" => json!({"connector.class": "Sink"}),
         path if path.ends_with("/config") => json!({"connector.class": "Sink", "url": "db", "pin": "canary-1"}),
