@@ -9,6 +9,8 @@ use anyhow::{Context, Result, bail, ensure};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use clap::{Args, Subcommand};
 use ottla_client::admin::check;
+use ottla_client::connection::Connection;
+use ottla_client::socket::Bounds;
 use ottla_client::{Admin, ScramMechanism, Secret};
 use ottla_sasl::{ITERATIONS_MIN, salted_password};
 use ottla_wire::AlterUserScramCredentialsResponse;
@@ -32,6 +34,8 @@ pub(crate) const EXAMPLES: Examples = &[
 const PASSWORD_BYTES_MAX: u64 = 64 << 10;
 
 type Mechanisms = BTreeSet<ScramMechanism>;
+/// A mechanism, with the iterations and the text of its new password. Without them, its password is deleted.
+type Change<'p> = (ScramMechanism, Option<(u32, &'p str)>);
 
 /// The subcommands of `ottla users`.
 #[derive(Debug, Subcommand)]
@@ -133,9 +137,7 @@ async fn act(state: &Path, session: &mut Session, action: Option<Action>, output
                 output.done(&missing(&name, mechanism), &json!({"user": name, "deleted": false}));
                 return Ok(());
             }
-            for mechanism in &mechanisms {
-                change(session, &name, *mechanism, None).await?;
-            }
+            change(session, &name, mechanisms.iter().map(|mechanism| (*mechanism, None)).collect()).await?;
             let sentence = format!("deleted user {name} for {}", names_of(&mechanisms).join(" and "));
             output.done(&sentence, &json!({"user": name, "deleted": true}));
             owners::note_user(state, &mut session.admin, &format!("User:{name}")).await;
@@ -144,29 +146,32 @@ async fn act(state: &Path, session: &mut Session, action: Option<Action>, output
     Ok(())
 }
 
-/// Sets one password with its iterations, or deletes it if there is none. Kafka takes one change for a user in each request.
-pub(crate) async fn change(
-    session: &mut Session,
-    user: &str,
-    mechanism: ScramMechanism,
-    new: Option<(u32, &str)>,
-) -> Result<()> {
-    let failed = || format!("cannot change the password of user {user} for {mechanism}");
-    if let Some(new) = new {
-        Box::pin(upsert(session, user, mechanism, new)).await.with_context(failed)?;
-    } else {
-        let answers = session.admin.alter_scram_credentials(&[], &[(user, mechanism)]).await;
-        for answer in answers.with_context(failed)?.into_values() {
-            answer.with_context(failed)?;
+/// Sets and deletes passwords of a user. Kafka takes one change for a user in each request.
+pub(crate) async fn change(session: &mut Session, user: &str, mut changes: Vec<Change<'_>>) -> Result<()> {
+    // The user may be the caller, who cannot log in again after the first change. So the new passwords come first, and
+    // share one connection.
+    changes.sort_by_key(|(_, new)| new.is_none());
+    let mut connection = Box::new(session.connection());
+    for (mechanism, new) in changes {
+        let failed = || format!("cannot change the password of user {user} for {mechanism}");
+        if let Some(new) = new {
+            let bounds = session.bounds(i16::MAX);
+            Box::pin(upsert(&mut connection, bounds, user, mechanism, new)).await.with_context(failed)?;
+        } else {
+            let answers = session.admin.alter_scram_credentials(&[], &[(user, mechanism)]).await;
+            for answer in answers.with_context(failed)?.into_values() {
+                answer.with_context(failed)?;
+            }
         }
+        await_listed(&mut session.admin, user, mechanism, new.is_some()).await;
     }
-    await_listed(&mut session.admin, user, mechanism, new.is_some()).await;
     Ok(())
 }
 
 /// Sets a password. [`Admin::alter_scram_credentials`] cannot choose the iterations.
 async fn upsert(
-    session: &Session,
+    connection: &mut Connection,
+    bounds: Bounds,
     user: &str,
     mechanism: ScramMechanism,
     (iterations, password): (u32, &str),
@@ -182,8 +187,7 @@ async fn upsert(
         ..Default::default()
     };
     let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
-    let mut connection = session.connection();
-    let answer = connection.call_idempotent(session.bounds(i16::MAX), &request).await?;
+    let answer = connection.call_idempotent(bounds, &request).await?;
     let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
     for result in &response.results {
         check("AlterUserScramCredentials", result.error_code, result.error_message.as_deref())?;
@@ -228,9 +232,8 @@ async fn set(
         }
     };
     ensure!(!password.reveal().is_empty(), "--password must not be empty; leave it out for a random one");
-    for mechanism in mechanisms {
-        change(session, name, *mechanism, Some((ITERATIONS_MIN, password.reveal()))).await?;
-    }
+    let new = Some((ITERATIONS_MIN, password.reveal()));
+    change(session, name, mechanisms.iter().map(|mechanism| (*mechanism, new)).collect()).await?;
     output.done(&sentence, &details);
     owners::note_user(state, &mut session.admin, &format!("User:{name}")).await;
     Ok(())

@@ -65,9 +65,8 @@ pub(super) async fn alter(
             bail!("cannot change the quotas: {error}");
         }
     }
-    // A request may change only one credential of a user.
-    for (mechanism, new) in passwords {
-        crate::users::change(session, &names[0], mechanism, new).await?;
+    if !passwords.is_empty() {
+        crate::users::change(session, &names[0], passwords).await?;
     }
     Ok(())
 }

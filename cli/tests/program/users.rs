@@ -15,3 +15,22 @@ fn a_change_covers_all_mechanisms_of_a_user() {
     shell.run("ottla users delete ann && ottla users delete ann --if-exists");
     assert_eq!(shell.cells("ottla users", "user"), "");
 }
+
+#[test]
+fn a_user_replaces_the_password_with_which_it_has_logged_in() {
+    let plain = "org.apache.kafka.common.security.plain.PlainLoginModule required username=ada password=pencil";
+    let scram = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+    let (shell, _broker) = Shell::with_broker(&[
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        &format!("listener.name.plaintext.plain.sasl.jaas.config={plain} user_ada=pencil;"),
+        &format!("listener.name.plaintext.scram-sha-256.sasl.jaas.config={scram};"),
+    ]);
+    let users = "ottla users -X security.protocol=SASL_PLAINTEXT";
+    let ada = "-X sasl.mechanism=PLAIN -X user=ada -X pass=pencil";
+    shell.run(&format!("{users} create ann -p one -m SCRAM-SHA-256 {ada}"));
+    shell.run(&format!("{users} create ann -p one -m SCRAM-SHA-512 {ada}"));
+    let said = shell.run(&format!("{users} update ann -X sasl.mechanism=SCRAM-SHA-256 -X user=ann -X pass=one"));
+    assert!(said.contains("SCRAM-SHA-256 and SCRAM-SHA-512, with the password "), "{said}");
+}
