@@ -24,6 +24,7 @@ const SETTINGS: [&str; 5] = [
 const SCRIPT: &str = r"ottla topics create a --partitions 1 --config retention.ms=-1
 ottla topics list
 ottla topics describe a
+ottla topics unused
 printf 'k:v\nk:\xff\n' | ottla produce a -K : --header h=v --transactional-id t
 ottla consume a --group g --isolation-level read_committed -n 2
 ottla topics offsets a --time 2020-01-01
@@ -43,6 +44,15 @@ ottla configs alter --topic a --add-config retention.bytes=-1
 ottla configs describe --topic a --verbose
 ottla quotas alter --user u --add-config producer_byte_rate=1000
 ottla quotas describe
+ottla users create u
+ottla users update u --password p
+ottla users list
+ottla users delete u
+ottla contexts create c -b localhost:9092
+ottla contexts use c
+ottla contexts list
+ottla contexts client-config c
+ottla contexts delete c
 ottla acls add --allow-principal User:u --operation Read --topic a
 ottla acls list
 ottla log-dirs describe
