@@ -16,6 +16,18 @@ use crate::{packages, place, program, progress};
 const MDBOOK_VERSION: &str = "0.5.2";
 /// The version of mdbook-mermaid, which draws the `mermaid` blocks. It must be made for this version of mdBook.
 const MERMAID_VERSION: &str = "0.17.0";
+/// The script that starts Mermaid. mdbook-mermaid's own fails, because it looks for the theme buttons of mdBook 0.4.
+/// A drawn diagram keeps its colors, so a change between light and dark reloads a page that has one.
+const MERMAID_INIT: &str = "{
+    const html = document.documentElement;
+    const currentTheme = () => (html.matches('.ayu, .coal, .navy') ? 'dark' : 'default');
+    const theme = currentTheme();
+    mermaid.initialize({ startOnLoad: true, theme });
+    new MutationObserver(() => {
+        if (currentTheme() !== theme && document.querySelector('.mermaid')) location.reload();
+    }).observe(html, { attributeFilter: ['class'] });
+}
+";
 
 /// The options of `cargo xtask docs`.
 #[derive(clap::Args, Default)]
@@ -40,6 +52,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     let mut findings = stage::stage(&root)?;
     // This adds the preprocessor and its own copy of Mermaid to the staged book, so the site loads nothing from other hosts.
     program::run(Command::new(&mermaid).arg("install").arg(&root))?;
+    fs::write(root.join("mermaid-init.js"), MERMAID_INIT).context("replace mermaid-init.js")?;
     let mut build = Command::new(mdbook);
     // mdBook splits the command as a shell does.
     build.env("MDBOOK_PREPROCESSOR__MERMAID__COMMAND", format!("'{}'", mermaid.display()));
