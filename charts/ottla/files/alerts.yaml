@@ -1,5 +1,5 @@
 # Ottla's alerts, as a rules file for Prometheus. The chart wraps it in a PrometheusRule. docs/runbooks.md has a section for
-# each alert, and docs/observe/monitoring.md lists the labels that targets need.
+# each alert, and docs/reference/monitoring.md#scraping lists the labels that targets need.
 #
 # Where the JMX exporter and Strimzi's metrics reporter spell a name differently, a rule has both. The groups ottla-clusters and
 # ottla-connect must work without the operator's series, because on OpenShift they are evaluated in each namespace.
