@@ -48,9 +48,9 @@ pub enum Reason {
     SingleZone,
     /// All brokers run on one machine.
     SingleMachine,
-    /// A majority of the controllers is in one rack.
+    /// At least half of the controllers are in one rack.
     QuorumInOneZone,
-    /// A majority of the controllers runs on one machine.
+    /// At least half of the controllers run on one machine.
     QuorumOnOneMachine,
     /// A pool's memory limit does not suit its roles or its settings.
     MemoryLimitTooLow,

@@ -30,7 +30,7 @@ pub struct Response {
 
 /// The value of `error_code` in an error response. Its first three digits are the HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "docs/integrate/registry.md has the table of error codes")]
+#[expect(missing_docs, reason = "docs/reference/registry.md has the table of error codes")]
 pub enum Code {
     BadRequest = 400,
     NotFound = 404,

@@ -28,7 +28,7 @@ const PER_CORE: Figure =
     Figure { name: "mirrored per core, 100 B records in 16 KiB batches", unit: "thousand/s", goal: "≥ 10 ×" };
 const TRANSLATED: Figure = Figure { name: "offset translated, both at intervals of 1 s", unit: "s", goal: "≤ 5 s" };
 
-/// The setting that the operator renders (docs/integrate/connect.md).
+/// The setting that the operator renders (docs/reference/connect.md).
 const REBALANCE_DELAY: &str = "scheduled.rebalance.max.delay.ms=45000";
 
 const TOPIC: &str = "measured";

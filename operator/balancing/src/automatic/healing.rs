@@ -1,4 +1,4 @@
-//! The triggers of healing, each with its grace period and its limit. `docs/run/healing.md` has the table.
+//! The triggers of healing, each with its grace period and its limit. `docs/reference/healing.md` has the table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
