@@ -80,6 +80,7 @@ struct ConnectorPage {
     /// The connector itself, and then its tasks.
     instances: Vec<Instance>,
     settings: Vec<Setting>,
+    editable_keys: Vec<String>,
     /// The resource that it comes from, such as "KafkaConnector orders-sink".
     resource: Option<String>,
     /// The reason why errors, settings and offsets are left out.
@@ -183,9 +184,13 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
     let connect = connect(call, group, name)?;
     let status = read(&connect, name, &ConnectCall::Status).await?;
     let mut concealment = Refusal::of_right(allowed, Operation::DescribeConfigs, "the cluster");
+    let resource = control::resource_of(call, group, name);
     let mut secrets = None;
+    let mut editable_keys: Vec<String> = Vec::new();
     if concealment.is_none() {
         let config = read(&connect, name, &ConnectCall::Config).await?;
+        editable_keys.extend(config.as_object().into_iter().flatten().map(|(key, _)| key.clone()));
+        editable_keys.retain(|key| patch::is_tuning(key) || (resource.is_none() && patch::is_password(key, &config)));
         match password_keys(&connect, class_of(&config)).await {
             Ok(declared) => secrets = Some(Secrets::of(&config, &declared)),
             Err(Problem { tried, answer, remedy, .. }) => {
@@ -198,11 +203,11 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
         let (task, error) = (one["id"].as_u64().map(|id| id as u32), trace.as_deref().map(trace_summary));
         Instance { task, state: text(&one["state"]), worker: text(&one["worker_id"]), error, trace }
     };
-    let resource = control::resource_of(call, group, name);
     Ok(Reply::json(&ConnectorPage {
         connector: row(&connect, name, &status, secrets.as_ref()),
         instances: instances(&status).map(instance).collect(),
         settings: secrets.map(|secrets| secrets.settings).unwrap_or_default(),
+        editable_keys,
         edit_refusal: concealment.clone().or_else(|| edit::refusal(call, allowed, resource.as_deref())),
         resource: resource.map(|one| format!("{} {}", one.kind.name(), one.name)),
         concealment,

@@ -52,18 +52,21 @@ test("a connector is edited, and its secrets stay where they are", async ({ star
   const server = await start.server([cluster], { ...worker.properties(cluster), "connectors.editable": "true" });
   const field = (name: string) => journey.dialog.getByLabel(name, { exact: true });
   const button = (name: string) => page.getByRole("button", { name, exact: true });
+  const password = "source.cluster.password";
   const before = await worker.config();
+  journey.allow(/status of 400/);
   await journey.open(`connectors/mirror/${encodeURIComponent(Worker.CONNECTOR)}?tab=configuration`, server);
-  await journey.step("other changes do not keep the password", async () => {
+  await journey.step("an address is refused", async () => {
     await button("Edit").click();
-    await expect(field("source.cluster.sasl.jaas.config")).toHaveValue("");
-    await field("source.cluster.alias").fill("west");
-    await expect(journey.dialog).toContainText("could send a stored secret elsewhere");
+    await expect(field(password)).toHaveValue("");
+    await expect(field("source.cluster.sasl.jaas.config")).toHaveCount(0);
+    await button("Add a setting").click();
+    await field("New key").fill("source.cluster.bootstrap.servers");
+    await field("Its value").fill(cluster.bootstrap);
+    await expect(journey.dialog).toContainText("cannot be changed in the console");
     await expect(button("Change settings")).toBeDisabled();
   });
-  await journey.step("tuning keeps it", async () => {
-    await field("source.cluster.alias").fill("east");
-    await button("Add a setting").click();
+  await journey.step("tuning keeps the password", async () => {
     await field("New key").fill("tasks.max");
     await field("Its value").fill("2");
     await button("Change settings").click();
@@ -71,20 +74,23 @@ test("a connector is edited, and its secrets stay where they are", async ({ star
     await expect.poll(() => worker.config()).toEqual({ ...before, "tasks.max": "2" });
     await expect(page.getByRole("row", { name: "tasks.max" })).toContainText("2");
   });
-  const login = 'PlainLoginModule required username="a" password="canary-that-was-typed";';
-  await worker.stopWithPlainTopic();
+  await journey.step("stop", async () => {
+    await worker.untilTaskIs("RUNNING");
+    await button(`Stop ${Worker.CONNECTOR}`).click();
+    await button("Stop connector").click();
+    await expect(journey.sentence).toContainText("is stopped.");
+    await worker.untilStopped();
+  });
   await journey.step("a new password reaches only the workers", async () => {
     await button("Edit").click();
-    await field("source.cluster.sasl.jaas.config").fill(login);
+    await field(password).fill("canary-that-was-typed");
     await button("Remove tasks.max").click();
     await button("Change settings").click();
-    await expect(journey.announcement).toContainText("config, tasks.max of");
-    await expect
-      .poll(() => worker.config())
-      .toEqual({ ...before, topics: "edited", "source.cluster.sasl.jaas.config": login });
+    await expect(journey.announcement).toContainText("password, tasks.max of");
+    await expect.poll(() => worker.config()).toEqual({ ...before, [password]: "canary-that-was-typed" });
   });
   const journal = async () => JSON.stringify(await cluster.consume("__ottla_console_changes"));
-  await expect(async () => expect(await journal()).toContain("config, tasks.max of")).toPass();
+  await expect(async () => expect(await journal()).toContain("password, tasks.max of")).toPass();
   expect((await journal()) + server.log + (await page.content())).not.toContain("canary");
 });
 

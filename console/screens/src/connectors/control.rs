@@ -1,5 +1,5 @@
-//! Restarts, pauses and resumes a connector. A restart goes to the workers. A pause is a state, which the operator would
-//! revert, so it goes to the connector's resource if there is one.
+//! Restarts, pauses, stops and resumes a connector. A restart goes to the workers. The others set a state, which the
+//! operator would revert, so they go to the connector's resource if there is one.
 
 use std::sync::Arc;
 
@@ -23,6 +23,7 @@ pub(super) enum Control {
     Restart,
     RestartTask(u32),
     Pause,
+    Stop,
     Resume,
 }
 
@@ -46,17 +47,24 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
             ConnectCall::Pause,
             "It copies nothing until it is resumed, and misses messages that expire meanwhile.".into(),
         ),
+        Control::Stop => (
+            ConnectCall::Stop,
+            "Its tasks are shut down until it is resumed. It keeps its offsets, and misses messages that expire."
+                .into(),
+        ),
         Control::Resume => (ConnectCall::Resume, "It goes on where it has stopped.".to_owned()),
     };
     let (verb, past, object) = match action.input {
         Control::Restart => ("Restart", "Restarted", phrase(name)),
         Control::RestartTask(id) => ("Restart", "Restarted", format!("task {id} of {}", phrase(name))),
         Control::Pause => ("Pause", "Paused", phrase(name)),
+        Control::Stop => ("Stop", "Stopped", phrase(name)),
         Control::Resume => ("Resume", "Resumed", phrase(name)),
     };
+    let halts = matches!(action.input, Control::Pause | Control::Stop);
     let preview = Preview::new(call, format!("{verb} {object}"))
         .command(curl(&connect, name, &request))
-        .consequence(if request == ConnectCall::Pause { Severity::Look } else { Severity::Note }, effect)
+        .consequence(if halts { Severity::Look } else { Severity::Note }, effect)
         .requires(allowed, Operation::Alter, "the cluster");
     let (preview, change) = match resource_of(call, group, name) {
         Some(resource) => Box::pin(plan_in_resource(call, preview, &resource, name, &request)).await,
@@ -92,6 +100,7 @@ async fn plan_in_resource(
 ) -> (Preview, Option<kubernetes::Change>) {
     let state = match request {
         ConnectCall::Pause => "paused",
+        ConnectCall::Stop => "stopped",
         ConnectCall::Resume => "running",
         _ if call.cluster.platform().is_some_and(|platform| platform.facts().scope.is_on_kubernetes) => {
             return (preview.command(annotation(resource, name, request)), None);
@@ -139,6 +148,7 @@ fn curl(connect: &Connect, name: &str, request: &ConnectCall) -> String {
         }
         ConnectCall::RestartTask(id) => ("POST", format!("tasks/{id}/restart")),
         ConnectCall::Pause => ("PUT", "pause".to_owned()),
+        ConnectCall::Stop => ("PUT", "stop".to_owned()),
         _ => ("PUT", "resume".to_owned()),
     };
     command(["curl", "-X", method, &format!("{}/connectors/{}/{path}", connect.api.url(), escaped(name))])

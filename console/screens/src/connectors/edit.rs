@@ -1,6 +1,6 @@
-//! Changes the settings of a connector, in its KafkaConnector if it has one. `patch` has the rules about secrets.
+//! Changes the settings of a connector, in its KafkaConnector if it has one. `patch` lists the allowed changes.
 //!
-//! A preview sends nothing that was typed to the workers, whose validation would log in at every half-typed address.
+//! A preview sends nothing that was typed to the workers, whose validation would log in with every half-typed password.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +13,8 @@ use ottla_http::StatusCode;
 use serde_json::{Value, json};
 
 use super::control::resource_of;
-use super::patch::{ELSEWHERE, Patch, secret_keys};
-use super::secrets::Secrets;
+use super::patch::{ELSEWHERE, Patch};
+use super::secrets::{Secrets, is_hidden};
 use super::{class_of, connect, instances, offset_text, password_keys, read, rights, text};
 use crate::through_resource;
 
@@ -41,30 +41,22 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
         return Err(Problem::new(StatusCode::FORBIDDEN, "edit the connector", reason, remedy));
     }
     let patch = &action.input;
-    patch.validate()?;
     let connect = connect(call, group, name)?;
     let running = read(&connect, name, &ConnectCall::Config).await?;
-    let mut declared = password_keys(&connect, class_of(&running)).await?;
-    // The resource may have a class and secrets that have not reached the workers yet.
-    let spec = resource.as_deref().map(Resource::spec);
-    if let Some(class) = spec.as_ref().and_then(|spec| spec["class"].as_str()) {
-        declared.extend(password_keys(&connect, class).await?);
-    }
-    let kept = secret_keys(&patch.kept(spec.as_ref().map_or(&running, |spec| &spec["config"])), &declared);
+    patch.validate(&running)?;
+    let declared = password_keys(&connect, class_of(&running)).await?;
     let keys = Vec::from_iter(patch.values.keys().map(String::as_str)).join(", ");
     let object = format!("{keys} of {}", phrase(name));
     let mut preview = Preview::new(call, format!("Change {object}")).consequence(Severity::Look, RESTART);
-    let has_secret = patch.has_secret(&declared);
-    if let Some(key) = patch.risky_key().filter(|_| !kept.is_empty()) {
-        let reason = format!("Changing {key} could send a stored secret elsewhere.");
-        let remedy = format!("Enter a new value for {}, or make this change outside the console.", kept.join(", "));
-        preview = preview.refused(reason, remedy);
-    } else if has_secret && resource.is_some() {
+    let has_secret = patch.values.keys().any(|key| is_hidden(key, &text(&running[key.as_str()]), &declared));
+    if has_secret && resource.is_some() {
         preview = preview.refused(
             "The console writes no secret into a KafkaConnector, where all its readers would see it.",
             "Put it into a Secret, and name that in the resource with a config provider.",
         );
-    } else if let Some((reason, remedy)) = Box::pin(exposure(&connect, name, patch, &running, &declared)).await? {
+    } else if has_secret
+        && let Some((reason, remedy)) = Box::pin(exposure(&connect, name, patch, &running, &declared)).await?
+    {
         preview = preview.refused(reason, remedy);
     }
     let change = resource.as_deref().map(|resource| change_of(resource, patch)).transpose()?;
@@ -82,11 +74,8 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     if let Some((change, _)) = &change {
         through_resource::apply(call, change).await?;
     } else {
-        // The whole configuration is sent, so that a secret that was stored meanwhile cannot join the new settings.
-        let after = patch.applied(&running);
-        let typed = kept.is_empty().then(|| Secrets::of(&after, &declared));
-        let request = ConnectCall::Update(after);
-        Box::pin(connect.api.call(name, &request)).await.map_err(|error| rejection(error, typed.as_ref()))?;
+        let request = ConnectCall::Update(patch.applied(&running));
+        Box::pin(connect.api.call(name, &request)).await.map_err(rejection)?;
     }
     // Reading the journal takes fewer rights than reading a configuration, so it gets neither values nor the command.
     let what = format!("Changed {object}.");
@@ -105,9 +94,6 @@ async fn exposure(
     running: &Value,
     declared: &BTreeSet<String>,
 ) -> Result<Option<(&'static str, &'static str)>, Problem> {
-    if !secret_keys(running, declared).iter().any(|key| patch.values.contains_key(key)) {
-        return Ok(None);
-    }
     let status = read(connect, name, &ConnectCall::Status).await?;
     let listed = match read(connect, name, &ConnectCall::ListOffsets).await {
         // Workers before Kafka 3.5 do not show offsets.
@@ -123,7 +109,7 @@ async fn exposure(
     if status["connector"]["state"] != "STOPPED" || instances(&status).nth(1).is_some() {
         return Ok(Some((
             "Its tasks still have the old secret, and a later error could quote it.",
-            "Stop the connector first, with ottla connectors stop or in its resource, and resume it afterwards.",
+            "Choose Stop on the connector's page first, and Resume afterwards.",
         )));
     }
     let is_quoted = shown.iter().any(|one| before.scrubbed(one) != after.scrubbed(one));
@@ -151,14 +137,11 @@ fn change_of(resource: &Resource, patch: &Patch) -> Result<(kubernetes::Change, 
     Ok((resource.change_spec(part.clone()), part))
 }
 
-/// Explains a rejected configuration. The workers' words are shown only if the visitor has typed all its secrets: they may
-/// quote a part of one, or the value of a placeholder, and neither could be recognized.
-fn rejection(mut error: RestError, typed: Option<&Secrets>) -> Problem {
+/// Explains a rejected configuration without the workers' words. They may quote a part of a secret, or the value of a
+/// placeholder, and neither could be recognized.
+fn rejection(mut error: RestError) -> Problem {
     if let RestError::Refused { message, .. } = &mut error {
-        *message = match typed {
-            Some(secrets) => secrets.scrubbed(message),
-            None => "the workers reject the new values; their reason is hidden, because it may quote a secret".into(),
-        };
+        *message = "the workers' reason may quote a secret, so only ottla connectors alter shows it".into();
     }
     Problem::of_service("change the connector", &error)
 }

@@ -1,9 +1,9 @@
-//! A change of some settings of a connector, and the rules that keep it from revealing or redirecting a secret.
+//! A change of some settings of a connector, and the list of the changes that are allowed.
 //!
-//! Any setting of an unknown plugin may name a host, a proxy or a class. So the rules list the harmless changes, and any
-//! other change must replace all secrets. No rule compares a typed value with a stored one, which would confirm a guess.
+//! Any setting of an unknown plugin may name a host, a file or a class, and so reveal or redirect a secret. Even a number
+//! may be a port, or switch off TLS. No rule compares a typed value with a stored one, which would confirm a guess.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use ottla_console_cluster::Problem;
 use ottla_http::StatusCode;
@@ -11,26 +11,21 @@ use serde::Deserialize;
 use serde_json::Value;
 use ts_rs::TS;
 
-use super::secrets::is_hidden;
+use super::secrets::{PUNCTUATION, is_word_byte};
 
-/// The bounds of a patch. Its keys are listed in the journal.
-const KEYS_MAX: usize = 100;
-const KEY_BYTES_MAX: usize = 200;
-/// Another class or version may declare other passwords, so that a hidden value would be shown.
-const IDENTITY: [&str; 3] = ["name", "connector.class", "connector.plugin.version"];
-/// These settings are merged with those of the workers' own clients, which hold the workers' credentials.
-const OVERRIDES: [&str; 3] = ["producer.override.", "consumer.override.", "admin.override."];
-/// The last words of keys whose numbers are amounts. A port or an account is a number too.
-const AMOUNTS: [&str; 8] = ["ms", "seconds", "bytes", "size", "records", "rows", "retries", "max"];
-/// The last words of keys that name a file of the workers.
-const FILES: [&str; 11] =
-    ["location", "file", "files", "filename", "keytab", "keystore", "path", "paths", "dir", "directory", "keyfile"];
-/// Keys with these parts choose the topics that a connector reads or writes. One topic holds the secrets of all connectors.
-const ROUTES: [&str; 6] = ["topic", "kcql", "bootstrap.servers", "replication.policy", "transforms", "predicates"];
-/// Keys with these endings hold random text, in which a slash means nothing.
-const PASSWORDS: [&str; 4] = ["password", "secret", "token", "access.key"];
+/// The keys that set the pace of a connector or its tolerance of errors. They may follow one of [`CLIENTS`].
+const TUNING: &str = "tasks.max errors.tolerance errors.retry.timeout errors.retry.delay.max.ms \
+    batch.size batch.max.rows max.batch.size max.queue.size flush.size buffer.memory max.request.size \
+    max.poll.records fetch.min.bytes fetch.max.bytes max.partition.fetch.bytes offset.lag.max \
+    linger.ms fetch.max.wait.ms poll.interval.ms max.poll.interval.ms heartbeat.interval.ms \
+    rotate.interval.ms rotate.schedule.interval.ms request.timeout.ms delivery.timeout.ms session.timeout.ms \
+    refresh.topics.interval.seconds refresh.groups.interval.seconds sync.group.offsets.interval.seconds \
+    emit.checkpoints.interval.seconds emit.heartbeats.interval.seconds retries max.retries retry.backoff.ms";
+const CLIENTS: [&str; 3] = ["producer.override.", "consumer.override.", "admin.override."];
+/// The last words of keys that hold only a password. Plugins also declare URLs and JAAS lines as passwords.
+const PASSWORDS: [&str; 4] = [".password", ".client.secret", ".secret.access.key", ".api.key"];
 
-pub(super) const ELSEWHERE: &str = "Make this change in the connector's resource, or through Connect's REST API.";
+pub(super) const ELSEWHERE: &str = "Make this change with ottla connectors alter, or in the KafkaConnector.";
 
 /// The settings to change; `null` removes one.
 #[derive(Deserialize, TS)]
@@ -41,35 +36,19 @@ pub(super) struct Patch {
 }
 
 impl Patch {
-    /// Refuses the settings that no visitor may change. An error never quotes a value, which may be a password.
-    pub(super) fn validate(&self) -> Result<(), Problem> {
-        if !(1..=KEYS_MAX).contains(&self.values.len()) {
-            let rule = format!("must have 1 to {KEYS_MAX} settings");
-            return Err(Problem::invalid("values", &rule, &self.values.len().to_string(), "Correct the form."));
+    /// Refuses every change of a configuration that is not listed. An error quotes no value, which may be a password.
+    pub(super) fn validate(&self, config: &Value) -> Result<(), Problem> {
+        if self.values.is_empty() {
+            return Err(Problem::invalid("values", "must have a setting", "{}", "Correct the form."));
         }
         for (key, value) in &self.values {
-            let is_plain = key.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'=');
-            if !is_plain || !(1..=KEY_BYTES_MAX).contains(&key.len()) {
-                let rule = format!("must have 1 to {KEY_BYTES_MAX} ASCII characters, without spaces and =");
-                return Err(Problem::invalid("key", &rule, key, "Correct the key."));
-            }
-            if let Some(rule) = broken_rule(key, value.as_deref()) {
-                let problem =
-                    Problem::new(StatusCode::BAD_REQUEST, "use the input", format!("{key} {rule}."), ELSEWHERE);
-                return Err(Problem { field: Some(key.as_str().into()), ..problem });
+            if let Some(rule) = broken_rule(key, value.as_deref(), config) {
+                let answer = format!("{key:.200} {rule}.");
+                let problem = Problem::new(StatusCode::BAD_REQUEST, "use the input", answer, ELSEWHERE);
+                return Err(Problem { field: Some("values".into()), ..problem });
             }
         }
         Ok(())
-    }
-
-    /// Returns the first key whose change could send a secret elsewhere.
-    pub(super) fn risky_key(&self) -> Option<&str> {
-        self.values.iter().find(|(key, value)| !is_tuning(key, value.as_deref())).map(|(key, _)| key.as_str())
-    }
-
-    /// Returns whether the visitor has typed a secret.
-    pub(super) fn has_secret(&self, declared: &BTreeSet<String>) -> bool {
-        self.values.iter().any(|(key, value)| value.as_ref().is_some_and(|value| is_hidden(key, value, declared)))
     }
 
     /// Returns the settings of a configuration that the patch leaves alone.
@@ -91,64 +70,29 @@ impl Patch {
     }
 }
 
-/// Returns the keys of a configuration that hold a secret, or make the workers read one.
-pub(super) fn secret_keys(config: &Value, declared: &BTreeSet<String>) -> Vec<String> {
-    let mut keys = Vec::new();
-    for (key, value) in config.as_object().into_iter().flatten() {
-        let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        if !value.is_empty() && (is_hidden(key, &value, declared) || is_reference(key, &value)) {
-            keys.push(key.clone());
-        }
-    }
-    keys
-}
-
-fn broken_rule(key: &str, value: Option<&str>) -> Option<&'static str> {
-    if IDENTITY.contains(&key) {
-        Some("cannot be changed in the console")
-    } else if OVERRIDES.iter().any(|prefix| key.starts_with(prefix)) && !is_tuning(key, value) {
-        Some("cannot be changed in the console, because that client has the workers' own credentials")
-    } else if ROUTES.iter().any(|part| key.to_ascii_lowercase().contains(part)) && !is_tuning(key, value) {
-        Some("cannot be changed in the console, because it could select the topic in which Connect stores secrets")
-    } else if key.contains("config.providers")
-        || value.is_some_and(|value| is_reference(key, value) || !possible_paths(key, value).is_empty())
-    {
-        Some("must not name a config provider or a file, because that could read any secret of the workers")
+fn broken_rule(key: &str, value: Option<&str>, config: &Value) -> Option<String> {
+    let (is_valid, rule) = if key == "errors.tolerance" {
+        (matches!(value, None | Some("all" | "none")), "must be all or none".to_owned())
+    } else if is_tuning(key) {
+        (value.is_none_or(|value| value.parse::<i64>().is_ok()), "must be a whole number".to_owned())
+    } else if is_password(key, config) {
+        // Without a password, a client may fall back to the workers' own credentials.
+        let is_literal = value.is_some_and(|value| !value.is_empty() && value.bytes().all(is_word_byte));
+        (is_literal, format!("must be replaced by ASCII letters, digits and the characters \"{PUNCTUATION}\""))
     } else {
-        None
-    }
-}
-
-/// Returns whether a change affects only the pace of a connector, or its tolerance of errors.
-fn is_tuning(key: &str, value: Option<&str>) -> bool {
-    let is_amount = AMOUNTS.contains(&last_word(key)) && value.is_none_or(|value| value.parse::<i64>().is_ok());
-    is_amount || (key == "errors.tolerance" && matches!(value, None | Some("all" | "none")))
-}
-
-/// Returns whether a setting names a config provider or a file. A template such as `${topic}` has no colon.
-fn is_reference(key: &str, value: &str) -> bool {
-    let key = key.to_ascii_lowercase();
-    let names_provider = value.split_once("${").is_some_and(|(_, rest)| rest.contains(':'));
-    // A stored value such as `Europe/Berlin` is no secret, although a visitor cannot type one.
-    let has_path = possible_paths(&key, value).iter().any(|path| path.starts_with(['/', '~']) || path.contains("./"));
-    let names_file = (has_path || FILES.contains(&last_word(&key))) && !key.contains("truststore");
-    names_provider || names_file || value.to_ascii_lowercase().contains("file:/")
-}
-
-/// Returns the words of a value that have a slash and are not the URL of a host. A URL's parameters are words of their own.
-fn possible_paths(key: &str, value: &str) -> Vec<String> {
-    if PASSWORDS.iter().any(|ending| key.ends_with(ending)) {
-        return Vec::new();
-    }
-    let value = value.to_ascii_lowercase().replace("%2f", "/").replace('\\', "/");
-    let is_path = |word: &&str| match word.split_once("://") {
-        Some((scheme, rest)) => scheme.contains('/') || rest.starts_with('/') || rest.contains("../"),
-        None => word.contains('/'),
+        (false, "cannot be changed in the console, which only tunes connectors and replaces passwords".to_owned())
     };
-    let words = value.split(|one: char| one.is_whitespace() || "=,;&?'\"".contains(one));
-    words.filter(is_path).map(str::to_owned).collect()
+    (!is_valid).then_some(rule)
 }
 
-fn last_word(key: &str) -> &str {
-    key.rsplit(['.', '_', '-']).next().unwrap_or(key)
+pub(super) fn is_tuning(key: &str) -> bool {
+    let key = CLIENTS.iter().find_map(|prefix| key.strip_prefix(*prefix)).unwrap_or(key);
+    TUNING.split(' ').any(|listed| listed == key)
+}
+
+/// Returns whether a configuration has a password under a key, rather than a placeholder or a switch.
+pub(super) fn is_password(key: &str, config: &Value) -> bool {
+    let stored = config[key].as_str().unwrap_or_default().trim().to_ascii_lowercase();
+    let is_literal = !["", "true", "false"].contains(&stored.as_str()) && !stored.contains("${");
+    is_literal && PASSWORDS.iter().any(|ending| format!(".{key}").ends_with(*ending))
 }

@@ -29,6 +29,8 @@ const SECRET_BYTES_MIN: usize = 4;
 /// The secrets of one kind that are looked for in a text. An error may quote a record, which its producer has chosen.
 const MATCHES_MAX: usize = 32;
 const HIDDEN: &str = "[hidden]";
+/// The punctuation of a typed password. It cannot form a placeholder, end a quotation, or add a parameter to a URL.
+pub(super) const PUNCTUATION: &str = "-_.+/!*~";
 
 /// One key of a configuration.
 #[derive(Debug, Serialize, TS)]
@@ -71,6 +73,15 @@ impl Secrets {
         for (start, found) in secrets.flat_map(|secret| text.match_indices(secret)) {
             is_secret[start..start + found.len()].fill(true);
         }
+        // Whole words are hidden. Otherwise a typed password that overlaps another secret would confirm a guess at it.
+        let mut start = 0;
+        for word in text.as_bytes().split(|byte| !is_word_byte(*byte)) {
+            let marks = &mut is_secret[start..start + word.len()];
+            if marks.contains(&true) {
+                marks.fill(true);
+            }
+            start += word.len() + 1;
+        }
         let mut end = 0;
         let piece = |run: &[bool]| {
             end += run.len();
@@ -78,6 +89,11 @@ impl Secrets {
         };
         is_secret.chunk_by(bool::eq).map(piece).collect()
     }
+}
+
+/// Returns whether a typed password may contain a byte.
+pub(super) fn is_word_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || PUNCTUATION.as_bytes().contains(&byte)
 }
 
 /// Returns whether a setting holds a secret itself, rather than a placeholder for one.
@@ -143,5 +159,13 @@ mod tests {
             "refused [hidden], [hidden], [hidden], [hidden], [hidden] at jdbc:mysql://db?password=[hidden]&ssl";
         assert_eq!(secrets.scrubbed(trace), expected);
         assert_eq!(secrets.scrubbed(&"pwd=[hid pwd=den] ".repeat(9)), "pwd=[hidden] ".repeat(18));
+    }
+
+    #[test]
+    fn a_typed_password_confirms_no_guess_at_another_secret() {
+        for guess in ["ada/c", "ada/x"] {
+            let secrets = Secrets::of(&json!({"token": "canary", "password": guess}), &BTreeSet::new());
+            assert_eq!(secrets.scrubbed("refused «ada/canary»"), "refused «[hidden]»");
+        }
     }
 }

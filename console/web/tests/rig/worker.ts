@@ -55,6 +55,8 @@ export class Worker {
       "source.cluster.bootstrap.servers": cluster.bootstrap,
       "target.cluster.bootstrap.servers": cluster.bootstrap,
       "source.cluster.sasl.jaas.config": `PlainLoginModule required username="a" password="${Worker.PASSWORD}";`,
+      // Mirrors ignore this key. They have no password of their own outside a JAAS line.
+      "source.cluster.password": Worker.PASSWORD,
       "replication.factor": "-1",
       "offset-syncs.topic.replication.factor": "-1",
       "sync.topic.acls.enabled": "false",
@@ -88,11 +90,7 @@ export class Worker {
     return this.call("GET", "config");
   }
 
-  /** Names the topic without a config provider, stops the connector, and returns once it has no task. */
-  async stopWithPlainTopic() {
-    const config = { ...(await this.config()), topics: this.topic };
-    await expect(() => this.call("PUT", "config", config)).toPass(PATIENCE);
-    await expect(() => this.call("PUT", "stop")).toPass(PATIENCE);
+  async untilStopped() {
     const stopped = { connector: { state: "STOPPED" }, tasks: [] };
     await expect(async () => expect(await this.call("GET", "status")).toMatchObject(stopped)).toPass(PATIENCE);
   }

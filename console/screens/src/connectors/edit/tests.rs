@@ -13,38 +13,41 @@ use serde_json::{Value, json};
 
 use crate::topics::tests::{Recorder, post, restrict};
 
-const REDIRECTS: &str = "could send a stored secret elsewhere";
-const SELECTS: &str = "could select the topic";
-const READS: &str = "must not name a config provider or a file";
+const UNLISTED: &str = "replaces passwords. Make this change with ottla connectors alter, or in the KafkaConnector.";
+const NO_LITERAL: &str = "must be replaced by ASCII letters";
 
 /// The connector, the typed values, and a part of the refusal. Every secret contains `canary`.
 const REFUSED: &[(&str, &str, &str)] = &[
-    ("plain", r#"{"url": "other"}"#, REDIRECTS),
-    ("plain", r#"{"url": null}"#, REDIRECTS),
-    ("plain", r#"{"port": "81"}"#, REDIRECTS),
-    ("plain", r#"{"batch.size": "1&host=other"}"#, REDIRECTS),
-    ("provided", r#"{"url": "other"}"#, REDIRECTS),
-    ("ahead", r#"{"url": "other"}"#, REDIRECTS),
-    ("plain", r#"{"pin": null, "url": "other/${env:PIN}"}"#, READS),
-    ("plain", r#"{"pin": null, "file": "pin.txt"}"#, READS),
-    ("plain", r#"{"pin": null, "source.config.providers": "env"}"#, READS),
-    ("plain", r#"{"pin": null, "producer.override.bootstrap.servers": "other:1"}"#, "the workers' own credentials"),
-    ("plain", r#"{"connector.class": "Other"}"#, "cannot be changed"),
-    ("plain", "{}", "must have 1 to 100 settings"),
-    ("plain", r#"{"a b": "1"}"#, "without spaces"),
-    ("plain", r#"{"pin": null, "input": "/mnt/pin"}"#, READS),
-    ("plain", r#"{"pin": null, "input": "mnt/pin"}"#, READS),
-    ("plain", r#"{"pin": null, "url": "db://other/shop?login=%2Fmnt%2Fpin"}"#, READS),
-    ("mounted", r#"{"url": "other"}"#, REDIRECTS),
-    ("plain", r#"{"pin": null, "topics": "connect-configs"}"#, SELECTS),
-    ("plain", r#"{"pin": null, "topics.exclude": null}"#, SELECTS),
-    ("plain", r#"{"pin": null, "source.cluster.bootstrap.servers": "other:1"}"#, SELECTS),
-    ("failed", r#"{"pin": null}"#, "a later error could quote it"),
-    ("stopping", r#"{"pin": null}"#, "a later error could quote it"),
-    ("quoted", r#"{"pin": null}"#, "quotes the old secret"),
-    ("provided", r#"{"batch.size": "-1"}"#, "their reason is hidden"),
-    ("plain", r#"{"batch.size": "-1", "pin": "canary-2"}"#, "with [hidden]"),
-    ("managed", r#"{"pin": "canary-2"}"#, "writes no secret into a KafkaConnector"),
+    ("plain", r#"{"url": "other"}"#, UNLISTED),
+    ("plain", r#"{"url": null}"#, UNLISTED),
+    ("plain", r#"{"password": "canary-2", "url": "other"}"#, UNLISTED),
+    ("plain", r#"{"port": "81"}"#, UNLISTED),
+    ("plain", r#"{"port.max": "81"}"#, UNLISTED),
+    ("plain", r#"{"ssl": "0"}"#, UNLISTED),
+    ("plain", r#"{"transforms.cut.batch.size": "1"}"#, UNLISTED),
+    ("plain", r#"{"topics": "connect-configs"}"#, UNLISTED),
+    ("plain", r#"{"connector.class": "Other"}"#, UNLISTED),
+    ("plain", r#"{"producer.override.bootstrap.servers": "other:1"}"#, UNLISTED),
+    ("plain", r#"{"pin": "canary-2"}"#, UNLISTED),
+    ("plain", r#"{"sasl.jaas.config": "canary-2"}"#, UNLISTED),
+    ("plain", r#"{"proxy.password": "canary-2"}"#, UNLISTED),
+    ("plain", r#"{"mask.password": "false"}"#, UNLISTED),
+    ("provided", r#"{"password": "canary-2"}"#, UNLISTED),
+    ("managed", r#"{"url": "other"}"#, UNLISTED),
+    ("plain", r#"{"password": null}"#, NO_LITERAL),
+    ("plain", r#"{"password": ""}"#, NO_LITERAL),
+    ("plain", r#"{"password": "${env:PIN}"}"#, NO_LITERAL),
+    ("plain", r#"{"password": "{{env:PIN}}"}"#, NO_LITERAL),
+    ("plain", r#"{"password": "canary&host=other"}"#, NO_LITERAL),
+    ("plain", r#"{"password": "canary@other/"}"#, NO_LITERAL),
+    ("plain", r#"{"batch.size": "1&host=other"}"#, "must be a whole number"),
+    ("plain", r#"{"errors.tolerance": "${env:PIN}"}"#, "must be all or none"),
+    ("failed", r#"{"password": "canary-2"}"#, "a later error could quote it"),
+    ("stopping", r#"{"password": "canary-2"}"#, "a later error could quote it"),
+    ("quoted", r#"{"password": "canary-2"}"#, "quotes the old secret"),
+    ("provided", r#"{"batch.size": "-1"}"#, "reason may quote a secret"),
+    ("managed", r#"{"password": "canary-2"}"#, "writes no secret into a KafkaConnector"),
+    ("plain", "{}", "must have a setting"),
     ("managed", r#"{"tasks.max": "0"}"#, "must be a positive whole number"),
     ("synced", r#"{"batch.size": "5"}"#, "is managed by"),
 ];
@@ -54,8 +57,8 @@ const WRITTEN: &[(&str, &str, &str)] = &[
     ("plain", r#"{"batch.size": "5"}"#, r#""pin":"canary-1""#),
     ("provided", r#"{"consumer.override.max.poll.records": "5"}"#, "${env:PIN}"),
     ("failed", r#"{"refresh.topics.interval.seconds": "5"}"#, r#""pin":"canary-1""#),
-    ("plain", r#"{"pin": null, "password": "/canary/2"}"#, "/canary/2"),
-    ("plain", r#"{"url": "db://other/${topic}", "pin": "canary-2"}"#, r#""pin":"canary-2""#),
+    ("plain", r#"{"errors.tolerance": "all", "tasks.max": null}"#, r#""errors.tolerance":"all""#),
+    ("plain", r#"{"password": "canary/2+"}"#, r#""password":"canary/2+""#),
     ("managed", r#"{"batch.size": "5"}"#, r#"--patch '{"spec":{"config":{"batch.size":"5"}}}'"#),
     ("managed", r#"{"tasks.max": "2"}"#, r#"--patch '{"spec":{"tasksMax":2}}'"#),
 ];
@@ -76,11 +79,16 @@ fn answer_as_worker(request: &Request, recorder: &Recorder) -> Response {
         "/connectors/failed/status" => json!({"connector": {"state": "FAILED", "trace": "cannot use canary-1"}}),
         "/connectors/stopping/status" => json!({"connector": {"state": "STOPPED"}, "tasks": [{"state": "RUNNING"}]}),
         path if path.ends_with("/status") => json!({"connector": {"state": "STOPPED"}}),
-        "/connectors/quoted/offsets" => json!({"offsets": [{"partition": {"login": "canary-1"}}]}),
-        "/connectors/mounted/config" => json!({"connector.class": "Sink", "login": "/mnt/pin"}),
-        "/connectors/provided/config" => json!({"connector.class": "Sink", "login": "ada/${env:PIN}"}),
-        "/connectors/ahead/config" => json!({"connector.class": "Sink"}),
-        path if path.ends_with("/config") => json!({"connector.class": "Sink", "url": "db", "pin": "canary-1"}),
+        "/connectors/quoted/offsets" => json!({"offsets": [{"partition": {"login": "canary-3"}}]}),
+        "/connectors/provided/config" => json!({"connector.class": "Sink", "password": "${env:PIN}"}),
+        path if path.ends_with("/config") => json!({
+            "connector.class": "Sink",
+            "url": "db",
+            "pin": "canary-1",
+            "password": "canary-3",
+            "mask.password": "true",
+            "sasl.jaas.config": "canary-4",
+        }),
         _ => json!({}),
     };
     ottla_http::response(status, "application/json", body.to_string())
@@ -93,11 +101,8 @@ fn facts() -> Facts {
         let spec = json!({"class": "Sink", "config": {"url": "db", "pin": "canary-1"}});
         Item::read(&json!({"kind": "KafkaConnector", "metadata": metadata, "spec": spec})).unwrap()
     };
-    let items = [
-        connector("managed", json!({})),
-        connector("ahead", json!({})),
-        connector("synced", json!({"argocd.argoproj.io/tracking-id": "shop:x"})),
-    ];
+    let items =
+        [connector("managed", json!({})), connector("synced", json!({"argocd.argoproj.io/tracking-id": "shop:x"}))];
     let services = [(Kind::KafkaConnect, "kafka".to_owned(), "etl".to_owned())].into();
     let scope = Scope { namespace: "kafka".to_owned(), services, is_on_kubernetes: true, ..Scope::default() };
     Facts::gather(scope, items.iter())
@@ -153,6 +158,10 @@ async fn an_edit_needs_consent_and_neither_reveals_nor_redirects_a_secret() {
         let (answer, written) = edit(&cluster, &recorder, name, values).await;
         assert!(written.contains(expected), "{name} {values}: {answer} {written}");
     }
+    let stop = post(&cluster, "connectors/etl/managed", &json!({"step": "apply", "input": "stop"}));
+    assert!(Box::pin(crate::route(&stop)).await.is_ok());
+    let written = recorder.written.lock().pop().unwrap();
+    assert!(written.contains(r#"{"spec":{"state":"stopped"}}"#), "{written}");
     let harmless = r#"{"batch.size": "5"}"#;
     for (settings, expected) in [(disabled, "connectors.editable=true"), (read_only, "is read-only")] {
         check_refused(&Cluster::start(settings, connection.clone()), "plain", harmless, expected).await;

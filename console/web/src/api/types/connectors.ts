@@ -9,7 +9,7 @@ export type ConnectorPage = { connector: ConnectorRow,
 /**
  * The connector itself, and then its tasks.
  */
-instances: Array<Instance>, settings: Array<Setting>,
+instances: Array<Instance>, settings: Array<Setting>, editableKeys: Array<string>,
 /**
  * The resource that it comes from, such as "KafkaConnector orders-sink".
  */
@@ -70,7 +70,7 @@ rows: Array<ConnectorRow>, };
 /**
  * The input of the action.
  */
-export type Control = "restart" | { "restart-task": number } | "pause" | "resume";
+export type Control = "restart" | { "restart-task": number } | "pause" | "stop" | "resume";
 
 export type Health = "failed" | "starting" | "paused" | "stopped" | "running";
 

@@ -42,6 +42,7 @@ function Content({ page }: { page: ConnectorPage }) {
     <>
       {health !== "stopped" && <Control of={connector} input="restart" refusal={refusal} isPrimary={isFailed} />}
       <Control of={connector} input={isResting ? "resume" : "pause"} refusal={refusal} />
+      {health !== "stopped" && <Control of={connector} input="stop" refusal={refusal} />}
       <Opener forbidden={page.editRefusal} dialog={(close) => <Edit page={page} onClose={close} />}>
         Edit
       </Opener>

@@ -20,10 +20,12 @@ interface ControlProps {
   isPrimary?: boolean;
 }
 
-/** A button that restarts, pauses or resumes, after a preview. */
+const VERBS = { restart: "Restart", pause: "Pause", stop: "Stop", resume: "Resume" };
+
+/** A button that restarts, pauses, stops or resumes, after a preview. */
 export function Control({ of: { connect, name }, input, refusal, isPrimary }: ControlProps) {
   const task = typeof input === "string" ? undefined : input["restart-task"];
-  const verb = input === "pause" ? "Pause" : input === "resume" ? "Resume" : "Restart";
+  const verb = VERBS[typeof input === "string" ? input : "restart"];
   const label = `${verb} ${task === undefined ? "connector" : "task"}`;
   return (
     <Opener

@@ -2,12 +2,11 @@
 
 import { useState } from "react";
 import type { ConnectorPage, ConnectorPatch } from "../../api/types/connectors";
-import { ActionDialog, Button, Row, TextArea, TextField } from "../../parts";
+import { ActionDialog, Button, Name, Row, Text, TextField } from "../../parts";
 import styles from "./Edit.module.css";
 
-const FIXED = ["name", "connector.class", "connector.plugin.version"];
-
-export function Edit({ page: { connector, settings }, onClose }: { page: ConnectorPage; onClose: () => void }) {
+export function Edit({ page, onClose }: { page: ConnectorPage; onClose: () => void }) {
+  const { connector, settings, editableKeys } = page;
   // A hidden value is null in `stored`, and a removed one in `changes`.
   const [stored] = useState(() => new Map(settings.map(({ key, value }) => [key, value])));
   const [changes, setChanges] = useState<ReadonlyMap<string, string | null>>(new Map());
@@ -25,8 +24,20 @@ export function Edit({ page: { connector, settings }, onClose }: { page: Connect
   const path = ["connectors", connector.connect, connector.name, "config"];
   return (
     <ActionDialog wide label="Change settings" {...{ path, input, onClose }}>
+      <Text soft>
+        Here you can tune tasks, sizes, intervals, retries and error tolerance
+        {!page.resource && ", and replace the password of a stopped connector"}. Change anything else{" "}
+        {page.resource ? (
+          `in the ${page.resource}`
+        ) : (
+          <>
+            with <Name>ottla connectors alter</Name>
+          </>
+        )}
+        .
+      </Text>
       {[...stored]
-        .filter(([key]) => !FIXED.includes(key))
+        .filter(([key]) => editableKeys.includes(key))
         .map(([key, value]) => (
           <Setting key={key} name={key} stored={value} typed={changes.get(key)} onChange={(to) => change(key, to)} />
         ))}
@@ -66,10 +77,12 @@ function Setting({ name, stored, typed, onChange }: SettingProps) {
   const secret = stored === null && { type: "password", autoComplete: "new-password" };
   return (
     <div className={styles.setting}>
-      {stored?.includes("\n") ? <TextArea {...field} /> : <TextField mono {...field} {...secret} />}
-      <Button kind="quiet" aria-label={`${verb} ${name}`} onClick={() => onChange(isRemoved ? undefined : null)}>
-        {verb}
-      </Button>
+      <TextField mono {...field} {...secret} />
+      {!secret && (
+        <Button kind="quiet" aria-label={`${verb} ${name}`} onClick={() => onChange(isRemoved ? undefined : null)}>
+          {verb}
+        </Button>
+      )}
     </div>
   );
 }
