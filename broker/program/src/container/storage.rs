@@ -81,8 +81,13 @@ pub(crate) fn format(environment: &Environment, config: &BrokerConfig) -> Result
         );
     }
     if let Some(problem) = super_users::inspect(environment, config) {
-        // A node with metadata may have ACLs that allow the votes.
-        ensure!(!empty.contains(&metadata), "{problem}");
+        // ACLs may allow the votes: the node's own, or those of a running quorum in which it replaces a disk. An empty
+        // node cannot tell, but settings for ZooKeeper suggest that there is no quorum yet.
+        let had_zookeeper = super::read(environment, &mut Vec::new())?.contains("zookeeper.connect");
+        ensure!(
+            !had_zookeeper || !empty.contains(&metadata),
+            "{problem}. To join a running quorum whose ACLs allow the votes, remove zookeeper.connect instead"
+        );
         tracing::warn!("{problem}");
     }
     let cluster_id = cluster_id(environment, config, stored)?;

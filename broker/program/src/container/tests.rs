@@ -397,6 +397,9 @@ fn new_voters_that_would_deny_each_other_name_the_missing_super_user() {
     for (more, principal) in [("", "User:ANONYMOUS"), (login.as_str(), "User:n")] {
         let container = Container::with(&[]);
         let variables = format!("{node},2@b:2 | {more} | KAFKA_SUPER_USERS=User:admin");
+        // This voter may replace a disk in a quorum that has ACLs.
+        assert_eq!(Container::with(&[]).format(&variables), Ok(1));
+        let variables = format!("KAFKA_ZOOKEEPER_CONNECT=z:2181 | {variables}");
         let error = container.format(&variables).unwrap_err();
         assert!(error.contains(&format!("KAFKA_SUPER_USERS on all nodes with {principal}")), "{error}");
         assert_eq!(container.format(&format!("{variables};{principal}")), Ok(1));
