@@ -22,6 +22,8 @@ const FAILING_MIN: Duration = Duration::from_secs(2);
 const FAILING_MAX: Duration = Duration::from_secs(30);
 /// The time for which the same steps may be pending, with all nodes ready, before a command stops waiting.
 const STALLED_MAX: Duration = Duration::from_secs(300);
+/// The same limit while a process runs but is not ready. It is longer, because a node may be recovering its logs.
+const UNREADY_MAX: Duration = Duration::from_secs(900);
 /// The time without output after which the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 /// The shortest interval between lines of progress.
@@ -79,7 +81,7 @@ pub(super) struct Reporter {
     is_over: bool,
     /// The last line of progress.
     progress: Option<String>,
-    /// The pending steps of the last view.
+    /// The pending steps of the last view, and the lengthy steps of its nodes.
     pending: Vec<String>,
     /// When they last changed.
     pending_since: Instant,
@@ -111,7 +113,8 @@ impl Reporter {
         timeout.is_some_and(|timeout| timeout <= self.began.elapsed())
     }
 
-    /// Returns why a command should stop waiting although nothing was refused. A timeout replaces [`STALLED_MAX`].
+    /// Returns why a command should stop waiting although nothing was refused. A timeout replaces [`STALLED_MAX`] and
+    /// [`UNREADY_MAX`].
     pub(super) fn reason_to_give_up(&self, watch: &Watch, timeout: Option<Duration>) -> Option<String> {
         // The background process reports its errors to this one until it has written a view.
         let view = watch.view.as_ref()?;
@@ -122,7 +125,17 @@ impl Reporter {
                 return Some(format!("{} keeps failing: {}", node.name, one_line(trouble)));
             }
         }
-        // A node may need any time to recover its logs or to download plugins.
+        // The supervisor has its own limit for lengthy steps, such as the download of plugins.
+        if timeout.is_none()
+            && UNREADY_MAX <= self.pending_since.elapsed()
+            && view.nodes.iter().all(|node| node.activity.is_none())
+            && let Some(node) = view.nodes.iter().find(|node| !node.is_ready)
+        {
+            return Some(format!(
+                "timed out: {} is not ready (see {}; --timeout allows more time)",
+                node.name, node.log
+            ));
+        }
         let is_stalled = timeout.is_none()
             && !view.pending.is_empty()
             && view.nodes.iter().all(|node| node.is_ready)
@@ -179,8 +192,10 @@ impl Reporter {
         for node in view.nodes.iter().filter(|node| node.is_ready) {
             self.once(&node.name, &format!("  ✓ {} is ready ({seconds:.1} s)", node.name));
         }
-        if self.pending != view.pending {
-            self.pending.clone_from(&view.pending);
+        let activities = view.nodes.iter().filter_map(|node| node.activity.as_ref());
+        let pending: Vec<String> = view.pending.iter().chain(activities).cloned().collect();
+        if self.pending != pending {
+            self.pending = pending;
             self.pending_since = Instant::now();
         }
         let mut words = view.kafkas.iter().map(|kafka| readiness(kafka).0);
@@ -373,6 +388,17 @@ mod tests {
     fn watching(node: Node) -> Watch {
         let view = View { nodes: vec![node], pending: vec!["a step".to_owned()], ..View::default() };
         Watch { view: Some(view), ..Watch::new(Path::new("unused"), 1) }
+    }
+
+    #[test]
+    fn a_process_that_never_becomes_ready_ends_the_wait() {
+        let mut reporter = Reporter::new();
+        reporter.pending_since -= UNREADY_MAX;
+        let unready = watching(Node { name: "a".to_owned(), ..Node::default() });
+        assert!(reporter.reason_to_give_up(&unready, None).unwrap().starts_with("timed out: a is not ready"));
+        assert_eq!(reporter.reason_to_give_up(&unready, Some(Duration::MAX)), None);
+        let busy = watching(Node { activity: Some("downloading".to_owned()), ..Node::default() });
+        assert_eq!(reporter.reason_to_give_up(&busy, None), None);
     }
 
     #[test]
