@@ -19,6 +19,7 @@ pub(super) fn choose(state: &Path, last: Sources, files: &[PathBuf], namespace: 
     let sources = if last.paths.is_empty() { Sources::new(&[first_manifest(state)?], namespace) } else { last };
     check_present(&sources)?;
     sources.check_namespace(&sources.paths, namespace)?;
+    let sources = prefer_to_default(state, sources, Path::new(init::FILE))?;
     let paths: Vec<String> = sources.paths.iter().map(|path| path.display().to_string()).collect();
     print_error(&format!("using {}", one_line(&paths.join(", "))));
     Ok(sources)
@@ -48,6 +49,27 @@ pub(super) fn drop_replaced_default(state: &Path, sources: &mut Sources) {
     }
 }
 
+/// Replaces the default manifest with a file that was written since, if that defines the same cluster.
+fn prefer_to_default(state: &Path, sources: Sources, file: &Path) -> Result<Sources> {
+    let Ok(default) = state.join(DEFAULT_MANIFEST).canonicalize() else { return Ok(sources) };
+    if !sources.paths.contains(&default) || !file.is_file() {
+        return Ok(sources);
+    }
+    let mut extended = sources.clone();
+    extended.add(&[file.to_owned()], None)?;
+    drop_replaced_default(state, &mut extended);
+    if !extended.paths.contains(&default) {
+        return Ok(extended);
+    }
+    if extended.paths != sources.paths {
+        let name = file.display();
+        print_error(&format!(
+            "note: {name} does not define the cluster of the last run; `ottla apply -f {name}` adds it"
+        ));
+    }
+    Ok(sources)
+}
+
 fn first_manifest(state: &Path) -> Result<PathBuf> {
     // A guessed manifest would remove the clusters of that run, or take over their volumes.
     ensure!(
@@ -62,4 +84,25 @@ fn first_manifest(state: &Path) -> Result<PathBuf> {
     let file = folder.path().join(DEFAULT_MANIFEST);
     std::fs::write(&file, init::MANIFEST).with_context(|| format!("write {}", file.display()))?;
     Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_gives_way_only_to_a_file_with_its_cluster() {
+        let folder = tempfile::tempdir().unwrap();
+        let state = folder.path().canonicalize().unwrap();
+        let default = state.join(DEFAULT_MANIFEST);
+        let file = state.join("written.yaml");
+        std::fs::write(&default, init::MANIFEST).unwrap();
+        let last = Sources::new(&[default], Some("shop"));
+        let chosen = || prefer_to_default(&state, last.clone(), &file).unwrap().paths;
+        assert_eq!(chosen(), last.paths);
+        std::fs::write(&file, init::MANIFEST.replace("my-cluster", "other")).unwrap();
+        assert_eq!(chosen(), last.paths);
+        std::fs::write(&file, init::MANIFEST).unwrap();
+        assert_eq!(chosen(), [file.as_path()]);
+    }
 }
