@@ -233,7 +233,13 @@ async fn set(
     };
     ensure!(!password.reveal().is_empty(), "--password must not be empty; leave it out for a random one");
     let new = Some((ITERATIONS_MIN, password.reveal()));
-    change(session, name, mechanisms.iter().map(|mechanism| (*mechanism, new)).collect()).await?;
+    let changed = change(session, name, mechanisms.iter().map(|mechanism| (*mechanism, new)).collect()).await;
+    // An earlier mechanism may have the password, or only the answer was lost. Nobody else knows a random one.
+    if changed.is_err() && details.get("password").is_some() {
+        details[verb] = json!(false);
+        output.done(&format!("despite the error, user {name} may have the password {}", password.reveal()), &details);
+    }
+    changed?;
     output.done(&sentence, &details);
     owners::note_user(state, &mut session.admin, &format!("User:{name}")).await;
     Ok(())

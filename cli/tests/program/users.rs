@@ -34,3 +34,11 @@ fn a_user_replaces_the_password_with_which_it_has_logged_in() {
     let said = shell.run(&format!("{users} update ann -X sasl.mechanism=SCRAM-SHA-256 -X user=ann -X pass=one"));
     assert!(said.contains("SCRAM-SHA-256 and SCRAM-SHA-512, with the password "), "{said}");
 }
+
+#[test]
+fn a_failed_change_prints_only_a_random_password() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    // The broker refuses an empty name.
+    assert!(shell.run("! ottla users create ''").contains("may have the password "));
+    assert_eq!(shell.run("! ottla users create '' -p one"), "");
+}
