@@ -45,12 +45,18 @@ pub(super) struct Options {
     /// The login at the registry.
     #[arg(long, value_name = "USER:PASSWORD", requires = "registry")]
     registry_user: Option<String>,
+    /// A PEM file with the registry's CA [default: the system's CAs].
+    #[arg(long, value_name = "FILE", requires = "registry")]
+    registry_ca: Option<String>,
     /// The URL of the REST API of the cluster's Kafka Connect.
     #[arg(long, value_name = "URL")]
     connect: Option<String>,
     /// The login at Connect.
     #[arg(long, value_name = "USER:PASSWORD", requires = "connect")]
     connect_user: Option<String>,
+    /// A PEM file with Connect's CA [default: the system's CAs].
+    #[arg(long, value_name = "FILE", requires = "connect")]
+    connect_ca: Option<String>,
     /// Replace a context of this name, with all its settings.
     #[arg(long)]
     replace: bool,
@@ -103,15 +109,27 @@ fn connection(options: &Options) -> Result<Properties> {
 }
 
 fn add_services(options: &Options, properties: &mut Properties) -> Result<()> {
-    for (option, prefix, url, login) in [
-        ("--registry-user", "registry", &options.registry, &options.registry_user),
-        ("--connect-user", "connect.connect", &options.connect, &options.connect_user),
+    for (option, prefix, url, login, ca) in [
+        ("--registry", "registry", &options.registry, &options.registry_user, &options.registry_ca),
+        ("--connect", "connect.connect", &options.connect, &options.connect_user, &options.connect_ca),
     ] {
         if let Some(url) = url {
             properties.set(format!("{prefix}.url"), url);
         }
+        if let Some(file) = ca {
+            let is_tls = url.as_ref().is_some_and(|url| url.trim().starts_with("https:"));
+            ensure!(is_tls, "{option}-ca needs a URL with https://");
+            // The option replaces a pinned certificate or a trust store from `--command-config`.
+            for key in ["certificate", "ssl.truststore.certificates", "ssl.truststore.password"] {
+                properties.remove(&format!("{prefix}.{key}"));
+                properties.remove(&format!("schema.{prefix}.{key}"));
+            }
+            properties.set(format!("{prefix}.ssl.truststore.type"), "PEM");
+            properties.set(format!("{prefix}.ssl.truststore.location"), file);
+        }
         if let Some(login) = login {
-            let (user, password) = login.split_once(':').with_context(|| format!("{option} must be USER:PASSWORD"))?;
+            let (user, password) =
+                login.split_once(':').with_context(|| format!("{option}-user must be USER:PASSWORD"))?;
             properties.set(format!("{prefix}.username"), user);
             properties.set(format!("{prefix}.password"), password);
         }

@@ -76,9 +76,21 @@ impl Store {
         Ok(context)
     }
 
-    /// Writes a context, and replaces any other of its name.
+    /// Writes a context, and replaces any other of its name. Exported files are deleted unless the new one uses them.
     pub(super) fn write(&self, context: &Context) -> Result<()> {
-        write_private(&self.path(&context.name)?, &context.properties.to_string())
+        let path = self.path(&context.name)?;
+        write_private(&path, &context.properties.to_string())?;
+        let locations = context.properties.iter().filter(|(key, _)| key.ends_with(".location"));
+        let used: Vec<PathBuf> = locations.filter_map(|(_, value)| fs::canonicalize(value).ok()).collect();
+        let failed = || format!("delete the old files of context {}", context.name);
+        for entry in if_present(fs::read_dir(path.with_extension("files"))).with_context(failed)?.into_iter().flatten()
+        {
+            let file = entry.with_context(failed)?.path();
+            if !file.canonicalize().is_ok_and(|file| used.contains(&file)) {
+                fs::remove_file(file).with_context(failed)?;
+            }
+        }
+        Ok(())
     }
 
     /// Writes a file for a client that cannot read the context's own stores, and returns its path.

@@ -157,3 +157,22 @@ fn a_context_is_checked_when_it_is_saved_and_read() {
     shell.run("ottla contexts create a -b l --replace && ottla contexts use a && ottla contexts delete a");
     shell.fails("ottla contexts current", "no context is current");
 }
+
+#[test]
+fn a_replaced_context_keeps_only_the_exported_files_that_it_uses() {
+    let shell = Shell::new("");
+    let certificates = Certificates::create(shell.folder.path()).unwrap();
+    let create = "ottla contexts create a -b k --replace";
+    let identity = "-X ssl.certificate.location=client.crt -X ssl.key.location=client.key";
+    shell.run(&format!("{create} -X tls.ca={} {identity}", certificates.authority.display()));
+    shell.run("ottla contexts client-config a --for kcat");
+    let files = "config/ottla/contexts/a.files";
+    assert_eq!(shell.run(&format!("ls {files}")), "ca.crt\nuser.crt\nuser.key\n");
+    for service in ["registry", "connect"] {
+        let line = format!("{create} --{service}-ca {files}/ca.crt --{service}");
+        shell.fails(&format!("{line} http://s:1"), "needs a URL with https://");
+        shell.run(&format!("{line} https://s:1"));
+        shell.run(&format!("grep {service}.ssl.truststore.location=/ config/ottla/contexts/a.properties"));
+        assert_eq!(shell.run(&format!("ls {files}")), "ca.crt\n");
+    }
+}
