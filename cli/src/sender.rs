@@ -59,7 +59,8 @@ impl Sender {
         options: &Options,
     ) -> Result<Sender> {
         let compression = options.compression_type.unwrap_or_default();
-        let producer = ProducerSettings { connection, compression, ..ProducerSettings::default() };
+        let acks = crate::scripts::producer::acks();
+        let producer = ProducerSettings { connection, acks, compression, ..ProducerSettings::default() };
         let producer = match &options.transactional_id {
             None => Kind::Plain(Box::new(Producer::connect(&addresses, producer).await?)),
             Some(id) => {

@@ -2,12 +2,13 @@
 
 use std::sync::OnceLock;
 
-use anyhow::{Context, Result, ensure};
-use ottla_client::{Header, NewRecord};
+use anyhow::{Context, Result, bail, ensure};
+use ottla_client::{Acks, Header, NewRecord};
 use ottla_config::Properties;
 
 use super::properties::{flag, has_any, note_unused, of_client, of_lines, take};
 use super::{Next, inspect, session};
+use crate::print::print_error;
 
 /// The properties of a producer that `-X` does not take.
 const KEYS: &str = "acks compression.type max.block.ms enable.idempotence batch.size linger.ms buffer.memory retries \
@@ -28,6 +29,8 @@ const OPTIONS: [(&str, &str); 9] = [
 
 /// The reader of this process, if it runs as the script and its lines have keys or headers.
 static READER: OnceLock<Reader> = OnceLock::new();
+/// The `acks` of this process, if it runs as the script.
+static ACKS: OnceLock<Acks> = OnceLock::new();
 
 /// The layout of a line: headers, key and value.
 struct Reader {
@@ -44,6 +47,11 @@ struct Reader {
 /// Moves the headers and the key out of a record's value, if this process runs as the script.
 pub(crate) fn split(record: &mut NewRecord, line: usize) -> Result<()> {
     READER.get().map_or(Ok(()), |reader| reader.split(record)).with_context(|| format!("line {line}"))
+}
+
+/// Returns the replicas that must acknowledge a record. Only the script can choose fewer than all.
+pub(crate) fn acks() -> Acks {
+    ACKS.get().copied().unwrap_or(Acks::All)
 }
 
 /// Waits for a broker, and returns the line for `ottla produce`.
@@ -75,14 +83,32 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let source = if client.contains("max.block.ms") { &client } else { &cluster.properties };
     let wait_max = session::wait_max(source, "max.block.ms")?;
     client.remove("max.block.ms");
-    for (key, value) in [("acks", "all"), ("acks", "-1"), ("enable.idempotence", "true")] {
-        if client.get(key) == Some(value) {
-            client.remove(key);
-        }
+    if let Some(text) = client.remove("acks").as_deref().or(cluster.properties.get("acks")) {
+        let acks = choose_acks(text, has_any(&options, &["transactional_id"]))?;
+        ACKS.get_or_init(|| acks);
     }
-    note_unused(&client, "records are batched and retried automatically, and acknowledged by all in-sync replicas");
+    if client.get("enable.idempotence") == Some("true") {
+        client.remove("enable.idempotence");
+    }
+    note_unused(&client, "records are batched and retried automatically");
     cluster.await_broker(wait_max)?;
     Ok(Next::Run(words))
+}
+
+fn choose_acks(text: &str, is_transactional: bool) -> Result<Acks> {
+    Ok(match text.trim().to_lowercase().as_str() {
+        "all" | "-1" => Acks::All,
+        "0" | "1" if is_transactional => {
+            print_error("note: acks has no effect: a transaction waits for all in-sync replicas");
+            Acks::All
+        }
+        "0" => {
+            print_error("note: acks=0 is sent as acks=1: this producer always waits for the leader");
+            Acks::Leader
+        }
+        "1" => Acks::Leader,
+        _ => bail!("acks must be all, -1, 0 or 1 (got {text:?})"),
+    })
 }
 
 impl Reader {
@@ -141,4 +167,18 @@ fn cut<'l>(rest: &mut &'l [u8], separator: &str) -> Option<&'l [u8]> {
     let (field, after) = rest.split_at(place);
     *rest = &after[separator.len()..];
     Some(field)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn acks_are_never_weaker_than_asked() {
+        for (text, expected) in [("ALL", Acks::All), ("-1", Acks::All), ("1 ", Acks::Leader), ("0", Acks::Leader)] {
+            assert_eq!(choose_acks(text, false).unwrap(), expected, "{text}");
+            assert_eq!(choose_acks(text, true).unwrap(), Acks::All, "{text}");
+        }
+        assert!(choose_acks("2", false).unwrap_err().to_string().starts_with("acks must be"));
+    }
 }
