@@ -33,7 +33,7 @@ use crate::values;
 use content::{Content, ContentOptions};
 use format::Format;
 use printer::{Field, Layout, Printer};
-use sources::Sources;
+pub(crate) use sources::Sources;
 pub(crate) use span::Span;
 use span::Stop;
 use start::Position;
@@ -428,6 +428,7 @@ async fn open(
     let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
     let partitions = Box::pin(arguments.topics.partitions(&mut admin, &arguments.partition)).await?;
     let offsets = Box::pin(start::find(&mut admin, (addresses, &settings), &partitions, position)).await?;
+    let offsets = crate::scripts::consumer::with_starts(offsets);
     let starts = offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))).collect();
     Ok(Consumer::read(addresses, settings, starts).await?)
 }

@@ -14,7 +14,7 @@ use crate::topics;
 
 /// The options that choose topics.
 #[derive(Debug, Args)]
-pub(super) struct Sources {
+pub(crate) struct Sources {
     /// The topics. A name that begins with ^ is a regular expression. `--topic TOPIC` and `-t TOPIC` work too.
     #[arg(value_name = "TOPIC", required_unless_present_any = ["topic", "include"])]
     names: Vec<String>,
@@ -30,7 +30,7 @@ pub(super) struct Sources {
 
 impl Sources {
     /// Returns the topics that are given by their names.
-    pub(super) fn named(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn named(&self) -> impl Iterator<Item = &str> {
         self.words().filter(|word| !self.is_pattern(word))
     }
 
@@ -51,7 +51,7 @@ impl Sources {
     }
 
     /// Returns the named topics, and the topics that match a pattern now.
-    pub(super) async fn resolve(&self, admin: &mut Admin) -> Result<BTreeSet<String>> {
+    pub(crate) async fn resolve(&self, admin: &mut Admin) -> Result<BTreeSet<String>> {
         let mut names: BTreeSet<String> = self.named().map(str::to_owned).collect();
         let patterns = self.patterns()?;
         if !patterns.is_empty() {

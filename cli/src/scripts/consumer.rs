@@ -5,13 +5,15 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
-use ottla_client::{ConsumerSettings, Edge, Record};
+use clap::FromArgMatches;
+use ottla_client::{ConsumerSettings, Edge, OffsetQuery, Offsets, Record};
 use ottla_config::Properties;
 
 use super::properties::{flag, has_any, note_unused, of_client, of_lines, take};
 use super::session::{Cluster, PAUSE};
 use super::{Next, inspect};
 use crate::clusters;
+use crate::consume::Sources;
 use crate::print::print_error;
 
 /// The properties of a consumer that `-X` does not take.
@@ -25,6 +27,8 @@ static DEFAULTS: OnceLock<Defaults> = OnceLock::new();
 struct Defaults {
     /// The start of a group without offsets.
     reset: Option<Edge>,
+    /// The starts in the topics that existed while the script waited for others.
+    starts: Offsets,
     formatter: Option<Formatter>,
 }
 
@@ -59,6 +63,14 @@ pub(crate) fn with_reset(settings: ConsumerSettings) -> ConsumerSettings {
     ConsumerSettings { reset: DEFAULTS.get().map_or(settings.reset, |defaults| defaults.reset), ..settings }
 }
 
+/// Returns the offsets at which to begin, without the records that preceded the script's wait for other topics.
+pub(crate) fn with_starts(mut offsets: Offsets) -> Offsets {
+    for (name, start) in DEFAULTS.get().into_iter().flat_map(|defaults| &defaults.starts) {
+        offsets.entry(name.clone()).and_modify(|offset| *offset = *start);
+    }
+    offsets
+}
+
 /// Returns Kafka's formatter, if this process runs as the script and no option of `ottla` chooses a layout.
 pub(crate) fn formatter() -> Option<&'static Formatter> {
     DEFAULTS.get()?.formatter.as_ref()
@@ -71,7 +83,7 @@ pub(crate) fn report(records: u64) {
     }
 }
 
-/// Waits for a broker and the topic, and returns the line for `ottla consume`.
+/// Waits for a broker and the topics, and returns the line for `ottla consume`.
 pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let layout = layout(&mut words)?;
     let mut client = of_client(&mut words, KEYS)?;
@@ -110,17 +122,21 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     ensure!(!has_layout || layout.is_empty(), "--property cannot be combined with --output, --format, --print or -K");
     let formatter = if has_layout { None } else { Some(Formatter::new(layout)?) };
     let wait_max = options.get_one::<u64>("timeout_ms").copied().map_or(Duration::MAX, Duration::from_millis);
-    let topic =
-        options.get_one::<String>("topic").filter(|name| !name.starts_with('^') && !has(&["end", "until", "regex"]));
-    let found = clusters::runtime()?.block_on(await_topic(&cluster, topic.map(String::as_str), wait_max))?;
-    if found == Found::Later {
+    let topics = Sources::from_arg_matches(&options)?;
+    let awaited = (!has(&["end", "until"])).then_some(&topics);
+    let found = clusters::runtime()?.block_on(Box::pin(await_topics(&cluster, awaited, has_group, wait_max)))?;
+    let mut starts = Offsets::new();
+    if let Found::Later(ends) = &found {
+        if !has_start && reset != Some(Edge::Beginning) {
+            starts.clone_from(ends);
+        }
         // All records of a topic that was created meanwhile are new.
         reset = Some(Edge::Beginning);
     }
     if !has_group && !has_start && reset != Some(Edge::Beginning) {
         words.insert(1, "--new".to_owned());
     }
-    DEFAULTS.get_or_init(|| Defaults { reset, formatter });
+    DEFAULTS.get_or_init(|| Defaults { reset, starts, formatter });
     if found == Found::Never {
         report(0);
         return Ok(Next::Exit);
@@ -145,34 +161,54 @@ fn layout(words: &mut Vec<String>) -> Result<Properties> {
     Ok(properties)
 }
 
-/// The result of waiting for a topic.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// The result of waiting for the topics.
+#[derive(PartialEq, Eq)]
 enum Found {
     AtOnce,
-    Later,
+    /// Some were missing. The others had these ends before the wait.
+    Later(Offsets),
     Never,
 }
 
-async fn await_topic(cluster: &Cluster, topic: Option<&str>, wait_max: Duration) -> Result<Found> {
-    let mut found = Found::AtOnce;
+async fn await_topics(
+    cluster: &Cluster,
+    topics: Option<&Sources>,
+    has_group: bool,
+    wait_max: Duration,
+) -> Result<Found> {
     if !cluster.may_probe {
-        return Ok(found);
+        return Ok(Found::AtOnce);
     }
     let start = Instant::now();
-    let mut session = cluster.open(wait_max).await?;
-    let Some(topic) = topic else { return Ok(found) };
-    // The command itself reports any error.
-    while matches!(session.admin.topic(topic).await, Ok(None)) {
-        if found == Found::AtOnce {
-            print_error(&format!("there is no topic {topic} yet; waiting for it"));
+    let mut admin = cluster.open(wait_max).await?.admin;
+    let Some(topics) = topics else { return Ok(Found::AtOnce) };
+    let mut present = topics.resolve(&mut admin).await?;
+    let mut missing = Vec::new();
+    for topic in topics.named() {
+        // The command itself reports any error.
+        if matches!(admin.topic(topic).await, Ok(None)) && present.remove(topic) {
+            missing.push(topic);
         }
-        if wait_max <= start.elapsed() {
-            return Ok(Found::Never);
-        }
-        found = Found::Later;
-        tokio::time::sleep(PAUSE).await;
     }
-    Ok(found)
+    // A member reads the present topics while it waits for the others.
+    if missing.is_empty() || (has_group && !present.is_empty()) {
+        return Ok(Found::AtOnce);
+    }
+    let mut ends = Offsets::new();
+    for topic in &present {
+        let partitions = crate::topics::select(&mut admin, topic, &[]).await?;
+        ends.extend(admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?);
+    }
+    for topic in missing {
+        print_error(&format!("there is no topic {topic} yet; waiting for it"));
+        while matches!(admin.topic(topic).await, Ok(None)) {
+            if wait_max <= start.elapsed() {
+                return Ok(Found::Never);
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+    Ok(Found::Later(ends))
 }
 
 impl Formatter {

@@ -198,3 +198,16 @@ fn a_line_that_would_do_more_or_less_than_it_says_is_refused() {
         shell.fails(&format!("./kafka-{line}"), words);
     }
 }
+
+#[test]
+fn the_consumer_waits_for_every_topic_and_prints_only_new_records() {
+    let (shell, _broker) = start();
+    shell.run("echo old | ./kafka-console-producer --topic a --producer-property acks=1");
+    assert_eq!(shell.run("ottla consume a -n 1"), "old\n");
+    let mut read = shell.command("exec ./kafka-console-consumer --topic a --topic b --max-messages 2 >records");
+    let mut reader = Process::start("read", &mut read, &shell.folder.path().join("read")).unwrap();
+    reader.wait_for_output("there is no topic b yet", PATIENCE).unwrap();
+    shell.run("echo 1 | ottla produce a && echo 2 | ottla produce b");
+    assert!(until("the consumer to end", || reader.ended()).unwrap().success(), "{}", reader.output());
+    assert_eq!(shell.run("sort records"), "1\n2\n");
+}
