@@ -385,7 +385,7 @@ async fn read<W: Write>(
     match (&mut ends, span.stop) {
         (Some(ends), Some(Stop::Offset(stop))) => ends.values_mut().for_each(|end| *end = Offset(stop).min(*end)),
         (Some(ends), Some(Stop::Time(time))) => {
-            let mut admin = Admin::connect(addresses, settings.connection).await?;
+            let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
             // The protocol gives negative times other meanings.
             let query = OffsetQuery::Time(time.max(Timestamp(0)));
             let stops = admin.offsets(ends.keys(), query).await?;
@@ -395,6 +395,7 @@ async fn read<W: Write>(
         }
         _ => {}
     }
+    let mut surplus_bytes = 0;
     while 0 < printer.left {
         if ends.take_if(|ends| consumer.has_reached(ends)).is_some() {
             if arguments.stops_at_end() {
@@ -403,14 +404,29 @@ async fn read<W: Write>(
             let note = format!("at the end of {}; waiting for new records until Ctrl-C", arguments.topics);
             printer.printed.suspend(|| print_error(&note));
         }
+        // Dropping the finished partitions discards what was fetched ahead, so it waits until they have cost as much.
+        if settings.fetch_bytes_max <= surplus_bytes
+            && let Some(ends) = &mut ends
+        {
+            ends.retain(|name, end| consumer.positions().get(name).is_none_or(|position| *position < *end));
+            let mut starts = consumer.assignment();
+            starts.retain(|name, _| ends.contains_key(name));
+            consumer = Consumer::start(addresses, &settings, starts);
+            surplus_bytes = 0;
+        }
         let Some(mut records) = in_time(arguments, async { Ok(consumer.next().await?) }).await? else { break };
         if let Some(ends) = ends.as_ref().filter(|_| arguments.stops_at_end()) {
             let end = records.first().and_then(|first| ends.get(&(first.topic.to_string(), first.partition)).copied());
-            records.retain(|record| end.is_none_or(|end| record.offset < end));
+            let wanted = records.partition_point(|record| end.is_none_or(|end| record.offset < end));
+            surplus_bytes += records.drain(wanted..).map(|record| rough_size(&record)).sum::<usize>();
         }
         printer.print(records).await?;
     }
     Ok(())
+}
+
+fn rough_size(record: &Record) -> usize {
+    size_of::<Record>() + record.key.as_deref().map_or(0, <[u8]>::len) + record.value.as_deref().map_or(0, <[u8]>::len)
 }
 
 /// Returns a consumer positioned according to the options.

@@ -93,3 +93,11 @@ fn perf_moves_exactly_the_records_that_it_reports() {
     assert_eq!(shell.cells("ottla perf latency a -n 5", "records"), "5");
     shell.fails("ottla perf consume a -n 5000 --timeout 100ms", "lower --num-records");
 }
+
+#[test]
+fn a_range_stays_whole_when_finished_partitions_are_dropped() {
+    let (shell, _broker) = Shell::with_broker(&["num.partitions=3"]);
+    // Each partition has more than one fetch of records after the range, and they compress into one response.
+    shell.run(r"for p in 0 1 2; do printf '%500000s\n' {1..24} | ottla produce a -p $p -z lz4 || exit; done");
+    assert_eq!(shell.run(r"ottla consume a -o 1:3 -f '%p:%o\n' | sort | xargs"), "0:1 0:2 1:1 1:2 2:1 2:2\n");
+}
