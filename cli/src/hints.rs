@@ -50,7 +50,9 @@ fn of_client(error: &ClientError) -> Option<&'static str> {
             "if this listener asks for TLS or a login, give its settings with --command-config FILE"
         }
         ClientError::Timeout { .. } => "a change may have been made all the same; look before you repeat it",
-        ClientError::Login { .. } => "check the mechanism, the user and the password in --command-config or -X",
+        ClientError::Login { .. } => {
+            "check the mechanism, the user and the password in the context, --command-config or -X"
+        }
         ClientError::NoCommonVersion { .. } | ClientError::TooOld { .. } => {
             "this needs newer brokers, or a feature that is off; `ottla features` shows the features"
         }

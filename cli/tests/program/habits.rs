@@ -118,6 +118,7 @@ fn a_login_and_rules_are_given_as_to_other_tools() {
         "Read a; Describe a; Read g"
     );
     shell.fails(&format!("{acls} list -X sasl.password=pen"), "cannot log in");
+    shell.fails(&format!("{acls} list -X sasl.password=pen"), "in the context, --command-config or -X");
     shell.fails(&format!("{acls} list -X brokers=127.0.0.1:1"), "other brokers than --bootstrap-server");
     let list = "--deny-principal User:x,User:y --operation read --topic a";
     shell.fails(&format!("{acls} add {list}"), "the principal must be one name");
