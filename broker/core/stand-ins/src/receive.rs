@@ -30,16 +30,25 @@ impl StandIns {
         }
         let (stream, produces) = messages::read_delivery(request, self.now());
         let (this, first, seen) = (Arc::clone(self), request.delivery.first_number, request.delivery.receipts_seen);
+        let wait_ms = request.max_wait_ms;
         Box::pin(async move {
             messages::response(if produces.is_empty() {
                 this.receipts(stream, first, seen).await
             } else {
-                this.download(produces)
+                this.download_within(wait_ms, produces)
                     .await
                     .and_then(|produces| this.take(stream, first, produces))
                     .map(|()| Vec::new())
             })
         })
+    }
+
+    /// Asks for bytes before the stand-in gives up, even if this broker's own timeout is longer. A stand-in of an
+    /// earlier release names no time.
+    async fn download_within(&self, wait_ms: i32, produces: Vec<Produce>) -> Result<Vec<Produce>, Refusal> {
+        let download = self.download(produces);
+        let Ok(wait_ms @ 1..) = u64::try_from(wait_ms) else { return download.await };
+        before(self.disks.sleep(Duration::from_millis(wait_ms)), download).await.unwrap_or(Err(Refusal::NeedsBytes))
     }
 
     async fn download(&self, mut produces: Vec<Produce>) -> Result<Vec<Produce>, Refusal> {

@@ -89,7 +89,9 @@ impl Stream<'_> {
         if self.is_local() {
             return self.stand_ins.take(self.id, first, produces);
         }
-        match self.exchange(&messages::delivery(self.id, first, &produces, self.stand_ins.now())).await {
+        let max_wait_ms = self.timeout().saturating_sub(ANSWER_TIMEOUT / 2).as_millis() as i32;
+        let now = self.stand_ins.now();
+        match self.exchange(&FetchRequest { max_wait_ms, ..messages::delivery(self.id, first, &produces, now) }).await {
             Err(Refusal::NeedsBytes) => {}
             result => return result.map(drop),
         }
@@ -119,7 +121,7 @@ impl Stream<'_> {
 
     /// Sends a request, and once more if its connection breaks. The numbers make that safe.
     async fn exchange(&self, request: &FetchRequest<'_>) -> Result<Vec<Receipt>, Refusal> {
-        let timeout = ANSWER_TIMEOUT + self.stand_ins.view.config().ottla.diskless.timeout * 2;
+        let timeout = self.timeout();
         let send = || self.stand_ins.ask_over(&self.peers, self.leader, request, timeout);
         let answer = match send().await {
             Err(PeerError::Lost(_)) => send().await,
@@ -129,6 +131,10 @@ impl Stream<'_> {
             tracing::debug!(leader = self.leader.0, "deliver the produces of diskless topics: {error}");
             Err(Refusal::Ended)
         })
+    }
+
+    fn timeout(&self) -> Duration {
+        ANSWER_TIMEOUT + self.stand_ins.view.config().ottla.diskless.timeout * 2
     }
 
     /// A broker may be unable to reach its own advertised address.

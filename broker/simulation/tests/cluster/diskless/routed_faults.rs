@@ -42,6 +42,24 @@ fn a_stand_in_that_stops_first_delivers_what_it_holds() {
     assert_eq!(zones.values(0), "xxxx");
 }
 
+/// Brokers differ like this while the setting changes.
+#[test]
+fn a_hanging_download_fails_no_send_if_the_leader_has_a_longer_timeout() {
+    let timeout_ms = |place| if place == LEADER { 10_000 } else { 500 };
+    let properties = |place| format!("{ANY_PARCEL}\nottla.diskless.timeout.ms={}", timeout_ms(place));
+    let mut zones = Zones::start_with(APART, 1, properties);
+    let batch = batch("x");
+    let request = ProduceRequest { timeout_ms: 60_000, ..produce(-1, &[("diskless", 0, &batch)]) };
+    let mut connection = zones.cluster.connect(&near(), STAND_IN);
+    connection.send(&zones.cluster, (), &request, 12);
+    assert!(zones.cluster.until(5000, |_| 0 < zones.store.bucket().parcel_requests.puts).unwrap());
+    zones.store.bucket().hanging_percent = 100;
+    assert_eq!(zones.drain(&mut connection), [(OK, 0)]);
+    zones.store.bucket().heal();
+    zones.cluster.pass(10_000).unwrap();
+    assert_eq!(zones.values(0), "x");
+}
+
 #[test]
 fn a_hanging_upload_holds_back_a_producer_with_acks_0_and_loses_nothing() {
     let mut zones = Zones::start(APART, 1, ANY_PARCEL);
