@@ -3,8 +3,11 @@
 //! A pod whose resize fails keeps a revision that matches no template, and so is restarted like any outdated pod.
 
 use ottla_model::view::Meta;
-use ottla_model::{ObjectKind, names, quantity};
-use ottla_plan::rules::resources::{BASE, BOUNDS, RESIZABLE, UNKNOWN, are_same, has_failed};
+use ottla_model::{ObjectKind, names};
+use ottla_plan::rules::resources::{
+    BASE, BOUNDS, RESIZABLE, UNKNOWN, are_same, has_failed, keeps_bounds, lowers_request, memory_limit,
+    with_default_requests,
+};
 use ottla_plan::{Action, World};
 use serde_json::{Value, json};
 
@@ -64,35 +67,20 @@ pub(crate) fn decide(workers: &Workers, template: &Value, world: &World) -> Vec<
 
 /// Returns the present and the wanted resources of a pod's worker, if the change takes effect without a restart.
 fn possible_change(template: &Value, pod: &Value) -> Option<[Value; 2]> {
-    let amount = |value: &Value| value.as_str().and_then(quantity::parse);
     // Webhooks may have added containers.
     let both = |list: &str, wanted: &Value| {
         let present = pod["spec"][list].as_array()?.iter().find(|container| container["name"] == wanted["name"])?;
-        Some([resources_of(present), resources_of(wanted)])
+        Some([present, wanted].map(|container| with_default_requests(container["resources"].clone())))
     };
-    // An init container cannot be resized, and the pod would go on reserving its request.
     for container in template["spec"]["initContainers"].as_array().into_iter().flatten() {
         let [present, wanted] = both("initContainers", container)?;
-        if RESIZABLE.iter().any(|name| amount(&wanted["requests"][name]) < amount(&present["requests"][name])) {
+        if lowers_request(&present, &wanted) {
             return None;
         }
     }
     let [present, wanted] = both("containers", &template["spec"]["containers"][0])?;
-    let loses =
-        |name: &str| BOUNDS.iter().any(|bound| wanted[bound][name].is_null() && !present[bound][name].is_null());
     // A worker may already hold more memory than a lower limit allows.
-    let [before, after] = [&present, &wanted].map(|all| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY));
-    let is_possible = wanted.is_object() && before <= after && !RESIZABLE.into_iter().any(loses);
+    let is_possible =
+        wanted.is_object() && memory_limit(&present) <= memory_limit(&wanted) && keeps_bounds(&present, &wanted);
     is_possible.then_some([present, wanted])
-}
-
-/// Returns a container's resources as a pod has them: a missing request equals the limit.
-fn resources_of(container: &Value) -> Value {
-    let mut all = container["resources"].clone();
-    for name in RESIZABLE {
-        if all["requests"][name].is_null() && !all["limits"][name].is_null() {
-            all["requests"][name] = all["limits"][name].clone();
-        }
-    }
-    all
 }

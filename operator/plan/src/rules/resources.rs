@@ -47,7 +47,7 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object]) -> 
         // The template of a held cluster can change and keep its revision, which then says nothing about a pod's base.
         let is_exact =
             base.is_some() && render::template_fingerprint(cluster, pool, template.body(), pass.settings) == revision;
-        let wanted = wanted_resources(pool);
+        let wanted = with_default_requests(json!(pool.resources));
         for node in pool.nodes.iter().take(pool.started) {
             let Some(pod) = pass.world.pod(&node.pod).filter(|pod| !pod.is_terminating()) else { continue };
             if pod.annotation(BASE).is_some()
@@ -99,9 +99,8 @@ fn base(pass: &Pass<'_>, cluster: &Cluster, pool: &Pool, template: Pod<'_>) -> S
     render::template_fingerprint(cluster, pool, &template, pass.settings)
 }
 
-/// Returns the resources that a new pod of a pool would get. A missing request defaults to its limit.
-fn wanted_resources(pool: &Pool) -> Value {
-    let mut wanted = json!(pool.resources);
+/// Returns resources as a new pod would have them. A missing request defaults to its limit.
+pub fn with_default_requests(mut wanted: Value) -> Value {
     for name in RESIZABLE {
         if wanted["requests"][name].is_null() && !wanted["limits"][name].is_null() {
             wanted["requests"][name] = wanted["limits"][name].clone();
@@ -135,16 +134,28 @@ fn can_resize(pod: Pod<'_>, wanted: &Value) -> bool {
     let present = requested(pod, names::CONTAINER);
     let mut init_containers = pod.body()["spec"]["initContainers"].as_array().into_iter().flatten();
     let Some(init) = init_containers.find(|container| container["name"] == names::INIT_CONTAINER) else { return false };
-    for name in RESIZABLE {
-        let is_removed = BOUNDS.iter().any(|bound| wanted[bound][name].is_null() && !present[bound][name].is_null());
-        // The init container cannot be resized, and the pod would go on reserving its request.
-        if is_removed || amount(&wanted["requests"][name]) < amount(&init["resources"]["requests"][name]) {
-            return false;
-        }
+    if !keeps_bounds(present, wanted) || lowers_request(&init["resources"], wanted) {
+        return false;
     }
     // A node derives its memory budgets from the limit when it starts, and would outgrow a lower one.
-    let limit = |all: &Value| amount(&all["limits"]["memory"]).unwrap_or(f64::INFINITY);
-    pod.is_ready() && limit(actual(pod, names::CONTAINER).unwrap_or(present)) <= limit(wanted)
+    pod.is_ready() && memory_limit(actual(pod, names::CONTAINER).unwrap_or(present)) <= memory_limit(wanted)
+}
+
+/// Returns whether every present limit and request is still set. A resize cannot remove one.
+pub fn keeps_bounds(present: &Value, wanted: &Value) -> bool {
+    BOUNDS
+        .iter()
+        .all(|bound| RESIZABLE.iter().all(|name| present[bound][name].is_null() || !wanted[bound][name].is_null()))
+}
+
+/// Returns whether a request falls below that of an init container, which cannot be resized and would go on reserving it.
+pub fn lowers_request(init: &Value, wanted: &Value) -> bool {
+    RESIZABLE.iter().any(|name| amount(&wanted["requests"][name]) < amount(&init["requests"][name]))
+}
+
+/// Returns the memory limit in bytes, which is infinite if none is set.
+pub fn memory_limit(resources: &Value) -> f64 {
+    amount(&resources["limits"]["memory"]).unwrap_or(f64::INFINITY)
 }
 
 /// Returns whether the kubelet reports that it does not carry out the latest resize.
