@@ -407,6 +407,8 @@ pub struct UserController {
     pub trust: BTreeSet<Carried>,
     /// The `issuerRef` of users' Certificates, if the clients CA is a cert-manager issuer.
     pub issuer: Option<Value>,
+    /// The name of the cluster, if its nodes have Certificates of cert-manager in the users' namespace.
+    pub certified_cluster: Option<String>,
     /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
 }

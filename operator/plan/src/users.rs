@@ -171,6 +171,7 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
         return refused(resource, &findings, now);
     }
     let asked = asked::read(resource, around.controller, &mut findings);
+    cert_manager::check_name(resource, &asked, observed.secret, around.controller, &mut findings);
     if !findings.refusals.is_empty() {
         return refused(resource, &findings, now);
     }

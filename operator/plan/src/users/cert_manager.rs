@@ -4,6 +4,7 @@
 use ottla_crds::Kind;
 use ottla_crds::raw::KafkaUser;
 use ottla_crds::user::UserAuthenticationType;
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::tenancy::tenant_of;
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
@@ -12,7 +13,7 @@ use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use super::asked::{Asked, Authentication};
-use super::{Inputs, is_made_for};
+use super::{Inputs, is_made_for, secrets};
 use crate::difference::is_up_to_date;
 use crate::model::UserController;
 use crate::plan::Action;
@@ -42,6 +43,46 @@ pub fn requested(resource: &KafkaUser, own: Option<&Object>, controller: &UserCo
     let name = resource.name();
     (controller.issuer.is_some() && tenant_of(resource).is_none() && (is_tls || was_tls))
         .then(|| [ObjectKind::Certificate.named(name), ObjectKind::Secret.named(names::issued_secret(name))])
+}
+
+/// Refuses a name that the Certificate of another user or of a node may need later. cert-manager would write that holder's
+/// key into this user's Secret. An established user only gets a warning, so that its clients keep working.
+pub(super) fn check_name(
+    resource: &KafkaUser,
+    asked: &Asked,
+    own: Option<&Object>,
+    controller: &UserController,
+    findings: &mut Findings,
+) {
+    let has_secret = matches!(asked.authentication, Authentication::Certificate(_) | Authentication::Password(_));
+    if !has_secret || tenant_of(resource).is_some() {
+        return;
+    }
+    let name = resource.name();
+    let has_issuer = controller.issuer.is_some();
+    let is_reserved =
+        |holder: &str| controller.certified_cluster.as_deref().is_some_and(|cluster| is_of_cluster(holder, cluster));
+    let (secret, _) = secrets(resource, controller);
+    let suffix = names::issued_secret("");
+    let rule = if secret.name.strip_suffix(suffix.as_str()).is_some_and(|holder| has_issuer || is_reserved(holder)) {
+        format!("must not end in {suffix}, because cert-manager may write another holder's key into {secret}")
+    } else if has_issuer && matches!(asked.authentication, Authentication::Certificate(_)) && is_reserved(name) {
+        "must not be that of a possible node or of the operator, whose Certificate would have the same name".to_owned()
+    } else {
+        return;
+    };
+    let message = format!("metadata.name {rule}; got {name:?}. Create the KafkaUser under another name");
+    if resource.status.secret.is_some() || own.is_some_and(|own| is_made_for(&own.body, resource)) {
+        findings.warn(&Subject::User, Reason::CertificateAuthority, message);
+    } else {
+        findings.refuse_as(&Subject::User, Reason::InvalidResource, message);
+    }
+}
+
+/// Returns whether a cluster may request a Certificate of this name, also for a pool that does not exist yet.
+fn is_of_cluster(holder: &str, cluster: &str) -> bool {
+    let node = holder.strip_prefix(cluster).and_then(|rest| rest.strip_prefix('-')?.rsplit_once('-'));
+    node.is_some_and(|(_, ordinal)| ordinal.parse::<i32>().is_ok()) || holder == names::operator_certificates(cluster)
 }
 
 /// Returns the change to a user's Certificate and, if the user needs one, its state.

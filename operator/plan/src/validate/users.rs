@@ -25,7 +25,7 @@ pub(crate) fn read(
 ) -> Option<UserController> {
     let section = spec.field("entityOperator").field("userOperator");
     let section = Some(section).filter(Place::is_present)?.enter();
-    // Errors in `clientsCa` and the maintenance windows are reported where the CAs are read.
+    // Errors in the CAs and the maintenance windows are reported where the CAs are read.
     let reported = &mut Findings::default();
     let clients_ca = authority::read(&spec.field("clientsCa"), reported);
     let cluster = kafka.spec.cluster();
@@ -39,6 +39,8 @@ pub(crate) fn read(
         // The brokers' users belong to KafkaUsers that the operator does not look at.
         ignored = spare_all(format!("{} is {other}, whose KafkaUsers are not served", watched.path()), findings);
     }
+    let cluster_ca = authority::read(&spec.field("clusterCa"), reported);
+    let has_certificates = cluster_ca.cert_manager.is_some() && namespace == kafka.namespace();
     Some(UserController {
         namespace,
         interval_ms: interval_ms(&section),
@@ -54,6 +56,7 @@ pub(crate) fn read(
         restored: None,
         trust: BTreeSet::new(),
         issuer: clients_ca.cert_manager.as_ref().map(|manager| manager.issuer.clone()),
+        certified_cluster: has_certificates.then(|| kafka.name().to_owned()),
         maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), reported),
     })
 }

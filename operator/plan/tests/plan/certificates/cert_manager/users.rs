@@ -90,3 +90,33 @@ fn only_a_certificate_that_the_user_owns_is_taken_over() {
     assert!(cluster.settle(&mut alice).certificate.is_some());
     assert_eq!(cluster.entry("alice", "user.crt"), issued);
 }
+
+#[test]
+fn a_new_user_cannot_take_a_name_that_another_certificate_may_need() {
+    for (has_issuer, name, kind, is_refused) in [
+        (true, "alice-cm", "tls", true),
+        (true, "alice-cm", "scram-sha-512", true),
+        (true, "alice-cm", "tls-external", false),
+        (true, "my-cluster-later-7", "tls", true),
+        (true, "my-cluster-later-7", "scram-sha-512", false),
+        (true, "my-cluster-app", "tls", false),
+        (false, "my-cluster-later-7-cm", "scram-sha-512", true),
+        (false, "alice-cm", "scram-sha-512", false),
+    ] {
+        let mut cluster = if has_issuer { start().0 } else { Cluster::default() };
+        cluster.controller.certified_cluster = Some("my-cluster".to_owned());
+        let plan = cluster.plan(&user(name, json!({"authentication": {"type": kind}})));
+        assert!(!is_refused || (plan.certificate.is_none() && plan.secret.is_none()), "{name} {kind}");
+        assert_eq!(plan.status.unwrap().to_string().contains("metadata.name must not"), is_refused, "{name} {kind}");
+    }
+}
+
+#[test]
+fn an_established_user_with_such_a_name_is_only_warned() {
+    let mut cluster = Cluster::default();
+    let mut established = user("alice-cm", json!({"authentication": {"type": "scram-sha-512"}}));
+    cluster.settle(&mut established);
+    cluster.controller.issuer = Some(json!({"name": "company"}));
+    expect_status(&mut cluster, &mut established, "metadata.name must not end in -cm");
+    assert!(!established.status.json().to_string().contains("NotReady"));
+}
