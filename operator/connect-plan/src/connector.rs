@@ -34,6 +34,7 @@ pub use self::call::{Call, RestError};
 pub use self::diagnosis::{has_failed, summary as trace_summary};
 pub use self::pass::{Pass, Report};
 pub use self::reachability::source_addresses;
+pub use self::redaction::Redaction;
 pub use self::requests::still_answered;
 use self::requests::{OffsetsRequest, Requests};
 use self::restarts::Memory;

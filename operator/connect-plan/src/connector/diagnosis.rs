@@ -15,7 +15,7 @@ pub(super) const REST_ERROR: &str = "ConnectRestException";
 /// The most characters quoted from one line of a trace or from an error. Some exceptions include a whole record.
 const QUOTE_CHARS_MAX: usize = 1000;
 /// The messages with which Java's clients give up on a cluster.
-const UNREACHABLE: [&str; 4] = [
+pub(super) const UNREACHABLE: [&str; 4] = [
     "No resolvable bootstrap urls",
     "Timed out waiting for a node assignment",
     "Timed out waiting to send the call",

@@ -156,7 +156,7 @@ impl Pass {
     /// Takes the reply to the call that [`Pass::next_call`] has returned. An empty body is `null`.
     pub fn on_reply(&mut self, call: &Call, mut reply: Result<Value, RestError>, now: Timestamp) {
         let accepted = Vec::from_iter(self.config.iter().chain(&self.written));
-        redaction::redact(&mut reply, call, &accepted, &self.context);
+        redaction::redact(&mut reply, call, &accepted);
         let stage = STAGES[self.stage];
         self.stage += 1;
         match reply {

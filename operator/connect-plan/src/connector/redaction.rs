@@ -1,30 +1,102 @@
-//! Removes the values of Secrets from the workers' replies, because more people can read a status than a Secret.
+//! Withholds the text of errors that may quote a config provider's value, because more people can read a status than a
+//! Secret.
 //!
-//! The context has only Secrets that the workers may read. Otherwise a connector's author could test guesses of any
-//! Secret, by watching which words disappear from an error.
+//! Searching the text for the value would not do. Only the workers know a variable or a file, a task may still use the
+//! value from before a rotation, and a plugin may quote a part of it.
 
-use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-use ottla_model::{ObjectKey, ObjectKind};
 use serde_json::Value;
 
 use super::deferred::LOGIN_PHRASES;
-use super::{Call, Context, RestError};
-use crate::references;
+use super::diagnosis::UNREACHABLE;
+use super::{Call, RestError};
+use crate::{credentials, names};
 
 /// Kafka's text in place of a password.
 const HIDDEN: &str = "[hidden]";
+const WHY: &str = "because it may quote a config provider's value";
+const CAUSED_BY: &str = "Caused by: ";
 /// The phrases by which a pass or a user recognizes the cause of a worker's error.
-const CAUSES: [&str; 5] = [
+const CAUSES: [&str; 16] = [
+    "cannot resolve",
     "Connector configuration is invalid",
     "Failed to find any class that implements Connector",
     "Failed to retrieve",
+    "Could not read",
     "VersionedPluginLoadingException",
     "already exists",
+    "does not exist",
+    "Missing required configuration",
+    "A value is required",
+    "Invalid value",
+    "Connection refused",
+    "permission denied",
+    "Not authorized",
+    "Tolerance exceeded",
+    "Unknown magic byte",
 ];
 
+/// The filter for the errors of a connector whose configuration refers to a config provider.
+#[derive(Debug)]
+pub struct Redaction {
+    keys: BTreeSet<String>,
+    phrases: Vec<String>,
+}
+
+impl Redaction {
+    /// Returns the filter, unless none of a connector's configurations refers to a provider.
+    pub fn of(configs: &[&Value]) -> Option<Redaction> {
+        let config = configs.iter().copied().find(|config| has_reference(config))?;
+        let class = class_of(config);
+        let of_version = ["", "Connector"].map(|end| format!("{class}{end} not found that matches the version range"));
+        let fixed = CAUSES.into_iter().chain(LOGIN_PHRASES).chain(UNREACHABLE);
+        Some(Redaction {
+            keys: settings_of(config).map(|(key, _)| key.to_owned()).collect(),
+            phrases: fixed.map(str::to_owned).chain(of_version).collect(),
+        })
+    }
+
+    /// Reduces a stack trace to its classes, its frames and the known causes in its messages.
+    pub fn trace(&self, trace: &str) -> String {
+        let mut lines = Vec::new();
+        for exception in trace.split("\nCaused by: ") {
+            let class = exception.split([':', '\n']).next().filter(|word| is_exception(word));
+            let class = class.map(|class| format!("{class}: ")).unwrap_or_default();
+            let (frames, message): (Vec<&str>, Vec<&str>) = exception.lines().partition(|line| is_frame(line));
+            let causes = self.causes(&message.join("\n"));
+            let heading = match lines.is_empty() {
+                true => format!("{class}{causes}, {WHY}; see the worker's log"),
+                false => format!("{CAUSED_BY}{class}{causes}"),
+            };
+            lines.push(heading);
+            lines.extend(frames.into_iter().map(str::to_owned));
+        }
+        lines.join("\n")
+    }
+
+    /// Reduces a message to the keys that it blames and its known phrases. Without the phrases, a refused login would be
+    /// repeated until the account is locked.
+    fn causes(&self, message: &str) -> String {
+        let starts = message.lines().chain(message.split(" for configuration ").skip(1));
+        let blamed: BTreeSet<&String> = starts.filter_map(|text| self.keys.get(text.split_once(": ")?.0)).collect();
+        let lower = message.to_lowercase();
+        let phrases = self.phrases.iter().filter(|phrase| lower.contains(&phrase.to_lowercase()));
+        let kept: Vec<&str> = blamed.into_iter().chain(phrases).map(String::as_str).chain([HIDDEN]).collect();
+        kept.join(": ")
+    }
+}
+
 /// Redacts the reply to a call. `accepted` lists the configurations that the workers have had during the pass.
-pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: &[&Value], context: &Context) {
+pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: &[&Value]) {
+    let sent = match call {
+        Call::Create(body) => body.get("config"),
+        Call::Update(config) => Some(config),
+        _ => None,
+    };
+    // A validation resolves only the configuration that was sent.
+    let resolved = if sent.is_some() { sent.as_slice() } else { accepted };
+    let Some(redaction) = Redaction::of(resolved) else { return };
     match reply {
         Ok(Value::Object(status)) if *call == Call::Status => {
             let instances = status.values_mut().flat_map(|field| match field {
@@ -33,105 +105,53 @@ pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted
             });
             for instance in instances {
                 if let Some(Value::String(trace)) = instance.get_mut("trace") {
-                    hide_in_trace(trace, accepted, context);
+                    *trace = redaction.trace(trace);
                 }
             }
         }
         Err(RestError::Refused { message, .. }) => {
-            let sent = match call {
-                Call::Create(body) => body.get("config"),
-                Call::Update(config) => Some(config),
-                _ => None,
-            };
-            // A validation resolves only the configuration that was sent.
-            let resolved = if sent.is_some() { sent.as_slice() } else { accepted };
-            match unread_secret(resolved, context) {
-                Some(secret) => *message = only_causes(message, &secret),
-                None => hide(message, &[accepted, sent.as_slice()].concat(), context),
-            }
+            // Workers do not log every refusal.
+            *message = format!("{}, {WHY}; see the worker's log, or ask its REST API", redaction.causes(message));
         }
         _ => {}
     }
 }
 
-fn settings_of(config: &Value) -> impl Iterator<Item = &str> {
-    config.as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str())
+fn has_reference(config: &Value) -> bool {
+    let class = class_of(config);
+    let is_mirror = class.starts_with("org.apache.kafka.connect.mirror.");
+    settings_of(config).any(|(key, value)| {
+        // As in Kafka, a placeholder reaches from the first opening to the next brace, and has a colon.
+        let mut placeholders = value.split_inclusive('}').filter_map(|part| part.get(part.find("${")?..));
+        placeholders.any(|one| one.contains(':') && !(is_mirror && is_of_connection(key, one)))
+    })
 }
 
-/// Returns a Secret that the configurations name, and whose values the operator does not know.
-fn unread_secret(configs: &[&Value], context: &Context) -> Option<ObjectKey> {
-    let settings: Vec<String> = configs.iter().copied().flat_map(settings_of).map(str::to_owned).collect();
-    let mut secrets = context.sources.secrets(settings.iter()).into_iter().map(|name| ObjectKind::Secret.named(name));
-    secrets.find(|secret| context.objects.iter().all(|object| object.key != *secret))
+/// Returns whether the operator wrote a placeholder for a mirror's connection. Only Kafka's clients read these settings,
+/// and they do not quote credentials.
+fn is_of_connection(key: &str, placeholder: &str) -> bool {
+    let directories = [names::CREDENTIALS_PATH, credentials::LOCAL_DIRECTORY];
+    let is_copied = directories.iter().any(|directory| placeholder.starts_with(&format!("${{strimzidir:{directory}:")));
+    key.ends_with("client.rack") || (is_copied && (key.contains("ssl.") || key.contains("sasl.")))
 }
 
-/// Reduces an error to its known phrases. Without them, a refused login would be repeated until the account is locked.
-fn only_causes(message: &str, secret: &ObjectKey) -> String {
-    let message = message.to_lowercase();
-    let phrases = CAUSES.into_iter().chain(LOGIN_PHRASES);
-    let kept: Vec<&str> = phrases.filter(|phrase| message.contains(&phrase.to_lowercase())).chain([HIDDEN]).collect();
-    format!("{}, because it may quote {secret}, which the operator has not read", kept.join(": "))
+fn class_of(config: &Value) -> &str {
+    config["connector.class"].as_str().unwrap_or_default()
 }
 
-/// A trace outlives a Secret and its grant. If the values are no longer known, only the exception's class stays.
-fn hide_in_trace(trace: &mut String, configs: &[&Value], context: &Context) {
-    match unread_secret(configs, context) {
-        Some(secret) => {
-            let class = trace.split([':', ' ', '\n']).next().unwrap_or_default();
-            *trace = format!("{class}: {HIDDEN}, because it may quote {secret}; see the worker's log");
-        }
-        None => hide(trace, configs, context),
-    }
+fn settings_of(config: &Value) -> impl Iterator<Item = (&str, &str)> {
+    config.as_object().into_iter().flatten().filter_map(|(key, value)| Some((key.as_str(), value.as_str()?)))
 }
 
-fn hide(text: &mut String, configs: &[&Value], context: &Context) {
-    let settings: Vec<&str> = configs.iter().copied().flat_map(settings_of).collect();
-    // As in Kafka, a placeholder reaches from the first opening to the next brace.
-    let placeholders =
-        settings.iter().flat_map(|value| value.split_inclusive('}')).filter_map(|part| part.get(part.find("${")?..));
-    let mut values: Vec<String> = placeholders.filter_map(|placeholder| value_of(placeholder, context)).collect();
-    // Hiding a word that the configuration spells out would tell its readers that the word is the value.
-    values.retain(|value| !settings.iter().any(|setting| setting.contains(value.trim())));
-    values.sort_by_key(|value| Reverse(value.len()));
-    for value in values.iter().map(|value| value.trim()).filter(|value| !value.is_empty()) {
-        *text = without(text, value);
-    }
+fn is_exception(word: &str) -> bool {
+    (word.ends_with("Exception") || word.ends_with("Error")) && is_name(word, "._$")
 }
 
-/// Returns the value of a placeholder for an entry of a Secret, or for a property in such an entry.
-fn value_of(placeholder: &str, context: &Context) -> Option<String> {
-    let inner = placeholder.strip_prefix("${")?.strip_suffix('}').filter(|inner| !inner.contains("${"))?;
-    let key = inner.splitn(3, ':').nth(2)?;
-    let mut source = None;
-    // Without the object's directory, the path is empty or names one entry.
-    let relocated = context.sources.relocate(placeholder, |object| {
-        source.get_or_insert_with(|| object.clone());
-        String::new()
-    });
-    let source = source.filter(|source| source.kind == ObjectKind::Secret)?;
-    let secret = context.objects.iter().find(|object| object.key == source)?;
-    let mut entries = references::entries(ObjectKind::Secret, &secret.body);
-    entries.retain(|entry, _| context.sources.reaches(placeholder, &source, entry));
-    let mut text = |entry: &str| String::from_utf8(entries.remove(entry)?).ok();
-    match relocated.split(':').nth(1)?.trim_matches('/') {
-        "" => text(key),
-        file => ottla_config::Properties::parse(&text(file)?).ok()?.remove(key),
-    }
+fn is_frame(line: &str) -> bool {
+    let parts = line.strip_prefix("\tat ").and_then(|frame| frame.strip_suffix(')')?.split_once('('));
+    parts.is_some_and(|(method, file)| is_name(method, "._$/<>") && is_name(file, "._: "))
 }
 
-/// Hides a value. A short one, such as a port, stays where it is only a part of a word.
-fn without(text: &str, value: &str) -> String {
-    const SHORT_BYTES_MAX: usize = 8;
-    let mut redacted = String::new();
-    let mut copied = 0;
-    for (start, _) in text.match_indices(value) {
-        let end = start + value.len();
-        let is_in_word =
-            text[..start].ends_with(char::is_alphanumeric) || text[end..].starts_with(char::is_alphanumeric);
-        if SHORT_BYTES_MAX < value.len() || !is_in_word {
-            redacted.extend([&text[copied..start], HIDDEN]);
-            copied = end;
-        }
-    }
-    redacted + &text[copied..]
+fn is_name(text: &str, punctuation: &str) -> bool {
+    text.chars().all(|character| character.is_ascii_alphanumeric() || punctuation.contains(character))
 }

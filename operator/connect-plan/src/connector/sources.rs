@@ -41,8 +41,6 @@ struct Mount {
     object: ObjectKey,
     /// The entry of the object, if the path is a single file.
     entry: Option<String>,
-    /// True for a directory with all entries of the object.
-    is_whole: bool,
 }
 
 /// The parts of a spec that declare sources. Each kind has them in other fields.
@@ -93,12 +91,8 @@ impl Sources {
 
     /// Returns the sources of workers that find each object in a directory, as after [`Sources::relocate`].
     pub fn in_directories(directories: &BTreeMap<String, ObjectKey>) -> Sources {
-        let mount = |(path, object): (&String, &ObjectKey)| Mount {
-            path: path.clone(),
-            object: object.clone(),
-            entry: None,
-            is_whole: true,
-        };
+        let mount =
+            |(path, object): (&String, &ObjectKey)| Mount { path: path.clone(), object: object.clone(), entry: None };
         Sources { mounts: directories.iter().rev().map(mount).collect(), ..Sources::default() }
     }
 
@@ -129,13 +123,6 @@ impl Sources {
     #[must_use]
     pub fn without_mounts(&self) -> Sources {
         Sources { mounts: Vec::new(), ..self.clone() }
-    }
-
-    /// Returns whether a placeholder for an object can yield an entry. A volume may have only some of them.
-    pub(crate) fn reaches(&self, placeholder: &str, object: &ObjectKey, entry: &str) -> bool {
-        let mut mounts = self.mounts.iter().filter(|mount| mount.object == *object);
-        self.placeholder_at(placeholder).is_some()
-            || mounts.any(|mount| mount.is_whole || mount.entry.as_deref() == Some(entry))
     }
 
     /// Replaces each reference to an object in a value with the directory that has a file for each of its entries.
@@ -225,13 +212,8 @@ fn mounts_of(
         }
         _ => return Vec::new(),
     };
-    let is_whole = sub_path.is_none() && items.iter().flatten().next().is_none();
-    let mount = |path: String, entry: Option<&str>| Mount {
-        path,
-        object: object.clone(),
-        entry: entry.map(str::to_owned),
-        is_whole,
-    };
+    let mount =
+        |path: String, entry: Option<&str>| Mount { path, object: object.clone(), entry: entry.map(str::to_owned) };
     let mut items = items.iter().flatten().filter_map(|item| item.path.as_deref().zip(item.key.as_deref()));
     match sub_path {
         Some(file) => vec![mount(path.to_owned(), items.find(|item| item.0 == file).map(|item| item.1).or(sub_path))],

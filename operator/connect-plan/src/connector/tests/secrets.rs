@@ -34,6 +34,9 @@ fn workers_get_the_placeholder_and_their_traces_lose_the_value() {
         PASSWORD,
         "${strimzidir:/opt/kafka/external-configuration/db:password}",
         "${strimzifile:/opt/kafka/external-configuration/db/all:password}",
+        "${env:PASSWORD}",
+        "${dir:/mnt/projected:password}",
+        "${listed:other/db:password}",
     ] {
         let mut bench = bench(placeholder);
         bench.worker.is_database_down = true;
@@ -47,31 +50,60 @@ fn workers_get_the_placeholder_and_their_traces_lose_the_value() {
 }
 
 #[test]
-fn an_error_reveals_neither_a_value_nor_whether_a_guess_of_an_unresolved_one_is_right() {
-    let invalid = "Connector configuration is invalid: got refused.";
-    for (placeholder, message, expected) in [
-        (PASSWORD, invalid, "got [hidden]."),
-        (PASSWORD, "The validation was aborted: got refused.", "got [hidden]."),
-        ("${strimzidir:/opt/kafka/external-configuration/part:password}", invalid, "got refused."),
-        ("${listed:db:password}", invalid, "got [hidden]."),
-        ("${unlisted:db:password}", invalid, "got refused."),
-        ("${a:${strimzisecrets:db:password}", invalid, "got refused."),
+fn a_refusal_keeps_its_text_only_without_a_reference() {
+    let message = "Invalid value hunter2 for configuration url: too short";
+    let withheld = "url: Invalid value: [hidden]";
+    for (placeholder, expected) in [
+        (PASSWORD, withheld),
+        ("${strimzidir:/opt/kafka/external-configuration/part:password}", withheld),
+        ("${listed:db:password}", withheld),
+        ("${unlisted:db:password}", withheld),
+        ("${a:${strimzisecrets:db:password}", withheld),
+        ("${topic}:1", message),
     ] {
         let mut bench = bench(placeholder);
         bench.worker.errors.insert("create the connector", refused(400, message));
-        bench.pass();
-        assert_has(&bench.conditions(), expected);
+        let status = bench.pass().status.to_string();
+        assert_has(&status, expected);
+        assert_eq!(status.contains("hunter2"), expected == message, "{status}");
     }
 }
 
 #[test]
-fn a_word_that_the_configuration_spells_out_is_not_marked_as_the_value() {
+fn a_trace_does_not_show_the_value_from_before_a_rotation() {
     let mut bench = bench(PASSWORD);
+    bench.worker.is_database_down = true;
     bench.run_until(1);
-    bench.change(&json!({"config": {"url": PASSWORD, "guess": "${strimzisecrets:other/refused:key}"}}));
-    bench.worker.errors.insert("update the configuration", refused(400, "Failed to retrieve Secret refused"));
-    bench.pass();
-    assert_has(&bench.conditions(), "Secret refused");
+    bench.context.objects[0].body = json!({"data": {"password": ByteString("rotated".into())}});
+    let status = bench.pass().status.to_string();
+    assert_has(&status, "IOException: [hidden]");
+    assert!(!status.contains("refused"), "{status}");
+}
+
+#[test]
+fn a_trace_keeps_only_classes_frames_and_known_causes() {
+    let redaction = Redaction::of(&[&json!({"topics": "${env:PIN}"})]).unwrap();
+    let note = "[hidden], because it may quote a config provider's value; see the worker's log";
+    for (trace, expected) in [
+        ("hunter2: no", "NOTE"),
+        ("topics: cannot resolve hunter2", "topics: cannot resolve: NOTE"),
+        (
+            "a.BException: hunter2\n\tat hunter2\n\tat a.B.<init>(B.java:1)\nCaused by: c.DError: x\nLogin failed: hunter2",
+            "a.BException: NOTE\n\tat a.B.<init>(B.java:1)\nCaused by: c.DError: login failed: [hidden]",
+        ),
+    ] {
+        assert_eq!(redaction.trace(trace), expected.replace("NOTE", note));
+    }
+}
+
+#[test]
+fn the_login_that_the_operator_gives_a_mirror_does_not_hide_its_errors() {
+    let mirror = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
+    let copied = "${strimzidir:/opt/kafka/credentials:password}";
+    for (class, value, is_hidden) in [(mirror, copied, false), (mirror, "${env:PIN}", true), ("a.Sink", copied, true)] {
+        let config = json!({"connector.class": class, "source.cluster.sasl.jaas.config": value});
+        assert_eq!(Redaction::of(&[&config]).is_some(), is_hidden, "{config}");
+    }
 }
 
 #[test]
@@ -85,7 +117,7 @@ fn a_revoked_secret_leaves_neither_its_hash_nor_its_value_in_the_status() {
     assert!(status["secrets"].is_null(), "{status}");
     let text = status.to_string();
     assert_has(&text, "names Secret db, but it is not granted");
-    assert_has(&text, "may quote Secret db");
+    assert_has(&text, "may quote a config provider's value");
     assert!(!text.contains("refused") && !text.contains("does not exist"), "{text}");
 }
 
@@ -106,7 +138,7 @@ fn an_error_that_may_quote_an_unread_secret_keeps_only_its_cause() {
     for (code, message, expected, is_deferred) in [
         (400, "Connector configuration is invalid: got hunter2", "is invalid: [hidden]", true),
         (500, "Login failed with hunter2", "login failed: [hidden]", true),
-        (500, "hunter2", "[hidden], because it may quote Secret db", false),
+        (500, "hunter2", "[hidden], because it may quote a config provider's value", false),
     ] {
         let mut bench = bench(PASSWORD);
         bench.context.objects.clear();
