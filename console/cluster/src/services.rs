@@ -10,7 +10,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-pub use ottla_administration::connectors::{Call as ConnectCall, RestApi, trace_summary};
+pub use ottla_administration::connectors::{Call as ConnectCall, Redaction, RestApi, trace_summary};
 use ottla_administration::rest::{RestClient, split_url};
 pub use ottla_administration::rest::{RestError, escaped};
 use ottla_client::Secret;

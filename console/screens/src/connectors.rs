@@ -199,7 +199,7 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
         }
     }
     let instance = |one: &Value| {
-        let trace = secrets.as_ref().zip(one["trace"].as_str()).map(|(secrets, trace)| secrets.scrubbed(trace));
+        let trace = secrets.as_ref().zip(one["trace"].as_str()).map(|(secrets, trace)| secrets.trace(trace));
         let (task, error) = (one["id"].as_u64().map(|id| id as u32), trace.as_deref().map(trace_summary));
         Instance { task, state: text(&one["state"]), worker: text(&one["worker_id"]), error, trace }
     };
@@ -285,7 +285,7 @@ fn row(connect: &Connect, name: &str, status: &Value, secrets: Option<&Secrets>)
         summary: facts.summary(),
         tasks: facts.tasks.len(),
         running_tasks: facts.tasks.iter().filter(|state| *state == "RUNNING").count(),
-        error: secrets.zip(trace).map(|(secrets, trace)| trace_summary(&secrets.scrubbed(trace))),
+        error: secrets.zip(trace).map(|(secrets, trace)| trace_summary(&secrets.trace(trace))),
     }
 }
 
@@ -321,10 +321,10 @@ mod tests {
     fn answer_as_worker(request: &Request) -> Response {
         let status = json!({"connector": {"state": "FAILED", "trace": "cannot use hunter2"}});
         let failed =
-            |class| json!({"info": {"config": {"connector.class": class, "pin": "hunter2"}}, "status": status});
+            |class| json!({"info": {"config": {"connector.class": class, "login.name": "hunter2"}}, "status": status});
         let (code, body) = match request.uri.path() {
             "/connectors" => (StatusCode::OK, json!({"a": failed("Known"), "b": failed("Busy"), "c": failed("Old")})),
-            "/connector-plugins/Known/config" => (StatusCode::OK, json!([{"name": "pin", "type": "PASSWORD"}])),
+            "/connector-plugins/Known/config" => (StatusCode::OK, json!([{"name": "login.name", "type": "PASSWORD"}])),
             "/connector-plugins/Busy/config" => (StatusCode::INTERNAL_SERVER_ERROR, json!({"message": "busy"})),
             _ => (StatusCode::NOT_FOUND, json!({"message": "not found"})),
         };

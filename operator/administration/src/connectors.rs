@@ -21,7 +21,7 @@ use tokio::time::timeout;
 
 pub use self::mirror::MirrorPasses;
 pub use self::rest::RestApi;
-pub use ottla_connect_plan::connector::{Call, RestError, trace_summary};
+pub use ottla_connect_plan::connector::{Call, Redaction, RestError, trace_summary};
 
 /// The deadline for a response from the source of a mirror. It allows for two lost packets.
 const SOURCE_CONNECT_MAX: Duration = Duration::from_secs(4);

@@ -74,8 +74,7 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     if let Some((change, _)) = &change {
         through_resource::apply(call, change).await?;
     } else {
-        let request = ConnectCall::Update(patch.applied(&running));
-        Box::pin(connect.api.call(name, &request)).await.map_err(rejection)?;
+        Box::pin(send(&connect, name, patch)).await?;
     }
     // Reading the journal takes fewer rights than reading a configuration, so it gets neither values nor the command.
     let what = format!("Changed {object}.");
@@ -83,6 +82,20 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let entry = Change { undo, ..Change::new(Subject::Connector(name.to_owned()), &what) };
     call.cluster.journal().record(call.visitor.principal(), entry).await;
     Ok(preview.done(what, ()))
+}
+
+/// Sends only the changed keys, so that a concurrent edit of others is kept.
+async fn send(connect: &Connect, name: &str, patch: &Patch) -> Result<Value, Problem> {
+    let changes = json!(patch.values);
+    match Box::pin(connect.api.patch(name, &changes)).await {
+        // Workers before Kafka 3.8 take only a whole configuration.
+        Err(RestError::Refused { status: 405, .. }) => {
+            let latest = read(connect, name, &ConnectCall::Config).await?;
+            let request = ConnectCall::Update(patch.applied(&latest));
+            Box::pin(connect.api.call(name, &request)).await.map_err(rejection)
+        }
+        reply => reply.map_err(rejection),
+    }
 }
 
 /// Returns a reason and a remedy if a trace or an offset quotes a secret that the patch replaces, or still could. Only stored

@@ -2,10 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use ottla_console_cluster::services::Redaction;
 use serde::Serialize;
 use serde_json::Value;
 use ts_rs::TS;
 
+use super::patch::is_tuning;
+
+/// The last words of keys whose values are shown. Any other key may hold a secret, as the URL of a webhook does.
+const PLAIN_WORDS: &str = "class name type version mode format converter transforms predicates predicate \
+    topic topics groups regex pattern replacement prefix suffix include exclude list whitelist blacklist \
+    table tables schema database dbname collection index field fields column columns bucket region dir file \
+    host hostname port servers alias user username protocol mechanism rack acks reset level policy strategy \
+    separator delimiter timezone locale codec compatibility \
+    ms seconds timeout interval size bytes records rows count max min factor partitions retries";
 /// Parts of keys whose values are secret.
 const KEY_PARTS: [&str; 13] = [
     "pass",
@@ -45,12 +55,13 @@ pub(super) struct Secrets {
     pub(super) settings: Vec<Setting>,
     /// The longest first.
     texts: Vec<String>,
+    redaction: Option<Redaction>,
 }
 
 impl Secrets {
     /// Sorts out a configuration. `declared` are the keys that the connector's class declares as passwords.
     pub(super) fn of(config: &Value, declared: &BTreeSet<String>) -> Secrets {
-        let mut secrets = Secrets { settings: Vec::new(), texts: Vec::new() };
+        let mut secrets = Secrets { settings: Vec::new(), texts: Vec::new(), redaction: Redaction::of(&[config]) };
         for (key, value) in config.as_object().into_iter().flatten() {
             let value = value.as_str().map_or(value.to_string(), str::to_owned);
             let is_hidden = is_hidden(key, &value, declared);
@@ -62,6 +73,12 @@ impl Secrets {
         secrets.settings.sort_by(|one, other| one.key.cmp(&other.key));
         secrets.texts.retain(|text| SECRET_BYTES_MIN <= text.len() && !["true", "false"].contains(&text.as_str()));
         secrets
+    }
+
+    /// Returns a trace without secrets. Its messages are withheld if they may quote the value of a config provider.
+    pub(super) fn trace(&self, trace: &str) -> String {
+        let redacted = self.redaction.as_ref().map(|redaction| redaction.trace(trace));
+        self.scrubbed(redacted.as_deref().unwrap_or(trace))
     }
 
     /// Returns a text without the configuration's secrets, and without what looks like one that a placeholder stood for.
@@ -96,11 +113,18 @@ pub(super) fn is_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || PUNCTUATION.as_bytes().contains(&byte)
 }
 
-/// Returns whether a setting holds a secret itself, rather than a placeholder for one.
+/// Returns whether a setting may hold a secret itself, rather than a placeholder for one.
 pub(super) fn is_hidden(key: &str, value: &str, declared: &BTreeSet<String>) -> bool {
     let is_secret =
         declared.contains(key) || is_secret_key(key) || !embedded(value).is_empty() || value.contains("PRIVATE KEY");
-    is_secret && !is_placeholder(value)
+    (is_secret || !is_plain(key, value)) && !is_placeholder(value)
+}
+
+fn is_plain(key: &str, value: &str) -> bool {
+    let last = key.rsplit(['.', '_', '-']).next().unwrap_or_default();
+    is_tuning(key)
+        || ["", "true", "false"].contains(&value)
+        || PLAIN_WORDS.split(' ').any(|word| word.eq_ignore_ascii_case(last))
 }
 
 fn is_secret_key(key: &str) -> bool {
@@ -159,6 +183,25 @@ mod tests {
             "refused [hidden], [hidden], [hidden], [hidden], [hidden] at jdbc:mysql://db?password=[hidden]&ssl";
         assert_eq!(secrets.scrubbed(trace), expected);
         assert_eq!(secrets.scrubbed(&"pwd=[hid pwd=den] ".repeat(9)), "pwd=[hidden] ".repeat(18));
+    }
+
+    #[test]
+    fn an_unknown_key_is_taken_for_a_secret() {
+        let config = json!({"hook": "https://chat/canary", "pin": "4711", "ssl": "true", "topics": "orders"});
+        let secrets = Secrets::of(&config, &BTreeSet::new());
+        let shown: Vec<&str> = secrets.settings.iter().filter_map(|one| one.value.as_deref()).collect();
+        assert_eq!(shown, ["true", "orders"]);
+        assert_eq!(
+            secrets.trace("https://chat/canary refused 4711 for orders"),
+            "[hidden] refused [hidden] for orders"
+        );
+    }
+
+    #[test]
+    fn a_trace_does_not_show_the_value_of_a_provider() {
+        let secrets = Secrets::of(&json!({"pin": "${env:PIN}"}), &BTreeSet::new());
+        let trace = secrets.trace("a.BException: cannot use canary");
+        assert!(trace.starts_with("a.BException: [hidden]") && !trace.contains("canary"), "{trace}");
     }
 
     #[test]

@@ -102,6 +102,14 @@ impl RestApi {
         Ok(passwords.filter_map(|key| Some(key["name"].as_str()?.to_owned())).collect())
     }
 
+    /// Changes some settings of a connector; `null` removes one.
+    ///
+    /// # Errors
+    /// See [`RestApi::plugins`]. Workers before Kafka 3.8 respond with status 405.
+    pub async fn patch(&self, name: &str, changes: &Value) -> Result<Value, RestError> {
+        self.send(Method::PATCH, &format!("{}/config", path_of(name)), Some(changes)).await
+    }
+
     /// Deletes a connector, and returns whether it existed. Its offsets stay.
     ///
     /// # Errors

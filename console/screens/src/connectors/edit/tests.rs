@@ -54,9 +54,15 @@ const REFUSED: &[(&str, &str, &str)] = &[
 
 /// The connector, the typed values, and a part of the write.
 const WRITTEN: &[(&str, &str, &str)] = &[
-    ("plain", r#"{"batch.size": "5"}"#, r#""pin":"canary-1""#),
-    ("provided", r#"{"consumer.override.max.poll.records": "5"}"#, "${env:PIN}"),
-    ("failed", r#"{"refresh.topics.interval.seconds": "5"}"#, r#""pin":"canary-1""#),
+    ("plain", r#"{"batch.size": "5"}"#, r#"PATCH {"batch.size":"5"}"#),
+    ("plain", r#"{"tasks.max": null}"#, r#"PATCH {"tasks.max":null}"#),
+    ("old", r#"{"batch.size": "5"}"#, r#""pin":"canary-1""#),
+    (
+        "provided",
+        r#"{"consumer.override.max.poll.records": "5"}"#,
+        r#"PATCH {"consumer.override.max.poll.records":"5"}"#,
+    ),
+    ("failed", r#"{"refresh.topics.interval.seconds": "5"}"#, r#"PATCH {"refresh.topics.interval.seconds":"5"}"#),
     ("plain", r#"{"errors.tolerance": "all", "tasks.max": null}"#, r#""errors.tolerance":"all""#),
     ("plain", r#"{"password": "canary/2+"}"#, r#""password":"canary/2+""#),
     ("managed", r#"{"batch.size": "5"}"#, r#"--patch '{"spec":{"config":{"batch.size":"5"}}}'"#),
@@ -66,12 +72,16 @@ const WRITTEN: &[(&str, &str, &str)] = &[
 fn answer_as_worker(request: &Request, recorder: &Recorder) -> Response {
     let mut status = StatusCode::OK;
     let body = match request.uri.path() {
-        _ if request.method == Method::PUT => {
+        "/connectors/old/config" if request.method == Method::PATCH => {
+            status = StatusCode::METHOD_NOT_ALLOWED;
+            json!({"message": "HTTP 405 Method Not Allowed"})
+        }
+        _ if request.method != Method::GET => {
             let config: Value = serde_json::from_slice(&request.body).unwrap();
             if config["batch.size"] == "-1" {
                 status = StatusCode::BAD_REQUEST;
             } else {
-                recorder.written.lock().push(config.to_string());
+                recorder.written.lock().push(format!("{} {config}", request.method));
             }
             json!({"message": "tried to log in with canary-2"})
         }
