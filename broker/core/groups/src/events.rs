@@ -15,8 +15,14 @@ use crate::record::Record;
 use crate::request::Join;
 use crate::shard::Shard;
 
-/// The limit for the lines of all groups of a node. It covers the restart of an application with 200 members.
-pub type GroupLogLimit = LogLimit<500>;
+/// The limits for the lines of all groups of a node.
+#[derive(Debug, Default)]
+pub struct GroupLogLimit {
+    /// This limit covers the restart of an application with 200 members.
+    pub(crate) changes: LogLimit<500>,
+    /// A refused client may retry without a pause, which must not crowd out the changes.
+    pub(crate) refusals: LogLimit<100>,
+}
 
 /// The length at which a remembered reason is cut.
 const REASON_BYTES_MAX: usize = 400;
@@ -192,7 +198,7 @@ impl EventLog {
     pub(crate) fn on_completed<To>(&self, now: Now, completed: &Group<To>) {
         let group = clipped(completed.id.as_str());
         let count = completed.members.len();
-        self.limit.write(now.instant, |omitted_before| {
+        self.limit.changes.write(now.instant, |omitted_before| {
             tracing::info!(group, generation = completed.generation, count, omitted_before, "completed a rebalance");
         });
     }
@@ -204,7 +210,7 @@ impl EventLog {
         }
         let [group, member] = [group.as_str(), member.as_str()].map(clipped);
         let reason = refusal.message.as_deref().map(clipped);
-        self.limit.write(now.instant, |omitted_before| {
+        self.limit.refusals.write(now.instant, |omitted_before| {
             tracing::info!(group, member, error = refusal.code.name(), reason, omitted_before, "refused a member");
         });
     }
@@ -217,7 +223,7 @@ impl EventLog {
         let [group, member, client_id] =
             [join.group.as_str(), join.member.as_str(), join.client_id.as_str()].map(clipped);
         let host = join.client_host.trim_start_matches('/');
-        self.limit.write(now.instant, |omitted_before| {
+        self.limit.refusals.write(now.instant, |omitted_before| {
             tracing::info!(group, member, client_id, host, error = code.name(), omitted_before, "refused a member");
         });
     }
@@ -225,7 +231,7 @@ impl EventLog {
     /// Clients' texts are string fields, which the log escapes.
     fn write(&self, now: Now, group: &GroupId, generation: Option<i32>, event: &Event, message: &str) {
         let member = event.member.as_ref();
-        self.limit.write(now.instant, |omitted_before| {
+        self.limit.changes.write(now.instant, |omitted_before| {
             tracing::info!(
                 group = clipped(group.as_str()),
                 generation,
@@ -283,6 +289,8 @@ impl<To> Shard<To> {
 
 #[cfg(test)]
 mod tests {
+    use ottla_vocabulary::Duration;
+
     use super::*;
 
     #[test]
@@ -295,5 +303,34 @@ mod tests {
             let event = Event::of_member(Cause::Left, &MemberId::new("m"), "app", "/::1").with_reason(Some(said));
             assert_eq!(event.clause().into_string(), format!("app at ::1 (member m) left{quoted}"));
         }
+    }
+
+    #[test]
+    fn refusals_do_not_crowd_out_rebalances() {
+        let log = EventLog::default();
+        let now = Now::default();
+        let join = Join {
+            group: GroupId::new("g"),
+            member: MemberId::new("m"),
+            instance: None,
+            client_id: String::new(),
+            client_host: String::new(),
+            protocol_type: String::new(),
+            protocols: Vec::new(),
+            session_timeout: Duration::ZERO,
+            rebalance_timeout: Duration::ZERO,
+            requires_member_id: false,
+            can_skip_assignment: false,
+            unique: String::new(),
+            reason: None,
+        };
+        for _ in 0..1000 {
+            log.on_refused_join(now, &join, ErrorCode::InvalidSessionTimeout);
+            log.on_refused(now, &join.group, &join.member, &Refusal::from(ErrorCode::FencedMemberEpoch));
+        }
+        let mut written = Vec::new();
+        log.limit.refusals.write(now.instant, |_| written.push("refusal"));
+        log.limit.changes.write(now.instant, |_| written.push("change"));
+        assert_eq!(written, ["change"]);
     }
 }

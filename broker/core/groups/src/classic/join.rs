@@ -102,7 +102,7 @@ impl<To> Group<To> {
             return out.reply(to, Reply::Join(Joined::refused(nobody, ErrorCode::GroupMaxSizeReached)));
         }
         if let Err(bytes) = self.check_memory_for(&join, out.settings.record_bytes_max) {
-            out.events.limit.write(out.now.instant, |omitted_before| {
+            out.events.limit.refusals.write(out.now.instant, |omitted_before| {
                 tracing::warn!(
                     group = clipped(self.id.as_str()), client_id = clipped(&join.client_id), host = join.client_host, omitted_before,
                     "refused a member: with it the members of the group would send {bytes} bytes of metadata, more than \

@@ -85,7 +85,7 @@ impl<To> Shard<To> {
     }
 
     pub(crate) fn expire_share_member(&mut self, now: Now, id: &GroupId, member: &MemberId) {
-        self.events.limit.write(now.instant, |omitted_before| {
+        self.events.limit.changes.write(now.instant, |omitted_before| {
             let [group, member] = [id.as_str(), member.as_str()].map(clipped);
             tracing::info!(group, member, omitted_before, "removing a member after its session timeout");
         });

@@ -115,7 +115,7 @@ impl<To> Shard<To> {
         } else {
             ("rebalance", Cause::RebalanceTimeout)
         };
-        self.events.limit.write(now.instant, |omitted_before| {
+        self.events.limit.changes.write(now.instant, |omitted_before| {
             let [group, member] = [id.as_str(), member.as_str()].map(clipped);
             tracing::info!(group, member, omitted_before, "removing a member after its {timeout} timeout");
         });
