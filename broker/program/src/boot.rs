@@ -144,7 +144,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 4. Open the log directories, the metadata log and the partitions.
     let threads = Threads::new(clocks, config.log.dirs.len() + 1)?;
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
-    let may_format = prepare_directories(options, &config).await?;
+    let may_format = prepare_directories(options, &config, network.clone()).await?;
     let store = config.tiered.as_ref().map(open_store);
     let node = Box::pin(open(config.clone(), threads.clone(), network, store.clone(), descriptors.files, may_format));
     let node = node.await?;
@@ -191,14 +191,16 @@ fn announce_service(options: &Serve, node: &Node, startup: Duration) {
 }
 
 /// Formats the directories of a node that runs from variables. Returns whether any other node may format its own.
-async fn prepare_directories(options: &Serve, config: &BrokerConfig) -> Result<bool> {
+async fn prepare_directories(options: &Serve, config: &BrokerConfig, network: Arc<dyn Network>) -> Result<bool> {
     // In the operator's pods only the init container formats, because the operator decides who may found a cluster.
     let may_format = options.keep.is_none() || std::env::var_os("POD_NAME").is_none();
     if !may_format || !settings::uses_variables(options) {
         return Ok(may_format);
     }
+    let environment = Environment::of_process();
+    container::super_users::check(&environment, config, network).await?;
     let config = config.clone();
-    let format = move || container::storage::format(&Environment::of_process(), &config);
+    let format = move || container::storage::format(&environment, &config);
     for directory in tokio::task::spawn_blocking(format).await.context("format the log directories")?? {
         tracing::info!(directory = %directory.display(), "formatted an empty log directory");
     }

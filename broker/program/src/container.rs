@@ -6,7 +6,7 @@
 
 mod credentials;
 pub(crate) mod storage;
-mod super_users;
+pub(crate) mod super_users;
 #[cfg(test)]
 mod tests;
 mod topology;

@@ -16,7 +16,7 @@ use ottla_node::{Format, InitialVoters};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
-use super::{credentials, super_users, topology};
+use super::{credentials, topology};
 use crate::environment::Environment;
 use crate::format::{random_uuid, voter};
 use crate::random::seed;
@@ -79,16 +79,6 @@ pub(crate) fn format(environment: &Environment, config: &BrokerConfig) -> Result
             metadata.display(),
             path.display()
         );
-    }
-    if let Some(problem) = super_users::inspect(environment, config) {
-        // ACLs may allow the votes: the node's own, or those of a running quorum in which it replaces a disk. An empty
-        // node cannot tell, but settings for ZooKeeper suggest that there is no quorum yet.
-        let had_zookeeper = super::read(environment, &mut Vec::new())?.contains("zookeeper.connect");
-        ensure!(
-            !had_zookeeper || !empty.contains(&metadata),
-            "{problem}. To join a running quorum whose ACLs allow the votes, remove zookeeper.connect instead"
-        );
-        tracing::warn!("{problem}");
     }
     let cluster_id = cluster_id(environment, config, stored)?;
     if empty.is_empty() {

@@ -1,13 +1,17 @@
 //! Variables and mounted files in, settings and formatted directories out.
 
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::task::{Context, Poll};
 
 use clap::Parser;
 use ottla_config::BrokerConfig;
+use ottla_peers::network::{Address, Alone, Exchanged, Link, Lost, Network};
 use ottla_vocabulary::SaslMechanism;
+use ottla_waiting::BoxFuture;
 use tempfile::TempDir;
 
-use super::{credentials, storage};
+use super::{credentials, storage, super_users};
 use crate::environment::Environment;
 use crate::options::Options;
 use crate::settings;
@@ -71,6 +75,10 @@ impl Container {
     fn format(&self, variables: &str) -> Result<usize, String> {
         let formatted = storage::format(&self.environment(variables), &self.load(variables).0);
         formatted.map(|directories| directories.len()).map_err(|error| format!("{error:#}"))
+    }
+
+    async fn check_super_users(&self, variables: &str, network: impl Network) -> anyhow::Result<()> {
+        super_users::check(&self.environment(variables), &self.load(variables).0, Arc::new(network)).await
     }
 
     fn cluster_id(&self) -> String {
@@ -383,11 +391,39 @@ fn a_broker_for_zookeeper_founds_the_cluster_that_the_others_join_later() {
     assert_eq!(first.cluster_id(), second.cluster_id());
 }
 
-#[test]
-fn new_voters_that_would_deny_each_other_name_the_missing_super_user() {
+/// A network on which all hosts accept connections, but only this one responds.
+#[derive(Debug)]
+struct Responding(&'static str);
+
+struct Connection {
+    responds: bool,
+}
+
+impl Network for Responding {
+    fn connect(&self, to: &Address) -> BoxFuture<Result<Box<dyn Link>, Lost>> {
+        let link: Box<dyn Link> = Box::new(Connection { responds: to.host == self.0 });
+        Box::pin(async move { Ok(link) })
+    }
+}
+
+impl Link for Connection {
+    fn exchange(self: Box<Self>, frame: Vec<u8>) -> BoxFuture<Result<Exchanged, Lost>> {
+        if !self.responds {
+            return Box::pin(std::future::pending());
+        }
+        Box::pin(async move { Ok((frame, self as Box<dyn Link>)) })
+    }
+
+    fn poll_closed(&mut self, _: &mut Context<'_>) -> Poll<()> {
+        Poll::Pending
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_voters_that_would_deny_each_other_name_the_missing_super_user() {
     let node = "KAFKA_BROKER_ID=1 | KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer
         KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND=true | KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:2";
-    assert_eq!(Container::with(&[]).format(node), Ok(1));
+    Container::with(&[]).check_super_users(&format!("KAFKA_ZOOKEEPER_CONNECT=z:2181 | {node}"), Alone).await.unwrap();
     let login = format!(
         "KAFKA_LISTENERS=IN://:1 | KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_PLAINTEXT
          KAFKA_INTER_BROKER_LISTENER_NAME=IN | KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
@@ -397,12 +433,15 @@ fn new_voters_that_would_deny_each_other_name_the_missing_super_user() {
     for (more, principal) in [("", "User:ANONYMOUS"), (login.as_str(), "User:n")] {
         let container = Container::with(&[]);
         let variables = format!("{node},2@b:2 | {more} | KAFKA_SUPER_USERS=User:admin");
-        // This voter may replace a disk in a quorum that has ACLs.
-        assert_eq!(Container::with(&[]).format(&variables), Ok(1));
+        container.check_super_users(&variables, Alone).await.unwrap();
         let variables = format!("KAFKA_ZOOKEEPER_CONNECT=z:2181 | {variables}");
-        let error = container.format(&variables).unwrap_err();
+        let error = container.check_super_users(&variables, Responding("none")).await.unwrap_err().to_string();
         assert!(error.contains(&format!("KAFKA_SUPER_USERS on all nodes with {principal}")), "{error}");
-        assert_eq!(container.format(&format!("{variables};{principal}")), Ok(1));
-        assert_eq!(container.format(&variables), Ok(0));
+        container.check_super_users(&variables, Alone).await.unwrap_err();
+        container.check_super_users(&format!("{variables};{principal}"), Alone).await.unwrap();
+        // The voter replaces a disk in a quorum that may have ACLs, and later restarts before the others.
+        container.check_super_users(&variables, Responding("b")).await.unwrap();
+        assert_eq!(container.format(&variables), Ok(1));
+        container.check_super_users(&variables, Alone).await.unwrap();
     }
 }
