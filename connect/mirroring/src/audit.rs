@@ -11,6 +11,7 @@ use ottla_records::{BatchError, BatchView, Decompressor};
 use ottla_vocabulary::{Offset, ProducerId};
 
 use crate::batches::records;
+use crate::failback::Copies;
 use crate::kind::PartitionName;
 use crate::progress::Cursor;
 use crate::recovery::hash;
@@ -26,6 +27,17 @@ pub struct Scope {
     mixed: Vec<Range<Offset>>,
     /// The offsets whose originals the opposite mirror has copied into the retained part of the source.
     returned: Range<Offset>,
+    /// The records of the source that came from the target. A failback skips them on purpose.
+    skipped: Option<Copies>,
+}
+
+/// A point of a mirror's progress, up to which an audit expects the target to be complete.
+#[derive(Clone, Copy, Debug)]
+pub struct Reach {
+    /// The source's offset before which nothing was left to write.
+    pub copied: Offset,
+    /// The end of the target at that time.
+    pub target_end: Offset,
 }
 
 /// Hashes of keys that have a value in the target and were not found in the source yet, with the value's writer and offset.
@@ -43,6 +55,15 @@ pub fn has_holes<'a>(mut batches: impl Iterator<Item = BatchView<'a>>, mut offse
         let expected = std::mem::replace(&mut offset, header.next_offset());
         expected < header.base_offset || header.records_count <= header.last_offset_delta
     })
+}
+
+impl Reach {
+    /// Returns the source's offset before which all copies precede the target's last stable offset, or `None` while an open
+    /// transaction hides some. The `first` point after the holes is enough: a busy mirror may always be ahead of a transaction.
+    pub fn visible(self, first: Option<Reach>, stable: Offset) -> Option<Offset> {
+        let visible = [self].into_iter().chain(first).find(|reach| reach.target_end <= stable)?;
+        Some(visible.copied.min(self.copied))
+    }
 }
 
 impl Scope {
@@ -71,6 +92,7 @@ impl Scope {
             copied: start..last.target_end(),
             mixed,
             returned: returned(expired)..returned(Offset(i64::MAX)),
+            skipped: Copies::find(opposite, source, ids),
         }
     }
 
@@ -105,20 +127,23 @@ impl Suspects {
 
     /// Removes the keys of a batch of the source, or of a later one of the target. Returns whether later batches matter.
     ///
-    /// The target should have all tombstones before `copied`, so those keep their keys suspect. The mirror may have fetched
-    /// from a former leader, which had removed them already.
+    /// The target should have all original tombstones before `copied`, so those keep their keys suspect. The mirror may have
+    /// fetched from a former leader, which had removed them already.
     ///
     /// # Errors
     /// If the batch is corrupt.
     pub fn remove(
         &mut self,
+        scope: &Scope,
         batch: &BatchView<'_>,
         copied: Offset,
         decompressor: &mut Decompressor,
     ) -> Result<bool, BatchError> {
+        let is_skipped = scope.skipped.as_ref().is_some_and(|copies| copies.contains(batch));
         for record in records(batch, decompressor)? {
             let record = record?;
-            self.on_record(hash(|hasher| record.key.hash(hasher)), record.value.is_none() && record.offset < copied);
+            let is_passed_tombstone = !is_skipped && record.value.is_none() && record.offset < copied;
+            self.on_record(hash(|hasher| record.key.hash(hasher)), is_passed_tombstone);
         }
         Ok(!self.missing.is_empty() || (!self.found.is_empty() && batch.header().next_offset() < copied))
     }
@@ -140,6 +165,9 @@ impl Suspects {
 
 #[cfg(test)]
 mod tests {
+    use ottla_records::{BatchBuilder, BatchOptions};
+    use ottla_vocabulary::Timestamp;
+
     use super::*;
     use crate::recovery::{Logs, begin_run};
     use crate::runs::{Page, Run, TopicIds};
@@ -195,5 +223,41 @@ mod tests {
         let (key, value) = Foreign { topic: ids.target, offsets: Offset(6)..Offset(8) }.encode(&name);
         shared.replay(&key, &value);
         assert!(!is_audited(&shared), "the other writer may have written it");
+    }
+
+    #[test]
+    fn a_failback_misses_only_the_tombstones_that_did_not_come_from_the_target() {
+        let name = ("table".to_owned(), 0);
+        let ids = TopicIds::default();
+        let runs = vec![Run { source: Offset::ZERO, target: Offset::ZERO, count: 2 }];
+        let (key, value) = Page { ids, number: 0, runs }.encode(&name);
+        let mut opposite = Pages::default();
+        opposite.replay(&key, &value);
+        let logs = Logs { ids, source_start: Offset::ZERO, initial: None, target_end: Offset(2) };
+        let cursor = begin_run(Some(Offset(3)), 1, logs, ProducerId(1)).cursor();
+        let scope = Scope::new(&cursor, (&name, &name), (&Pages::default(), &opposite), Offset::ZERO);
+        let batch = |base_offset, value: Option<&[u8]>| {
+            let mut builder = BatchBuilder::new(BatchOptions { base_offset, ..BatchOptions::default() });
+            builder.push(Timestamp(5), Some(b"key"), value, &[]);
+            builder.finish().unwrap()
+        };
+        let kept = batch(Offset::ZERO, Some(b"value".as_slice()));
+        let mut decompressor = Decompressor::new();
+        for (offset, is_missed) in [(1, false), (2, true), (3, false)] {
+            let mut suspects = Suspects::default();
+            assert_eq!(suspects.add(&scope, &BatchView::parse(&kept).unwrap(), &mut decompressor).unwrap(), 1);
+            let tombstone = batch(Offset(offset), None);
+            suspects.remove(&scope, &BatchView::parse(&tombstone).unwrap(), Offset(3), &mut decompressor).unwrap();
+            assert_eq!(suspects.conclude(&scope).is_some(), is_missed, "at offset {offset}");
+        }
+    }
+
+    #[test]
+    fn an_audit_waits_only_for_the_transactions_that_hide_the_copies_up_to_the_holes() {
+        let first = Reach { copied: Offset(15), target_end: Offset(5) };
+        let latest = Reach { copied: Offset(19), target_end: Offset(9) };
+        let visible = [4, 5, 9].map(|stable| latest.visible(Some(first), Offset(stable)));
+        assert_eq!(visible, [None, Some(Offset(15)), Some(Offset(19))]);
+        assert_eq!(latest.visible(None, Offset(8)), None);
     }
 }

@@ -7,7 +7,7 @@ use ottla_cgroup::budget;
 use ottla_client::relay::{Fetched, Relay};
 use ottla_client::{Edge, Isolation};
 use ottla_mirroring::PartitionName;
-use ottla_mirroring::audit::{Scope, Suspects, has_holes};
+use ottla_mirroring::audit::{Reach, Scope, Suspects, has_holes};
 use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::Copier;
 use ottla_mirroring::offsets::Stored;
@@ -47,6 +47,8 @@ pub(super) struct Schedule {
     holes: Option<Offset>,
     /// The offset from which fetches have had no holes, or `None` if the latest had some.
     holes_end: Option<Offset>,
+    /// The first known progress after the holes.
+    after_holes: Option<Reach>,
     /// When the target was empty, if the mirror has not caught up since.
     empty_at: Option<Instant>,
     not_before: Option<Instant>,
@@ -57,8 +59,7 @@ pub(super) struct Audit {
     pub(super) source: PartitionName,
     pub(super) target: PartitionName,
     pub(super) cursor: Cursor,
-    /// The source's offset before which nothing was left to write.
-    pub(super) copied: Offset,
+    pub(super) reach: Reach,
     pub(super) schedule: Schedule,
     pub(super) began: Instant,
 }
@@ -77,6 +78,7 @@ pub(super) struct Auditor {
 impl Schedule {
     /// Takes a new copier, which inherits the need for an audit.
     pub(super) fn on_recovered(&mut self, copier: &mut Copier, stored: Stored) {
+        self.after_holes = None;
         if matches!(stored, Stored::Cursor(cursor) if cursor.needs_audit) {
             copier.request_audit();
         }
@@ -91,9 +93,13 @@ impl Schedule {
         if has_holes(fetched.batches(), offset) {
             self.holes = Some(offset);
             self.holes_end = None;
+            self.after_holes = None;
             return copier.request_audit();
         }
         self.holes_end = Some(self.holes_end.map_or(offset, |end| end.min(offset)));
+        if self.after_holes.is_none() && self.has_passed_holes(copier) {
+            self.after_holes = Some(reach(copier));
+        }
         if fetched.end == Some(offset) && !copier.cursor().needs_audit {
             self.empty_at = None;
         }
@@ -101,9 +107,11 @@ impl Schedule {
 
     /// Returns whether an audit should begin. The target must have all records up to the end of the holes.
     pub(super) fn is_due(&self, copier: &Copier) -> bool {
-        copier.cursor().needs_audit
-            && self.holes_end.is_some_and(|end| copier.first().is_none_or(|batch| end <= batch.sources[0].0))
-            && self.not_before <= Some(Instant::now())
+        copier.cursor().needs_audit && self.has_passed_holes(copier) && self.not_before <= Some(Instant::now())
+    }
+
+    fn has_passed_holes(&self, copier: &Copier) -> bool {
+        self.holes_end.is_some_and(|end| copier.first().is_none_or(|batch| end <= batch.sources[0].0))
     }
 
     /// Ends an audit, and returns whether it has covered all holes so far.
@@ -152,10 +160,10 @@ impl Auditor {
         let Some(mut scope) = self.scope(audit, attempt).await? else { return Ok(None) };
         let source = (&audit.source, isolation(&self.context));
         let target = (&audit.target, Isolation::ReadCommitted);
-        // Another writer's open transaction may hide tombstones that were copied.
-        let is_visible = audit.cursor.target_end <= bounds(&mut self.target, target, attempt).await?.1;
-        // A failback skips the tombstones that came from the target on purpose.
-        let copied = if is_visible && !self.context.settings.policy.fails_back() { audit.copied } else { Offset::ZERO };
+        // Another writer's open transaction may hide values and tombstones that were copied.
+        let stable = bounds(&mut self.target, target, attempt).await?.1;
+        let visible = audit.reach.visible(audit.schedule.after_holes, stable);
+        let copied = visible.unwrap_or(Offset::ZERO);
         let mut next = Offset::ZERO;
         let keys_max = KEYS_MAX.min(budget::slots(KEYS_PERCENT, KEY_BYTES));
         loop {
@@ -170,8 +178,10 @@ impl Auditor {
             for (relay, log, from, copied) in
                 [(&mut self.source, source, Offset::ZERO, copied), (&mut self.target, target, next, Offset::ZERO)]
             {
-                scan(relay, log, from, attempt, |batch, decompressor| suspects.remove(batch, copied, decompressor))
-                    .await?;
+                scan(relay, log, from, attempt, |batch, decompressor| {
+                    suspects.remove(&scope, batch, copied, decompressor)
+                })
+                .await?;
             }
             if suspects.conclude(&scope).is_some() {
                 // Retention may have deleted the originals while the target was read.
@@ -179,6 +189,11 @@ impl Auditor {
                 scope = current;
             }
             let found = suspects.conclude(&scope);
+            if is_last && found.is_none() && visible.is_none() {
+                return Err(Failure::transient(format!(
+                    "cannot {attempt}: it has an open transaction; wait until that ends"
+                )));
+            }
             if is_last || found.is_some() {
                 return Ok(found);
             }
@@ -208,6 +223,11 @@ impl Auditor {
             None => scope(&Pages::default()),
         }))
     }
+}
+
+pub(super) fn reach(copier: &Copier) -> Reach {
+    let copied = copier.first().map_or(copier.fetch_offset(), |batch| batch.sources[0].0);
+    Reach { copied, target_end: copier.cursor().target_end }
 }
 
 /// Like [`read`], from an offset or the start of a log to its current end.

@@ -21,7 +21,7 @@ use ottla_records::{BatchError, Codec, Decompressor};
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use tokio::time::Instant;
 
-use super::audit::{Audit, Schedule};
+use super::audit::{Audit, Schedule, reach};
 use super::meters::Meters;
 use super::recover::{Reason, Request};
 use super::save::Unsaved;
@@ -434,7 +434,7 @@ impl Partition {
             source: self.source.name.clone(),
             target: self.target.name.clone(),
             cursor: copier.cursor(),
-            copied: copier.first().map_or(copier.fetch_offset(), |batch| batch.sources[0].0),
+            reach: reach(copier),
             schedule: self.schedule,
             began: Instant::now(),
         })
