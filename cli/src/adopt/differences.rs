@@ -10,7 +10,7 @@ pub(super) struct Cluster<'a> {
     pub(super) spec: &'a KafkaSpec,
     /// The release of Kafka that it runs.
     pub(super) version: &'a str,
-    /// The kinds of the workers and bridges that connect to it.
+    /// The kinds of the workers and bridges that connect to it, or all kinds if the check could not find out.
     pub(super) followers: Vec<Kind>,
     /// True if a KafkaAccess in another namespace refers to the cluster, or if the check could not find out.
     pub(super) has_foreign_access: bool,
@@ -36,8 +36,8 @@ const DIFFERENCES: &[Difference] = &[
     (
         "metrics",
         |_| true,
-        "Metrics are always served, but the JVM's, some of Kafka's and all moving averages are absent. Alerts and \
-         agents that look for Strimzi's containers need a change.",
+        "Metrics are always served, but the JVM's, some of Kafka's and nearly all moving averages are absent. Alerts \
+         and agents that look for Strimzi's containers need a change.",
     ),
     ("logs", |_| true, "Log lines have other texts. Log levels apply, but Log4j's appenders and patterns do not."),
     (
@@ -46,6 +46,13 @@ const DIFFERENCES: &[Difference] = &[
         "Removing a broker or its role moves its replicas first, where Strimzi blocks the change. \
          strimzi.io/remove-node-ids never falls back to other nodes.",
     ),
+    (
+        "healing",
+        |_| true,
+        "The operator moves replicas and leaders by itself, for example off a full disk or a lost broker, unless \
+         ottla.io/healing is propose or off.",
+    ),
+    ("drains", |_| true, "An eviction waits until the partitions and the quorum can spare the node."),
     (
         "pools",
         |_| true,
@@ -105,12 +112,12 @@ const DIFFERENCES: &[Difference] = &[
     (
         "KafkaAccess",
         |cluster| cluster.has_foreign_access,
-        "Access from another namespace needs the annotation ottla.io/allow-access-from on the Kafka and the \
-         KafkaUser.",
+        "Access from another namespace needs the annotation ottla.io/allow-access-from on the Kafka, the KafkaUser \
+         and any Secret that supplies its password.",
     ),
     (
         "Connect",
-        |cluster| cluster.followers.contains(&Kind::KafkaConnect),
+        |cluster| cluster.followers.iter().any(|kind| Kind::WORKERS.contains(kind)),
         "The default image has Kafka Connect 4.3. Workers run in group 1001, \
          and write only to /tmp and volumes. Their templatedVolumes need rbac.createPods, and resizing in place \
          rbac.resizePods. Workers need a Role from you for connectors' Secrets. spec.build is built again.",
@@ -118,8 +125,8 @@ const DIFFERENCES: &[Difference] = &[
     (
         "mirrors",
         |cluster| cluster.followers.contains(&Kind::KafkaMirrorMaker2),
-        "A mirror runs without Java unless it needs it. A failed task makes the resource NotReady. Its \
-         templatedVolumes need rbac.createPods, and resizing in place rbac.resizePods.",
+        "A mirror runs without Java unless it needs it. Its workers have the same limits as Connect's. A failed \
+         task makes the resource NotReady.",
     ),
 ];
 

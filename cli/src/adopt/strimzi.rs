@@ -30,7 +30,9 @@ pub(super) fn run(name: &str, namespace: &str, segments: &segments::Options, out
         output.remark("workers and bridges of other namespaces may follow too, and cannot be listed");
         followers(&kubectl, name, false)
     };
-    let followers = followers(&kubectl, name, true).or_else(in_namespace).inspect_err(|error| {
+    let everywhere = followers(&kubectl, name, true);
+    let kinds = everywhere.as_ref().map_or(KINDS.to_vec(), |all| all.iter().map(|one| one.kind).collect());
+    let followers = everywhere.or_else(in_namespace).inspect_err(|error| {
         output.remark(&format!("the workers and bridges that would follow cannot be listed: {error:#}"));
     });
     let mut warnings =
@@ -58,7 +60,7 @@ pub(super) fn run(name: &str, namespace: &str, segments: &segments::Options, out
         warnings.push(json!(["warning", "--read-store", "has no effect, because the brokers have no tiered storage"]));
     }
     let followers = followers.unwrap_or_default();
-    let differences = list_differences(&kubectl, &kafka, &version.unwrap_or_default(), &followers);
+    let differences = list_differences(&kubectl, &kafka, &version.unwrap_or_default(), kinds);
     for follower in followers.iter().filter(|follower| follower.annotation(ADOPT).is_none()) {
         let object = format!("{} {}/{}", follower.kind.name(), follower.namespace(), follower.name());
         match obstacle(follower) {
@@ -84,7 +86,7 @@ pub(super) fn run(name: &str, namespace: &str, segments: &segments::Options, out
 }
 
 /// Returns a row for each difference in behavior that applies to a cluster.
-fn list_differences(kubectl: &Kubectl<'_>, kafka: &Kafka, version: &str, followers: &[WorkerResource]) -> Vec<Value> {
+fn list_differences(kubectl: &Kubectl<'_>, kafka: &Kafka, version: &str, followers: Vec<Kind>) -> Vec<Value> {
     let kind = Kind::KafkaAccess;
     let is_foreign = |access: &Value| {
         let target = &access["spec"]["kafka"];
@@ -95,7 +97,6 @@ fn list_differences(kubectl: &Kubectl<'_>, kafka: &Kafka, version: &str, followe
     let is_absent = kubectl.run(&["api-versions"]).is_ok_and(|versions| !versions.contains(kind.group()));
     let accesses = || kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group()), "--all-namespaces"]).ok();
     let has_foreign_access = !is_absent && accesses().is_none_or(|accesses| accesses.iter().any(is_foreign));
-    let followers = followers.iter().map(|follower| follower.kind).collect();
     let cluster = differences::Cluster { spec: &kafka.spec, version, followers, has_foreign_access };
     differences::of(&cluster).map(|(subject, text)| json!(["difference", subject, text])).collect()
 }

@@ -48,7 +48,7 @@ fn column(shell: &Shell, line: &str, kind: &str, column: &str) -> Vec<String> {
 #[test]
 fn only_the_differences_that_apply_are_named() {
     let subjects = |shell: &Shell| column(shell, CHECK, "difference", "subject");
-    let general = ["scripts", "pods", "metrics", "logs", "scaling down", "pools"];
+    let general = ["scripts", "pods", "metrics", "logs", "scaling down", "healing", "drains", "pools"];
     let expect = |shell: &Shell, more: &[&str]| assert_eq!(subjects(shell), [&general, more].concat());
     expect(&cluster(&json!({}), "4.4.0", ""), &[]);
     expect(&cluster(&json!({}), "3.9.1", ""), &["version", "old clients"]);
@@ -68,7 +68,7 @@ fn only_the_differences_that_apply_are_named() {
     for (file, spec, more) in [
         ("kafkaconnects", address.clone(), &["Connect"][..]),
         ("kafkabridges", address.clone(), &["bridges"]),
-        ("kafkamirrormaker2s", json!({"target": address}), &["mirrors"]),
+        ("kafkamirrormaker2s", json!({"target": address}), &["Connect", "mirrors"]),
         ("kafkaaccesses", json!({"kafka": {"name": "c", "namespace": "kafka"}}), &["KafkaAccess"]),
         ("kafkaaccesses", json!({"kafka": {"name": "c"}}), &[]),
     ] {
@@ -76,6 +76,9 @@ fn only_the_differences_that_apply_are_named() {
         write(&shell, file, &json!({"items": [{"metadata": {"name": "a", "namespace": "shop"}, "spec": spec}]}));
         expect(&shell, more);
     }
+    let unlisted = cluster(&json!({}), "4.4.0", "");
+    write(&unlisted, "kafkaconnects", &"unreadable");
+    expect(&unlisted, &["bridges", "Connect", "mirrors"]);
 }
 
 #[test]
