@@ -16,6 +16,8 @@ const OBSERVERS: [&str; 4] = ["ottla status", "ottla get", "ottla groups describ
 /// The timeout for that. It takes seconds on an idle machine, but may take minutes on one that is compiling.
 const TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The finding of `ottla status` about a nearly full disk, which depends on the machine that runs the test.
+const FULL_DISK: &str = "The volume of … is …% full.";
 
 /// A command of a page.
 #[derive(Debug)]
@@ -101,11 +103,22 @@ impl Step {
         let (gaps, lines): (Vec<_>, Vec<_>) =
             normalized(self.shown.iter().map(String::as_str)).into_iter().partition(|line| line == "…");
         for shown in &lines {
-            let Some(place) = rest.iter().position(|line| matches(shown, line)) else { return false };
+            // The finding takes the place of the summary.
+            let shown = match shown.split_once("The cluster is healthy") {
+                Some((cluster, _)) if is_only_the_disk_full(printed) => format!("{cluster}{FULL_DISK} (as of …)"),
+                _ => shown.clone(),
+            };
+            let Some(place) = rest.iter().position(|line| matches(&shown, line)) else { return false };
             rest.remove(place);
         }
         rest.is_empty() || !gaps.is_empty()
     }
+}
+
+/// Returns whether `ottla status` would call the cluster healthy on an emptier disk. Notes do not prevent that.
+fn is_only_the_disk_full(printed: &str) -> bool {
+    let findings = Vec::from_iter(printed.lines().filter(|line| line.starts_with(['■', '▲', '○'])));
+    findings.len() == 1 && matches(&format!("▲ look: {FULL_DISK}"), findings[0])
 }
 
 /// Drops empty lines, and the padding of columns.
@@ -137,5 +150,15 @@ mod tests {
             let step = Step { command: String::new(), shown: shown.lines().map(str::to_owned).collect() };
             assert_eq!(step.shows(printed), is_same, "{shown:?} and {printed:?}");
         }
+    }
+
+    #[test]
+    fn a_full_disk_excuses_no_other_finding() {
+        let step = Step { command: String::new(), shown: vec!["…".into(), "a: The cluster is healthy: …".into()] };
+        let finding = "The volume of /data on broker 0 is 92% full.";
+        let printed = format!("a: {finding} (as of noon)\n\n▲ look: {finding}\n");
+        assert!(step.shows(&printed));
+        assert!(!step.shows(&format!("{printed}▲ look: Broker 1 is away.")));
+        assert!(!step.shows(&format!("{printed}○ unknown: Could not check the quorum.")));
     }
 }
