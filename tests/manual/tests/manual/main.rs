@@ -8,6 +8,7 @@ mod commands;
 mod conditions;
 mod failover;
 mod guides;
+mod kubectl;
 mod local;
 mod markdown;
 mod released;

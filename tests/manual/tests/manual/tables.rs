@@ -39,6 +39,11 @@ impl Table {
         sections.iter().flat_map(|section| &self.sections[*section]).flat_map(|row| row[0].split(", ")).collect()
     }
 
+    /// Returns the cells of the row of a section that has a name.
+    pub(crate) fn row(&self, section: &str, name: &str) -> Option<&[String]> {
+        self.sections[section].iter().find(|row| row[0].split(", ").any(|one| one == name)).map(Vec::as_slice)
+    }
+
     /// Returns the names in the rows of a section whose second cell includes a kind.
     pub(crate) fn names_of(&self, section: &str, kind: Kind) -> Vec<&str> {
         let includes = |place: &str| match place {
