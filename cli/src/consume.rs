@@ -6,6 +6,7 @@ mod printer;
 mod sources;
 mod span;
 mod start;
+mod timestamps;
 
 use std::io::{BufWriter, IsTerminal, Write};
 use std::path::Path;
@@ -28,6 +29,7 @@ use crate::delimiter::Delimiter;
 use crate::help::Examples;
 use crate::output::{Output, Unit, count, progress};
 use crate::print::print_error;
+use crate::scripts::consumer::{self as script, Formatter};
 use crate::services::RegistryOptions;
 use crate::values;
 use content::{Content, ContentOptions};
@@ -37,6 +39,7 @@ pub(crate) use sources::Sources;
 pub(crate) use span::Span;
 use span::Stop;
 use start::Position;
+use timestamps::TimestampTypes;
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Print everything that is there, and end", "ottla consume orders --end"),
@@ -184,6 +187,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let is_file = fstat(std::io::stdout()).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode).is_file());
     // Elsewhere a counter would mix with the records, or with what the reader of the pipe prints.
     let is_counted = is_file && arguments.is_watched();
+    let names_timestamps = script::formatter().is_some_and(Formatter::prints_timestamps);
     let mut printer = Printer {
         output: BufWriter::new(std::io::stdout().lock()),
         layout: arguments.layout()?,
@@ -192,6 +196,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         printed: if is_counted { progress(None, Unit::Items("records")) } else { ProgressBar::hidden() },
         content: Content::new(&arguments.content, || arguments.registry.client(state, &arguments.target))?,
         pending: Vec::new(),
+        timestamp_types: names_timestamps.then(|| TimestampTypes::new(&addresses, &settings.connection)),
     };
     clusters::runtime()?.block_on(async {
         match &arguments.group {
@@ -202,7 +207,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
             },
         }
     })?;
-    crate::scripts::consumer::report(printer.printed.position());
+    script::report(printer.printed.position());
     printer.printed.finish_and_clear();
     if let Some(content) = &printer.content {
         content.finish();
@@ -219,6 +224,9 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 
 impl Arguments {
     fn layout(&self) -> Result<Layout<'_>> {
+        if let Some(formatter) = script::formatter() {
+            return Ok(Layout::Script { formatter, has_append_time: false });
+        }
         ensure!(self.format.is_none() || !self.output.is_json(), "--format cannot be combined with --output json");
         let shapes_lines = self.delimiter.is_some() || self.null_marker.is_some();
         ensure!(
@@ -297,12 +305,11 @@ async fn share<W: Write>(
         let until = if arguments.end { "up to its end" } else { "until Ctrl-C" };
         printer.printed.suspend(|| print_error(&format!("joining group {group}, and reading {topics} {until}")));
     }
-    let consumer = crate::scripts::consumer::with_reset(consumer);
     let protocol = match arguments.group_protocol {
         Protocol::Classic => GroupProtocol::Classic,
         Protocol::Consumer => GroupProtocol::Consumer,
     };
-    let settings = GroupSettings { consumer, protocol, ..GroupSettings::default() };
+    let settings = script::with_properties(GroupSettings { consumer, protocol, ..GroupSettings::default() });
     let mut member = GroupConsumer::subscribe(addresses, settings, group, topics.subscription()?);
     let interrupted = || if arguments.end { Err(anyhow!("interrupted before the end of {topics}")) } else { Ok(()) };
     let outcome = tokio::select! {
@@ -328,11 +335,12 @@ async fn print_all<W: Write>(
     arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
+    let mut starts = script::starts();
     while 0 < printer.left {
         let next = async {
             match &mut goal {
-                Some(goal) => goal.next(member).await,
-                None => Ok(Some(member.next().await?)),
+                Some(goal) => goal.next(member, &mut starts).await,
+                None => script::next_records(member, &mut starts).await.map(Some),
             }
         };
         let Some(records) = in_time(arguments, next).await?.flatten() else { break };
@@ -350,10 +358,10 @@ struct Goal {
 
 impl Goal {
     /// Waits for the member's next records. Returns `None` once it has read its partitions up to their ends.
-    async fn next(&mut self, member: &mut GroupConsumer) -> Result<Option<Vec<Record>>> {
+    async fn next(&mut self, member: &mut GroupConsumer, starts: &mut Offsets) -> Result<Option<Vec<Record>>> {
         while !self.is_reached(member).await? {
-            if let Ok(records) = tokio::time::timeout(END_CHECK_INTERVAL, member.next()).await {
-                return Ok(Some(records?));
+            if let Ok(records) = tokio::time::timeout(END_CHECK_INTERVAL, script::next_records(member, starts)).await {
+                return records.map(Some);
             }
         }
         Ok(None)
@@ -444,7 +452,7 @@ async fn open(
     let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
     let partitions = Box::pin(arguments.topics.partitions(&mut admin, &arguments.partition)).await?;
     let offsets = Box::pin(start::find(&mut admin, (addresses, &settings), &partitions, position)).await?;
-    let offsets = crate::scripts::consumer::with_starts(offsets);
+    let offsets = script::with_starts(offsets);
     let starts = offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))).collect();
     Ok(Consumer::read(addresses, settings, starts).await?)
 }

@@ -10,8 +10,10 @@ use serde_json::{Value, json};
 
 use super::content::{Content, Shown};
 use super::format::Format;
+use super::timestamps::TimestampTypes;
 use crate::output::{bytes, cell};
 use crate::print::escaped_bytes;
+use crate::scripts::consumer::Formatter;
 use crate::values;
 
 /// A part of a record that can be printed before its value.
@@ -39,6 +41,11 @@ pub(super) enum Layout<'a> {
     Json,
     /// JSON with the names of kcat's `-J`, which scripts pass to `jq`.
     KcatJson,
+    /// The layout of `kafka-console-consumer`.
+    Script {
+        formatter: &'a Formatter,
+        has_append_time: bool,
+    },
     Format {
         format: &'a Format,
         null: &'a [u8],
@@ -56,12 +63,19 @@ pub(super) struct Printer<'a, W> {
     pub(super) content: Option<Content>,
     /// The records that were neither printed nor left out. A group must not commit them, even after an interruption.
     pub(super) pending: Vec<Record>,
+    pub(super) timestamp_types: Option<TimestampTypes>,
 }
 
 impl<W: Write> Printer<'_, W> {
     /// Prints the wanted records, up to the limit or to the first that cannot be decoded.
     pub(super) async fn print(&mut self, records: Vec<Record>) -> Result<()> {
         self.pending = records;
+        if let Layout::Script { has_append_time, .. } = &mut self.layout
+            && let Some(types) = &mut self.timestamp_types
+            && let Some(first) = self.pending.first()
+        {
+            *has_append_time = types.has_append_time(&first.topic).await;
+        }
         let left_before = self.left;
         let mut handled = 0;
         let mut written: std::io::Result<()> = Ok(());
@@ -117,10 +131,8 @@ impl Layout<'_> {
             Layout::Json => return writeln!(output, "{}", nested(&as_json(record), &shown.json_parts)),
             Layout::KcatJson => return writeln!(output, "{}", nested(&as_kcat_json(record), &shown.json_parts)),
             Layout::Format { format, null } => return format.write(record, null, output),
+            Layout::Script { formatter, has_append_time } => return formatter.write(record, has_append_time, output),
         };
-        if let Some(formatter) = crate::scripts::consumer::formatter() {
-            return formatter.write(record, output);
-        }
         for field in fields {
             let header = |one: &ottla_client::Header| {
                 format!("{}={}", cell(&bytes(Some(&one.name))), cell(&bytes(one.value.as_deref())))
@@ -211,6 +223,7 @@ mod tests {
             printed: ProgressBar::hidden(),
             content: None,
             pending: Vec::new(),
+            timestamp_types: None,
         };
         printer.print(vec![record("a"), record("b")]).await.unwrap();
         assert!(printer.pending.is_empty());

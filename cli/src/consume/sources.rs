@@ -34,6 +34,10 @@ impl Sources {
         self.words().filter(|word| !self.is_pattern(word))
     }
 
+    pub(crate) fn has_patterns(&self) -> bool {
+        self.include.is_some() || self.words().any(|word| self.is_pattern(word))
+    }
+
     /// Returns the topic, if one name and nothing else is given.
     pub(super) fn single(&self) -> Option<&str> {
         self.named().next().filter(|_| self.words().count() == 1 && self.include.is_none())

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use clap::FromArgMatches;
-use ottla_client::{ConsumerSettings, Edge, OffsetQuery, Offsets, Record};
+use ottla_client::{Admin, ClientError, Edge, GroupConsumer, GroupSettings, OffsetQuery, Offsets, Record};
 use ottla_config::Properties;
 
 use super::properties::{flag, has_any, note_unused, of_client, of_lines, take};
@@ -27,7 +27,8 @@ static DEFAULTS: OnceLock<Defaults> = OnceLock::new();
 struct Defaults {
     /// The start of a group without offsets.
     reset: Option<Edge>,
-    /// The starts in the topics that existed while the script waited for others.
+    commits: bool,
+    /// The starts in the topics that existed at first, if others may follow. Later topics are read from their beginning.
     starts: Offsets,
     formatter: Option<Formatter>,
 }
@@ -58,9 +59,43 @@ enum Encoding {
     Long,
 }
 
-/// Returns the settings of a group's member, with Kafka's start if this process runs as the script.
-pub(crate) fn with_reset(settings: ConsumerSettings) -> ConsumerSettings {
-    ConsumerSettings { reset: DEFAULTS.get().map_or(settings.reset, |defaults| defaults.reset), ..settings }
+/// Returns the settings of a group's member, with Kafka's properties if this process runs as the script.
+pub(crate) fn with_properties(mut settings: GroupSettings) -> GroupSettings {
+    if let Some(defaults) = DEFAULTS.get() {
+        settings.consumer.reset = defaults.reset;
+        settings.auto_commit = defaults.commits;
+    }
+    settings
+}
+
+/// Returns the offsets before which a group's member prints nothing.
+pub(crate) fn starts() -> Offsets {
+    DEFAULTS.get().map(|defaults| defaults.starts.clone()).unwrap_or_default()
+}
+
+/// Waits for a member's next records. Its partitions skip ahead to their `pending` [`starts`], which are then removed.
+pub(crate) async fn next_records(member: &mut GroupConsumer, pending: &mut Offsets) -> Result<Vec<Record>> {
+    let mut records = match member.next().await {
+        // Only a member that does not commit gets this error. It loses its positions.
+        Err(ClientError::Rebalancing) => {
+            *pending = starts();
+            return Ok(Vec::new());
+        }
+        records => records?,
+    };
+    if pending.is_empty() {
+        return Ok(records);
+    }
+    let mut own: Offsets = member.assignment().iter().filter_map(|name| pending.remove_entry(name)).collect();
+    if let Some(start) = records.first().and_then(|first| own.get(&(first.topic.to_string(), first.partition))) {
+        records.retain(|record| *start <= record.offset);
+    }
+    let positions = member.positions();
+    own.retain(|name, start| positions.get(name).is_none_or(|position| *position < *start));
+    if !own.is_empty() {
+        member.seek(&own);
+    }
+    Ok(records)
 }
 
 /// Returns the offsets at which to begin, without the records that preceded the script's wait for other topics.
@@ -90,22 +125,18 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     words.insert(0, "consume".to_owned());
     let (cluster, options) = inspect(&words)?;
     let has = |ids: &[&str]| has_any(&options, ids);
-    // A file may be an application's, whose offsets must not move, so these two count only on the command line.
+    // A file may be an application's, whose offsets must not move, so the group counts only on the command line.
     let group = client.remove("group.id").filter(|id| options.get_one::<String>("group") != Some(id));
-    let commits = flag(&mut client, "enable.auto.commit").unwrap_or(true);
     let mut property =
         |key: &str| client.remove(key).as_deref().or(cluster.properties.get(key)).map(|value| value.trim().to_owned());
+    let commits = property("enable.auto.commit").is_none_or(|value| value.eq_ignore_ascii_case("true"));
     let has_start = has(&["new", "since", "until", "offset", "last"]);
     let has_group = group.is_some() || has(&["group"]);
     let protocol = property("group.protocol").filter(|_| has_group && !has(&["group_protocol"]));
     let isolation = property("isolation.level").filter(|_| !has(&["isolation_level", "read_committed"]));
-    words.splice(1..1, group.map(|id| format!("--group={id}")));
+    words.splice(1..1, group.as_ref().map(|id| format!("--group={id}")));
     words.splice(1..1, protocol.map(|name| format!("--group-protocol={}", name.to_lowercase())));
     words.splice(1..1, isolation.map(|level| format!("--isolation-level={level}")));
-    ensure!(
-        commits || !has_group,
-        "enable.auto.commit must be true in a group (got false); read without a group to leave its offsets unchanged"
-    );
     if !has_group && cluster.properties.contains("group.id") {
         print_error("note: group.id in a file has no effect; add --group to join the group and move its offsets");
     }
@@ -124,9 +155,12 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let wait_max = options.get_one::<u64>("timeout_ms").copied().map_or(Duration::MAX, Duration::from_millis);
     let topics = Sources::from_arg_matches(&options)?;
     let awaited = (!has(&["end", "until"])).then_some(&topics);
-    let found = clusters::runtime()?.block_on(Box::pin(await_topics(&cluster, awaited, has_group, wait_max)))?;
+    let group = group.as_ref().or(options.get_one::<String>("group")).map(String::as_str);
+    let found = clusters::runtime()?.block_on(Box::pin(await_topics(&cluster, awaited, group, wait_max)))?;
     let mut starts = Offsets::new();
-    if let Found::Later(ends) = &found {
+    if let Found::Later(ends) = &found
+        && (reset.is_some() || !has_group)
+    {
         if !has_start && reset != Some(Edge::Beginning) {
             starts.clone_from(ends);
         }
@@ -136,7 +170,7 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     if !has_group && !has_start && reset != Some(Edge::Beginning) {
         words.insert(1, "--new".to_owned());
     }
-    DEFAULTS.get_or_init(|| Defaults { reset, starts, formatter });
+    DEFAULTS.get_or_init(|| Defaults { reset, commits, starts, formatter });
     if found == Found::Never {
         report(0);
         return Ok(Next::Exit);
@@ -165,7 +199,7 @@ fn layout(words: &mut Vec<String>) -> Result<Properties> {
 #[derive(PartialEq, Eq)]
 enum Found {
     AtOnce,
-    /// Some were missing. The others had these ends before the wait.
+    /// Some were missing, or may still match a group's pattern. The others had these ends before the wait.
     Later(Offsets),
     Never,
 }
@@ -173,7 +207,7 @@ enum Found {
 async fn await_topics(
     cluster: &Cluster,
     topics: Option<&Sources>,
-    has_group: bool,
+    group: Option<&str>,
     wait_max: Duration,
 ) -> Result<Found> {
     if !cluster.may_probe {
@@ -190,14 +224,18 @@ async fn await_topics(
             missing.push(topic);
         }
     }
-    // A member reads the present topics while it waits for the others.
-    if missing.is_empty() || (has_group && !present.is_empty()) {
+    let follows_pattern = group.is_some() && topics.has_patterns();
+    if missing.is_empty() && !follows_pattern {
         return Ok(Found::AtOnce);
     }
     let mut ends = Offsets::new();
     for topic in &present {
         let partitions = crate::topics::select(&mut admin, topic, &[]).await?;
         ends.extend(admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?);
+    }
+    // A member reads the present topics while it waits for the others.
+    if let Some(group) = group.filter(|_| !present.is_empty()) {
+        return Ok(Found::Later(without_committed(&mut admin, group, ends).await?));
     }
     for topic in missing {
         print_error(&format!("there is no topic {topic} yet; waiting for it"));
@@ -209,6 +247,14 @@ async fn await_topics(
         }
     }
     Ok(Found::Later(ends))
+}
+
+/// Removes the partitions in which a group continues at its own offset.
+async fn without_committed(admin: &mut Admin, group: &str, mut ends: Offsets) -> Result<Offsets> {
+    let firsts = admin.offsets(ends.keys(), OffsetQuery::Edge(Edge::Beginning)).await?;
+    let committed = admin.group_offsets(group).await?;
+    ends.retain(|name, _| committed.get(name).is_none_or(|offset| Some(offset) < firsts.get(name)));
+    Ok(ends)
 }
 
 impl Formatter {
@@ -235,10 +281,15 @@ impl Formatter {
         Ok(formatter)
     }
 
+    pub(crate) fn prints_timestamps(&self) -> bool {
+        self.fields.iter().any(|field| matches!(field, Field::Timestamp))
+    }
+
     /// Writes a record.
-    pub(crate) fn write(&self, record: &Record, output: &mut impl Write) -> std::io::Result<()> {
+    pub(crate) fn write(&self, record: &Record, has_append_time: bool, output: &mut impl Write) -> std::io::Result<()> {
         for (index, field) in self.fields.iter().enumerate() {
             match *field {
+                Field::Timestamp if has_append_time => write!(output, "LogAppendTime:{}", record.timestamp.0)?,
                 Field::Timestamp => write!(output, "CreateTime:{}", record.timestamp.0)?,
                 Field::Partition => write!(output, "Partition:{}", record.partition)?,
                 Field::Offset => write!(output, "Offset:{}", record.offset.0)?,

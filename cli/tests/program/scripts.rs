@@ -113,9 +113,13 @@ fn only_the_script_starts_a_new_group_at_the_end() {
     let read = "./kafka-console-consumer --topic orders --max-messages 1";
     let early = shell.run(&format!("{read} --group early --consumer-property auto.offset.reset=earliest 2>&1"));
     assert_eq!(early, "old\nProcessed a total of 1 messages\n");
-    for group in
-        ["", "--group late", "--consumer-property group.id=later", "--group both --consumer-property group.id=both"]
-    {
+    for group in [
+        "",
+        "--group late",
+        "--consumer-property group.id=later",
+        "--group both --consumer-property group.id=both",
+        "--group pattern --include 'more.*'",
+    ] {
         let line = format!("{read} {group} & while kill -0 $!; do echo new | ottla produce orders; done; wait $!");
         assert_eq!(shell.run(&line), "new\n", "{group}");
     }
@@ -192,7 +196,6 @@ fn a_line_that_would_do_more_or_less_than_it_says_is_refused() {
         ("configs --alter --entity-type users --add-config producer_byte_rate=1", "--entity-name"),
         ("configs --alter --user a --add-config 'SCRAM-SHA-512=[iterations=1,password=p]'", "from 4096"),
         ("console-producer --topic a-b --property parse.key=true <<<bare", "line 1: No key separator"),
-        ("console-consumer --topic a-b --group g --consumer-property enable.auto.commit=false", "must be true"),
         ("console-consumer --topic a-b --formatter com.example.Own", "no JVM"),
     ] {
         shell.fails(&format!("./kafka-{line}"), words);
@@ -210,4 +213,40 @@ fn the_consumer_waits_for_every_topic_and_prints_only_new_records() {
     shell.run("echo 1 | ottla produce a && echo 2 | ottla produce b");
     assert!(until("the consumer to end", || reader.ended()).unwrap().success(), "{}", reader.output());
     assert_eq!(shell.run("sort records"), "1\n2\n");
+}
+
+#[test]
+fn a_group_reads_a_later_topic_from_its_beginning_and_then_continues() {
+    let (shell, _broker) = start();
+    let line = "./kafka-console-consumer --include 'late.*' --group g --max-messages 1";
+    let mut read = shell.command(&format!("exec {line} >records"));
+    let mut reader = Process::start("read", &mut read, &shell.folder.path().join("read")).unwrap();
+    reader.wait_for_output("no topic matches", PATIENCE).unwrap();
+    shell.run("seq 2 | ottla produce later --key k");
+    assert!(until("the consumer to end", || reader.ended()).unwrap().success(), "{}", reader.output());
+    assert_eq!(shell.run(&format!("cat records; {line} --timeout-ms 60000")), "1\n2\n");
+}
+
+#[test]
+fn a_member_without_automatic_commits_leaves_the_offsets_alone() {
+    let (shell, _broker) = start();
+    shell.run("seq 3 | ottla produce a --key k && echo enable.auto.commit=false >c");
+    let read = "./kafka-console-consumer --topic a --group g --from-beginning --max-messages 1";
+    for (options, expected) in [
+        ("--consumer.config c", "1\n"),
+        ("--consumer-property enable.auto.commit=false", "1\n"),
+        ("--consumer.config c --consumer-property enable.auto.commit=true", "1\n"),
+        ("", "2\n"),
+    ] {
+        assert_eq!(shell.run(&format!("{read} {options}")), expected, "{options}");
+    }
+}
+
+#[test]
+fn a_timestamp_is_named_after_the_type_of_its_topic() {
+    let (shell, _broker) = start();
+    shell.run("ottla topics create b --config message.timestamp.type=LogAppendTime");
+    shell.run("echo a | ottla produce a && echo b | ottla produce b");
+    let read = "./kafka-console-consumer a b --end --property print.timestamp=true | tr -d 0-9 | sort";
+    assert_eq!(shell.run(read), "CreateTime:\ta\nLogAppendTime:\tb\n");
 }
