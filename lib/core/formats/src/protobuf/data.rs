@@ -1,11 +1,12 @@
 //! The messages of a Protobuf schema with all names resolved, which is what `decode` and `encode` need.
 //!
-//! Fields have the names of the `.proto` file. Groups and extensions are treated like unknown fields.
+//! Fields have the names of the `.proto` file, and `encode` also takes their JSON names.
+//! Groups and extensions are treated like unknown fields.
 
 mod decode;
 mod encode;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Schema;
 use super::index::{Definition, Id, Index, Resolved};
@@ -33,6 +34,8 @@ struct Message {
 #[derive(Debug)]
 struct Field {
     name: String,
+    /// The name in Protobuf's JSON mapping, unless a field is declared with that name or an earlier one has it.
+    json_name: Option<String>,
     number: u64,
     item: Item,
     shape: Shape,
@@ -108,6 +111,7 @@ fn resolve<'f>(
     budget: &mut Budget,
 ) -> Result<Message, Error> {
     let mut fields = Vec::new();
+    let mut names: BTreeSet<String> = message.all_fields().map(|(field, _)| field.name.clone()).collect();
     for (field, oneof) in message.all_fields() {
         budget.spend_on(&field.name)?;
         let (key, resolved) = match index.resolve_maps(id, &field.field_type, budget)? {
@@ -129,11 +133,34 @@ fn resolve<'f>(
             (_, None) if oneof.is_none() && !matches!(item, Item::Message(_)) => Shape::Implicit,
             _ => Shape::Optional,
         };
-        fields.push(Field { name: field.name.clone(), number: field.number.unsigned_abs().into(), item, shape, oneof });
+        let json_name = json_name(field);
+        let json_name = names.insert(json_name.clone()).then_some(json_name);
+        let number = field.number.unsigned_abs().into();
+        fields.push(Field { name: field.name.clone(), json_name, number, item, shape, oneof });
     }
     fields.sort_by_key(|field| field.number);
     let numbers = fields.iter().enumerate().map(|(position, field)| (field.number, position)).collect();
     Ok(Message { name: index.full_name(id, budget)?.trim_start_matches('.').to_owned(), fields, numbers })
+}
+
+/// Returns the option `json_name`, or else protoc's default: `item_count` has `itemCount`.
+fn json_name(field: &syntax::Field) -> String {
+    if let Some(name) = field.options.iter().find(|option| option.is("json_name")).and_then(|one| one.value.as_str()) {
+        return name.to_owned();
+    }
+    let mut parts = field.name.split('_');
+    let mut name = parts.next().unwrap_or_default().to_owned();
+    for mut letters in parts.map(str::chars) {
+        name.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        name.push_str(letters.as_str());
+    }
+    name
+}
+
+impl Field {
+    fn is_named(&self, key: &str) -> bool {
+        self.name == key || self.json_name.as_deref() == Some(key)
+    }
 }
 
 impl Item {

@@ -133,3 +133,20 @@ fn hostile_data_is_bounded() {
     let endless = codec(Format::Json, r##"{"anyOf":[{"$ref":"#"},{"allOf":[{"$ref":"#"},{"type":"null"}]}]}"##);
     assert!(endless.encode("1", None).unwrap_err().to_string().contains("64 levels"));
 }
+
+#[test]
+fn protobuf_fields_may_have_their_json_names() {
+    let schema = r#"syntax = "proto3";
+        message M { int32 item_count = 1; int32 total = 2 [json_name = "sum"]; M next_one = 3; }"#;
+    let codec = codec(Format::Protobuf, schema);
+    for json in [r#"{"itemCount":1,"nextOne":{"sum":2}}"#, r#"{"item_count":1,"next_one":{"total":2}}"#] {
+        assert_eq!(codec.encode(json, None).unwrap(), bytes("0008011a021002"), "{json}");
+    }
+    check_fit(
+        &codec,
+        None,
+        r#"
+        {"itemCount":1,"item_count":2} | itemCount: is the same field as item_count
+        {"nextOne":{"Sum":1}} | nextOne.Sum: is not in the schema"#,
+    );
+}

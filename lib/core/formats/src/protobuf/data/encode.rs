@@ -26,13 +26,17 @@ impl Types {
         let message = &self.messages[&id];
         let members = value.as_object().ok_or_else(|| Mismatch::must_be(format_args!("a {}", message.name), value))?;
         meter.spend(message.fields.len() * (1 + members.len() / 16) / 4)?;
-        if let Some(unknown) = members.keys().find(|key| message.fields.iter().all(|field| field.name != **key)) {
+        if let Some(unknown) = members.keys().find(|key| message.fields.iter().all(|field| !field.is_named(key))) {
             let known = data::listed(message.fields.iter().map(|field| field.name.as_str()));
             return Err(Mismatch::new(format!("is not in the schema, whose fields are {known}")).in_field(unknown));
         }
         let (mut out, mut oneofs) = (Vec::new(), BTreeMap::new());
         for field in message.numbers.values().map(|position| &message.fields[*position]) {
-            let written = match members.get(&field.name).filter(|value| **value != Value::Null) {
+            let alias = field.json_name.as_deref().filter(|name| members.get(name).is_some());
+            let key = alias.unwrap_or(&field.name);
+            let is_repeated = alias.is_some() && members.get(&field.name).is_some();
+            let written = match members.get(key).filter(|value| **value != Value::Null) {
+                _ if is_repeated => Err(Mismatch::new(format!("is the same field as {}; give only one", field.name))),
                 None if matches!(field.shape, Shape::Required) => Err(Mismatch::new("is required, and missing")),
                 None => Ok(()),
                 Some(value) => match field.oneof.and_then(|oneof| oneofs.insert(oneof, &field.name)) {
@@ -40,7 +44,7 @@ impl Types {
                     None => self.write_field(&mut out, field, value, meter, depth + 1),
                 },
             };
-            written.map_err(|why| why.in_field(&field.name))?;
+            written.map_err(|why| why.in_field(key))?;
         }
         Ok(out)
     }
