@@ -6,8 +6,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use ottla_crds::Kind;
+use ottla_crds::raw::{Kafka, WorkerResource};
 use ottla_local::manifests::{self, ManifestError, Sources, parse_namespace};
 use ottla_local::{View, folder};
+use ottla_model::labels;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::topics::topic_name;
 
@@ -76,7 +79,7 @@ pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
     let (last, is_running) = last_run(state)?;
     ensure!(is_running, "nothing runs in {}: start it with `ottla up --detach` first", state.display());
     ensure!(last.scope.is_some(), "`ottla delete` {NEEDS_RESTART}");
-    let removed = folder::change_sources(state, last.sources(), |sources| remove(sources, arguments))?;
+    let removed = folder::change_sources(state, last.sources(), |sources| remove(sources, &last.kafkas, arguments))?;
     removed.iter().for_each(|title| print_line(&format!("deleted {title}")));
     for topic in last.topics.iter().filter(|topic| removed.contains(&topic.title())) {
         // A resource that lost a conflict, or was refused, has no topic of its own.
@@ -85,11 +88,11 @@ pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
             print_line(&format!("the topic {name} keeps its records: `ottla topics delete {name}` deletes them"));
         }
     }
-    await_change(state, last.process, Reporter::without_tips(), arguments.timeout, |view| has_read(state, view))
+    await_change(state, last.process, Reporter::after_deletion(), arguments.timeout, |view| has_read(state, view))
 }
 
 /// Removes files from the sources, and returns the titles of their resources.
-fn remove(sources: &mut Sources, arguments: &Arguments) -> Result<BTreeSet<String>> {
+fn remove(sources: &mut Sources, running: &[Kafka], arguments: &Arguments) -> Result<BTreeSet<String>> {
     let mut titles: BTreeSet<String> = manifests::survey(sources).titles().cloned().collect();
     sources.remove(&arguments.files, arguments.namespace.as_deref())?;
     let rest = match manifests::read(sources) {
@@ -101,7 +104,37 @@ fn remove(sources: &mut Sources, arguments: &Arguments) -> Result<BTreeSet<Strin
     for title in rest.titles() {
         titles.remove(title);
     }
+    for kafka in running.iter().filter(|kafka| rest.kafkas.iter().all(|kept| kept.title() != kafka.title())) {
+        let clients = rest.workers.iter().chain(&rest.servers).filter(|client| needs(client, kafka));
+        let clients: Vec<String> = clients.map(Resource::title).collect();
+        ensure!(
+            clients.is_empty(),
+            "{} is still used by {}, so nothing was deleted: add the files of these resources to -f",
+            kafka.title(),
+            clients.join(", ")
+        );
+    }
     Ok(titles)
+}
+
+/// Returns whether workers or servers name a cluster: by a registry's label, a Service, or an address on this machine.
+fn needs(client: &WorkerResource, kafka: &Kafka) -> bool {
+    if client.kind == Kind::SchemaRegistry && client.spec["bootstrapServers"].is_null() {
+        return client.namespace() == kafka.namespace() && client.label(labels::CLUSTER) == Some(kafka.name());
+    }
+    let listeners = clusters::listeners(kafka);
+    let prefix = format!("{}-kafka-", kafka.name());
+    let spec = client.spec.to_string();
+    spec.split(['"', ',', ' ', '/']).any(|address| {
+        let Some((host, _)) = address.split_once(':') else { return false };
+        let mut parts = host.split('.');
+        let suffix = parts.next().and_then(|service| service.strip_prefix(prefix.as_str())).unwrap_or_default();
+        let is_service = (suffix == "brokers" || suffix.ends_with("bootstrap"))
+            && parts.next().unwrap_or(client.namespace()) == kafka.namespace()
+            && parts.next().is_none_or(|part| part == "svc");
+        let local = address.replace("localhost:", "127.0.0.1:");
+        is_service || listeners.iter().any(|[_, addresses, _]| addresses.split(',').any(|one| one == local))
+    })
 }
 
 /// Returns the view of the present or last run, and whether that still runs.
@@ -144,5 +177,44 @@ fn await_change(
         check_alive()?;
         ensure!(!reporter.is_late(timeout), "timed out: `ottla up` has not carried out the change yet; it runs on");
         std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cluster_that_is_still_used_is_not_removed() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = ["kafka.yaml", "client.yaml"].map(|name| folder.path().join(name));
+        let kafka = "apiVersion: kafka.strimzi.io/v1\nkind: Kafka\nmetadata: {name: a}\n\
+                     spec: {kafka: {listeners: [{name: plain, port: 9092, type: internal, tls: false}]}}";
+        std::fs::write(&files[0], kafka).unwrap();
+        let bridge = |address: &str| {
+            let head = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaBridge\nmetadata: {name: c}";
+            format!("{head}\nspec: {{replicas: 1, bootstrapServers: '{address}'}}")
+        };
+        let registry = |cluster: &str| {
+            let head = "apiVersion: ottla.io/v1alpha1\nkind: SchemaRegistry\nspec: {replicas: 1}";
+            format!("{head}\nmetadata: {{name: c, labels: {{strimzi.io/cluster: {cluster}}}}}")
+        };
+        for (client, is_refused) in [
+            (bridge("a-kafka-bootstrap:9092"), true),
+            (bridge("b:1,a-kafka-brokers.default.svc:9092"), true),
+            (bridge("a-kafka-bootstrap.other:9092"), false),
+            (bridge("ba-kafka-bootstrap:9092"), false),
+            (registry("a"), true),
+            (registry("b"), false),
+        ] {
+            std::fs::write(&files[1], &client).unwrap();
+            let mut sources = Sources::default();
+            sources.add(&files, None).unwrap();
+            let running = manifests::read(&sources).unwrap().kafkas;
+            let arguments = Arguments { files: files[..1].to_vec(), namespace: None, timeout: None };
+            let error = remove(&mut sources, &running, &arguments).err();
+            let is_explained = error.map(|error| error.to_string().starts_with("Kafka default/a is still used by"));
+            assert_eq!(is_explained, is_refused.then_some(true), "{client}");
+        }
     }
 }

@@ -85,8 +85,8 @@ pub(super) struct Reporter {
     pending: Vec<String>,
     /// When they last changed.
     pending_since: Instant,
-    /// True if the report ends with commands to try.
-    has_tips: bool,
+    /// True if the report names the nodes and resources that are ready, and ends with commands to try.
+    announces_readiness: bool,
 }
 
 impl Reporter {
@@ -101,12 +101,12 @@ impl Reporter {
             progress,
             pending: Vec::new(),
             pending_since: began,
-            has_tips: true,
+            announces_readiness: true,
         }
     }
 
-    pub(super) fn without_tips() -> Reporter {
-        Reporter { has_tips: false, ..Reporter::new() }
+    pub(super) fn after_deletion() -> Reporter {
+        Reporter { announces_readiness: false, ..Reporter::new() }
     }
 
     pub(super) fn is_late(&self, timeout: Option<Duration>) -> bool {
@@ -190,7 +190,9 @@ impl Reporter {
     fn report_start(&mut self, view: &View) {
         let seconds = self.began.elapsed().as_secs_f64();
         for node in view.nodes.iter().filter(|node| node.is_ready) {
-            self.once(&node.name, &format!("  ✓ {} is ready ({seconds:.1} s)", node.name));
+            if self.announces_readiness {
+                self.once(&node.name, &format!("  ✓ {} is ready ({seconds:.1} s)", node.name));
+            }
         }
         let activities = view.nodes.iter().filter_map(|node| node.activity.as_ref());
         let pending: Vec<String> = view.pending.iter().chain(activities).cloned().collect();
@@ -265,13 +267,13 @@ impl Reporter {
     }
 
     fn conclude(&mut self, view: &View, seconds: f64) {
-        for kafka in view.kafkas.iter().filter(|kafka| readiness(*kafka).0 == "Ready") {
+        for kafka in view.kafkas.iter().filter(|kafka| self.announces_readiness && readiness(*kafka).0 == "Ready") {
             print_line(&format!("{} is ready after {seconds:.1} s", kafka.name()));
             for [name, addresses, security] in listeners(kafka) {
                 print_line(&format!("  {addresses}  listener {name}: {security}"));
             }
         }
-        for workers in hosts(view).filter(|workers| readiness(*workers).0 == "Ready") {
+        for workers in hosts(view).filter(|workers| self.announces_readiness && readiness(*workers).0 == "Ready") {
             print_line(&format!("{} is ready after {seconds:.1} s", workers.name()));
             ServerStatus::decode(&workers.status).url.into_iter().for_each(|url| print_line(&format!("  {url}")));
         }
@@ -282,7 +284,7 @@ impl Reporter {
         if 0 < number {
             print_line(&format!("  {} about the manifests: `ottla status` shows them", count(number, "warning")));
         }
-        if self.has_tips && is_ready(view) && !view.kafkas.is_empty() {
+        if self.announces_readiness && is_ready(view) && !view.kafkas.is_empty() {
             let topic = view.topics.iter().find(|topic| readiness(*topic).0 == "Ready").map_or("TOPIC", topic_name);
             print_line(&format!(
                 "\nTry next:\n  ottla produce {topic}     type lines, end with Ctrl-D\n  ottla consume {topic}     read them\n  \

@@ -61,7 +61,8 @@ fn a_namespace_and_a_deletion_outlast_a_restart() {
     run(&local, &format!("{up} -n shop -f ."), true);
     assert!(run(&local, "apply -n bank -f kafka.yaml", false).contains("--namespace must be shop"));
     assert!(run(&local, "delete -f kafka.yaml", false).contains("nothing would be left to run"));
-    assert!(run(&local, "delete -f orders.yaml", true).contains("deleted KafkaTopic shop/orders"));
+    let said = run(&local, "delete -f orders.yaml", true);
+    assert!(said.contains("deleted KafkaTopic shop/orders") && !said.contains("is ready"), "{said}");
     assert!(view(&local).topics.is_empty());
     local.end().unwrap();
 
