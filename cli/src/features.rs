@@ -22,7 +22,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Check whether a downgrade is possible", "ottla features downgrade --feature transaction.version=1 --dry-run"),
 ];
 
-const METADATA_VERSION: &str = "metadata.version";
+pub(crate) const METADATA_VERSION: &str = "metadata.version";
 
 /// The subcommands of `ottla features`.
 #[derive(Debug, Subcommand)]

@@ -31,17 +31,26 @@ pub(crate) struct Describe {
     broker_list: Vec<i32>,
     /// Show each replica of these topics.
     #[arg(long, visible_alias = "topic", value_name = "TOPIC,…", value_delimiter = ',')]
-    topic_list: Vec<String>,
+    pub(crate) topic_list: Vec<String>,
+}
+
+impl Describe {
+    /// Returns the brokers to ask.
+    pub(crate) async fn brokers(&self, admin: &mut Admin) -> Result<Vec<NodeId>> {
+        if !self.broker_list.is_empty() {
+            return Ok(self.broker_list.iter().copied().map(NodeId).collect());
+        }
+        let mut all = admin.cluster().await?.brokers;
+        all.sort();
+        Ok(all)
+    }
 }
 
 /// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
-    let Describe { broker_list, topic_list } = action.map(|Action::Describe(options)| options).unwrap_or_default();
-    let mut brokers: Vec<NodeId> = broker_list.into_iter().map(NodeId).collect();
-    if brokers.is_empty() {
-        brokers = admin.cluster().await?.brokers;
-        brokers.sort();
-    }
+    let options = action.map(|Action::Describe(options)| options).unwrap_or_default();
+    let brokers = options.brokers(admin).await?;
+    let topic_list = options.topic_list;
     if !topic_list.is_empty() {
         topics::named(admin, &topic_list).await?;
     }

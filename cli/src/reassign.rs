@@ -84,7 +84,7 @@ pub(crate) struct PlanFile {
 }
 
 impl PlanFile {
-    fn read(&self) -> Result<Plan> {
+    pub(crate) fn read(&self) -> Result<Plan> {
         file::read_plan(
             self.file.as_ref().or(self.reassignment_json_file.as_ref()).expect("one of the two is required"),
         )
@@ -166,7 +166,7 @@ async fn set_throttle(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u64)
     Ok(())
 }
 
-async fn remove_throttle(admin: &mut Admin) -> Result<()> {
+pub(crate) async fn remove_throttle(admin: &mut Admin) -> Result<()> {
     throttle::clear_if_unused(admin, Owner::Reassign).await.context("cannot remove the throttle")
 }
 
@@ -230,7 +230,7 @@ async fn verify(admin: &mut Admin, plan: &Plan, output: Output) -> Result<()> {
 }
 
 /// Returns the replicas that the partitions of a plan have now.
-async fn replicas(admin: &mut Admin, plan: &Plan) -> Result<Plan> {
+pub(crate) async fn replicas(admin: &mut Admin, plan: &Plan) -> Result<Plan> {
     let names: Vec<&String> = plan.keys().map(|(topic, _)| topic).collect::<BTreeSet<_>>().into_iter().collect();
     let found = topics::named(admin, &names).await?;
     let current = topics::partitions(&found).filter(|(name, _)| plan.contains_key(name));

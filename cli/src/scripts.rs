@@ -13,6 +13,7 @@ mod groups;
 pub(crate) mod producer;
 mod properties;
 mod replicas;
+mod reports;
 mod session;
 mod topics;
 
@@ -65,17 +66,23 @@ pub(crate) fn command_line() -> Vec<OsString> {
 
 fn run(name: &str, mut words: Vec<String>) -> Result<Next> {
     respell(name, &mut words);
+    if name == "features" {
+        respell_features(&mut words)?;
+    }
     let script = Script { name, line: [vec![name.to_owned()], words.clone()].concat() };
+    let has = |action: &str| words.iter().any(|word| word == action);
+    let without = |action: &str| words.iter().filter(|word| *word != action).cloned().collect::<Vec<String>>();
     match name {
         "topics" => script.run(&words, topics::run),
         "get-offsets" => script.run(&words, topics::offsets),
         "configs" => script.run(&configs::with_entities(&words), configs::run),
         "acls" => script.run(&words, acls::run),
-        "consumer-groups" if words.iter().any(|word| word == "--reset-offsets") => {
-            words.retain(|word| word != "--reset-offsets");
-            script.run(&words, groups::reset_offsets)
-        }
+        "consumer-groups" if has("--reset-offsets") => script.run(&without("--reset-offsets"), groups::reset_offsets),
         "consumer-groups" => script.run(&words, groups::run),
+        "features" if has("describe") => script.run(&words, reports::features),
+        "log-dirs" if has("--describe") => script.run(&without("--describe"), reports::log_dirs),
+        "reassign-partitions" if has("--list") => script.run(&without("--list"), reports::moves),
+        "reassign-partitions" if has("--verify") => script.run(&without("--verify"), reports::verify),
         "metadata-quorum" => script.run(&words, cluster::quorum),
         "broker-api-versions" => {
             let line = [vec!["topics".to_owned(), "list".to_owned()], words.clone()].concat();
@@ -111,6 +118,18 @@ fn respell(name: &str, words: &mut Vec<String>) {
         };
         place += 1;
     }
+}
+
+/// Rewrites `disable` as a downgrade to level 0, and `--metadata` as the feature that it stands for.
+fn respell_features(words: &mut Vec<String>) -> Result<()> {
+    if let Some(action) = words.iter_mut().find(|word| word.as_str() == "disable") {
+        "downgrade".clone_into(action);
+        let names = properties::take(words, &["--feature"])?;
+        words.extend(names.iter().map(|name| format!("--feature={name}=0")));
+    }
+    let releases = properties::take(words, &["--metadata"])?;
+    words.extend(releases.iter().map(|release| format!("--feature=metadata.version={release}")));
+    Ok(())
 }
 
 fn is_ids(list: &str) -> bool {

@@ -64,6 +64,19 @@ cluster_id() {
   id=$(field clusterId script metadata-quorum describe --status "${options[@]}") && echo "Cluster ID: $id"
 }
 
+# Internal topics are recognized, so a decoder only asks for the records.
+dump_log() {
+  local options=() option records=
+  for option; do
+    case $option in
+      --records | --print-data-log | --deep-iteration | --cluster-metadata-decoder | --offsets-decoder | \
+        --transaction-log-decoder | --share-group-state-decoder) records=yes ;;
+      *) options+=("$option") ;;
+    esac
+  done
+  exec ottla dump-log ${records:+--records} "${options[@]}"
+}
+
 case "$name ${1-}" in
   "run "*) run_hooks && exec ottla-broker --from-env "$@" ;;
   "launch "*) exec ottla-broker --from-env "$@" ;;
@@ -71,7 +84,7 @@ case "$name ${1-}" in
   "kafka-server-start $GENERATED") exec ottla-broker --from-env "${@:2}" ;;
   "kafka-server-start "*) exec ottla-broker --config "$@" ;;
   "kafka-storage "*) storage "$@" ;;
-  "kafka-dump-log "*) exec ottla dump-log "$@" ;;
+  "kafka-dump-log "*) dump_log "$@" ;;
   "kafka-cluster cluster-id") cluster_id "${@:2}" ;;
   "cub kafka-ready") await_brokers "${@:2}" ;;
   "kafka-cluster "* | "cub "*) echo "$name: the command ${1-} is not supported; see \`ottla --help\`" >&2 && exit 2 ;;

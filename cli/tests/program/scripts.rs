@@ -17,7 +17,7 @@ const AUTHORIZER: [&str; 2] =
 fn install(shell: &Shell) {
     let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/../images/kafka/scripts.sh");
     let names = "topics configs acls consumer-groups console-producer console-consumer get-offsets log-dirs cluster \
-                 metadata-quorum broker-api-versions";
+                 metadata-quorum broker-api-versions features reassign-partitions dump-log";
     shell.run(&format!("for name in {names}; do install {scripts} kafka-$name; done"));
 }
 
@@ -249,4 +249,26 @@ fn a_timestamp_is_named_after_the_type_of_its_topic() {
     shell.run("echo a | ottla produce a && echo b | ottla produce b");
     let read = "./kafka-console-consumer a b --end --property print.timestamp=true | tr -d 0-9 | sort";
     assert_eq!(shell.run(read), "CreateTime:\ta\nLogAppendTime:\tb\n");
+}
+
+#[test]
+fn the_scripts_for_features_disks_and_moves_take_kafkas_lines() {
+    let (shell, _broker) = start();
+    shell.run("echo tea | ottla produce a && ottla reassign generate --topic a >plan");
+    let verify = "reassign-partitions --verify --reassignment-json-file plan";
+    let release = r"$(./kafka-features describe | sed -n 's/^Feature: metadata.version.*Level: //p')";
+    for (line, words) in [
+        ("features describe", "Feature: group.version\tSupportedMinVersion: 0\t"),
+        ("features describe --output json", "supportedMax"),
+        ("features disable --feature group.version --dry-run --output json", r#""to":0"#),
+        (format!("features upgrade --metadata {release} --dry-run").as_str(), "metadata.version is at"),
+        ("log-dirs --describe --topic-list a | grep '^{'", r#""partition":"a-0""#),
+        ("reassign-partitions --list", "No partition reassignments found."),
+        (format!("{verify} --preserve-throttles").as_str(), "Reassignment of partition a-0 is completed."),
+        (format!("{verify} --output json").as_str(), r#""Complete""#),
+        ("dump-log --deep-iteration --print-data-log --files data/a-0/00000000000000000000.log", "value: tea"),
+    ] {
+        let output = shell.run(&format!("./kafka-{line}"));
+        assert!(output.contains(words), "{line}: {output}");
+    }
 }
