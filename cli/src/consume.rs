@@ -102,7 +102,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_enum, value_name = "PROTOCOL", default_value = "classic", requires = "group")]
     group_protocol: Protocol,
     /// Whether records of open and aborted transactions are read.
-    #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
+    #[arg(long, short, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
     isolation_level: IsolationLevel,
     #[arg(long, hide = true, conflicts_with = "isolation_level")]
     read_committed: bool,
@@ -149,9 +149,9 @@ pub(crate) struct Arguments {
 #[derive(Clone, Copy, Debug, ValueEnum)]
 #[value(rename_all = "snake_case")]
 pub(crate) enum IsolationLevel {
-    #[value(alias = "read-uncommitted")]
+    #[value(alias = "read-uncommitted", alias = "ReadUncommitted")]
     ReadUncommitted,
-    #[value(alias = "read-committed")]
+    #[value(alias = "read-committed", alias = "ReadCommitted")]
     ReadCommitted,
 }
 
@@ -184,6 +184,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     if arguments.count == Some(0) {
         print_error("note: a count of 0 reads nothing; leave it out to read all records");
     }
+    arguments.content.note_detached_part(&arguments.topics);
     let is_file = fstat(std::io::stdout()).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode).is_file());
     // Elsewhere a counter would mix with the records, or with what the reader of the pipe prints.
     let is_counted = is_file && arguments.is_watched();

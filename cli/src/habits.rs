@@ -77,6 +77,9 @@ pub(crate) fn parse(program: &mut Command, mut words: Vec<OsString>) -> Result<A
         rename_start(&mut words);
         rename_fields(&mut words);
     }
+    if words.get(command_place(&words)).is_some_and(|word| word == "produce") {
+        rename_input(&mut words);
+    }
     let words = help::with_action_first(program, &words).unwrap_or(words);
     program.try_get_matches_from_mut(&words).map_err(|error| tips::improve(program, &words, error))
 }
@@ -174,6 +177,19 @@ fn rename_fields(words: &mut [OsString]) {
             *word = ours.into();
         }
     }
+}
+
+/// Rewrites kafkactl's `--input-format`. Its `csv` means plain lines, which are the default.
+fn rename_input(words: &mut Vec<OsString>) {
+    let options = &words[..options_end(words)];
+    let range_at = |place: usize| Some(place..place + option_length(options, place, &["--input-format"])?);
+    let Some(range) = (0..options.len()).find_map(range_at) else { return };
+    let ours = match words[range.end - 1].to_str().and_then(|word| word.rsplit('=').next()) {
+        Some("json") => Some(OsString::from("--json")),
+        Some("csv") => None,
+        _ => return,
+    };
+    words.splice(range, ours);
 }
 
 #[cfg(test)]

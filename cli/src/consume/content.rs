@@ -87,6 +87,18 @@ fn deserializer(text: &str) -> Result<Parts> {
     })
 }
 
+impl ContentOptions {
+    /// Points out that the second word of `--decode value` is a topic. A topic may have that name, so it is no error.
+    pub(super) fn note_detached_part(&self, topics: &super::Sources) {
+        let is_part = |word: &&str| word.split(',').all(|part| ["key", "value", "both"].contains(&part));
+        if self.decode.contains(&Parts::Both)
+            && let Some(word) = topics.named().find(is_part)
+        {
+            print_error(&format!("note: {word} is read as a topic; to choose the part, write --decode={word}"));
+        }
+    }
+}
+
 impl<'r> Shown<'r> {
     pub(super) fn unchanged(record: &'r Record) -> Shown<'r> {
         Shown { record: Cow::Borrowed(record), json_parts: Vec::new() }

@@ -26,6 +26,7 @@ const TIPS: &[(&str, &str, &str)] = &[
     ("", "-Q", "`ottla topics offsets TOPIC --time TIME` finds the offsets of a time"),
     ("", "-b -t -X --bootstrap-server --topic --list --describe --create", "name a command first, as in `ottla consume TOPIC -b HOST:PORT` or `ottla produce TOPIC`"),
     ("consume", "--property --formatter-property --formatter --formatter-config -O --meta-only", PRINT),
+    ("consume", "--all-topics", "use --include '.*'"),
     ("consume", "-u -C", "leave it out; records are printed as they arrive"),
     ("consume", "--key-deserializer --value-deserializer --key-proto-type --value-proto-type", "--decode reads each record with the schema that it names"),
     ("consume", "--filter --grep --filter-key --filter-value --filter-header", "use --key TEXT, --header NAME=VALUE, --contains TEXT or --where EXPRESSION"),
@@ -33,7 +34,7 @@ const TIPS: &[(&str, &str, &str)] = &[
     ("produce", "-v", "--value TEXT sends one record"),
     ("produce", "--key-schema-version --value-schema-version", "use --key-schema or --value-schema with SUBJECT:VERSION"),
     ("produce", "-f --format --input-format", "lines are split with -K SEPARATOR, or read as JSON with --json; --file FILE reads a file"),
-    ("produce", "--acks --request-required-acks --sync", "leave it out; all in-sync replicas acknowledge every record"),
+    ("produce", "--acks --required-acks --request-required-acks --sync", "leave it out; all in-sync replicas acknowledge every record"),
     ("topics", "add-partitions", "use `ottla topics alter TOPIC --partitions TOTAL`, with the new total"),
     ("topics", "trim trim-prefix", "use `ottla topics delete-records TOPIC --partition NUMBER --before OFFSET`"),
     ("topics", "describe-storage", "use `ottla log-dirs describe --topic TOPIC`"),
@@ -116,6 +117,13 @@ fn find(path: &str, command: &Command, error: &Error) -> Option<&'static str> {
     match error.kind() {
         ErrorKind::InvalidValue if name == "acls" && subject.starts_with("--cluster") => {
             return Some("--whole-cluster names the cluster as the resource of a rule");
+        }
+        // An empty variable leaves the same line as kafkactl's `-b`, and must not select another cluster.
+        ErrorKind::InvalidValue if name == "consume" && subject.starts_with("--bootstrap-server") => {
+            return Some("-b names the brokers; reading starts at the beginning without it");
+        }
+        ErrorKind::MissingRequiredArgument if path == "groups reset-offsets" && subject.contains("--topic") => {
+            return Some("--all-topics selects every topic for which the group has offsets");
         }
         ErrorKind::ArgumentConflict if name == "consume" => {
             let pair = [subject, error.get(ContextKind::PriorArg)?.to_string()];

@@ -101,3 +101,9 @@ fn a_range_stays_whole_when_finished_partitions_are_dropped() {
     shell.run(r"for p in 0 1 2; do printf '%500000s\n' {1..24} | ottla produce a -p $p -z lz4 || exit; done");
     assert_eq!(shell.run(r"ottla consume a -o 1:3 -f '%p:%o\n' | sort | xargs"), "0:1 0:2 1:1 1:2 2:1 2:2\n");
 }
+
+#[test]
+fn a_part_that_is_taken_for_a_topic_gets_a_note() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.fails("echo tea | ottla produce a && ottla consume a --end --decode value", "write --decode=value");
+}
