@@ -147,8 +147,13 @@ pub(crate) fn with_hint(error: anyhow::Error, option: &str) -> anyhow::Error {
 
 /// Reads a file that is to be sent to a service, or standard input for `-`.
 pub(crate) fn read_input(file: &Path) -> Result<String> {
+    read_input_at_most(file, ottla_text::FILE_BYTES_MAX)
+}
+
+/// Like [`read_input`], with another limit.
+pub(crate) fn read_input_at_most(file: &Path, bytes_max: u64) -> Result<String> {
     let path = if file == Path::new("-") { Path::new("/dev/stdin") } else { file };
-    ottla_text::read(path).with_context(|| format!("read {}", file.display()))
+    ottla_text::read_at_most(path, bytes_max).with_context(|| format!("read {}", file.display()))
 }
 
 impl Given<'_> {

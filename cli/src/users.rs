@@ -20,6 +20,7 @@ use serde_json::json;
 
 use crate::help::Examples;
 use crate::output::{Output, Table};
+use crate::services::read_input_at_most;
 use crate::session::Session;
 use crate::{Administration, clusters, owners};
 
@@ -197,9 +198,7 @@ async fn upsert(
 
 /// Reads a password from a file, or from the standard input if the path is `-`.
 pub(crate) fn read_password(path: &Path) -> Result<String> {
-    let path = if path == Path::new("-") { Path::new("/dev/stdin") } else { path };
-    let text =
-        ottla_text::read_at_most(path, PASSWORD_BYTES_MAX).with_context(|| format!("read {}", path.display()))?;
+    let text = read_input_at_most(path, PASSWORD_BYTES_MAX)?;
     let password = text.trim_end_matches(['\r', '\n']);
     ensure!(
         !password.is_empty() && !password.contains('\n'),
