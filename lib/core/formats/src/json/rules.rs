@@ -1,6 +1,6 @@
 //! The compatibility rules for kinds, scalars and combinations. Objects and arrays are in `containers.rs`.
 //!
-//! The verdicts and the names of the rules are Confluent's; `docs/integrate/compatibility-rules.md` lists the differences.
+//! The verdicts and the names of the rules are Confluent's; `docs/reference/schema-compatibility.md` lists the differences.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;

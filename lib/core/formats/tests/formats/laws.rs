@@ -88,7 +88,7 @@ fn avro_agrees_with_java_on_texts_and_reasons_and_java_reads_what_is_compatible(
         ("compatible, read", 100),
         ("incompatible, failed", 50),
         ("incompatible, read", 0),
-        // The known gap in Avro's rules, which docs/integrate/compatibility-rules.md lists.
+        // The known gap in Avro's rules, which docs/reference/schema-compatibility.md lists.
         ("compatible, a namespace changed", 0),
     ];
     check_outcomes(&outcomes, &expected);
@@ -117,7 +117,7 @@ fn java_loads_our_descriptors_and_reads_what_is_compatible() {
         ("compatible, read", 100),
         ("incompatible, failed", 100),
         ("incompatible, read", 0),
-        // The known gaps in Confluent's rules, which docs/integrate/compatibility-rules.md lists.
+        // The known gaps in Confluent's rules, which docs/reference/schema-compatibility.md lists.
         ("compatible, packed numbers in a singular field", 0),
         ("compatible, a field became required", 0),
     ];
