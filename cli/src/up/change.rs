@@ -10,7 +10,7 @@ use ottla_crds::Kind;
 use ottla_crds::raw::{Kafka, WorkerResource};
 use ottla_local::manifests::{self, ManifestError, Sources, parse_namespace};
 use ottla_local::{View, folder};
-use ottla_model::labels;
+use ottla_model::names;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::topics::topic_name;
 
@@ -120,7 +120,7 @@ fn remove(sources: &mut Sources, running: &[Kafka], arguments: &Arguments) -> Re
 /// Returns whether workers or servers name a cluster: by a registry's label, a Service, or an address on this machine.
 fn needs(client: &WorkerResource, kafka: &Kafka) -> bool {
     if client.kind == Kind::SchemaRegistry && client.spec["bootstrapServers"].is_null() {
-        return client.namespace() == kafka.namespace() && client.label(labels::CLUSTER) == Some(kafka.name());
+        return client.namespace() == kafka.namespace() && client.label(names::CLUSTER) == Some(kafka.name());
     }
     let listeners = clusters::listeners(kafka);
     let prefix = format!("{}-kafka-", kafka.name());

@@ -32,9 +32,9 @@ impl Types {
         }
         let (mut out, mut oneofs) = (Vec::new(), BTreeMap::new());
         for field in message.numbers.values().map(|position| &message.fields[*position]) {
-            let alias = field.json_name.as_deref().filter(|name| members.get(name).is_some());
+            let alias = field.json_name.as_deref().filter(|name| members.contains_key(*name));
             let key = alias.unwrap_or(&field.name);
-            let is_repeated = alias.is_some() && members.get(&field.name).is_some();
+            let is_repeated = alias.is_some() && members.contains_key(&field.name);
             let written = match members.get(key).filter(|value| **value != Value::Null) {
                 _ if is_repeated => Err(Mismatch::new(format!("is the same field as {}; give only one", field.name))),
                 None if matches!(field.shape, Shape::Required) => Err(Mismatch::new("is required, and missing")),
