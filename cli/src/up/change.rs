@@ -189,7 +189,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let files = ["kafka.yaml", "client.yaml"].map(|name| folder.path().join(name));
         let kafka = "apiVersion: kafka.strimzi.io/v1\nkind: Kafka\nmetadata: {name: a}\n\
-                     spec: {kafka: {listeners: [{name: plain, port: 9092, type: internal, tls: false}]}}";
+                     spec: {kafka: {replicas: 1, storage: {type: ephemeral}, \
+                     listeners: [{name: plain, port: 9092, type: internal, tls: false}]}}";
         std::fs::write(&files[0], kafka).unwrap();
         let bridge = |address: &str| {
             let head = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaBridge\nmetadata: {name: c}";
