@@ -28,7 +28,14 @@ pub(super) fn record(line: &[u8], has_schema: [bool; 2]) -> Result<(NewRecord, V
         Value::Array(headers) => {
             headers.into_iter().map(|one| header(one, &mut notes)).collect::<Result<_>>().context("`headers`")?
         }
-        _ => bail!("`headers` must be a list"),
+        // kafkactl has a map from names to values.
+        Value::Object(headers) => {
+            let entry = |(name, value): (String, Value)| {
+                bytes(Some(value)).map(|value| Header { name: name.into_bytes(), value })
+            };
+            (*headers).into_iter().map(entry).collect::<Result<_>>().context("`headers`")?
+        }
+        _ => bail!("`headers` must be a list or an object"),
     };
     let record = NewRecord {
         key: part(key, has_schema[0]).context("`key`")?,
@@ -127,6 +134,12 @@ mod tests {
             let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes(), [false; 2]).unwrap();
             assert_eq!([read.key.unwrap(), read.value.unwrap()], [expected.as_bytes(); 2], "{value}");
         }
+    }
+
+    #[test]
+    fn headers_may_be_an_object() {
+        let (read, _) = record(br#"{"value": "b", "headers": {"h": "1"}}"#, [false; 2]).unwrap();
+        assert_eq!(read.headers, [Header { name: b"h".to_vec(), value: Some(b"1".to_vec()) }]);
     }
 
     #[test]
