@@ -54,6 +54,8 @@ struct Shared {
     coordinators: Host<HostedShard>,
     /// The limit for lines about producers. Some applications initialize one for each transaction.
     log_limit: LogLimit<200>,
+    /// A fenced producer may retry without a pause, which must not crowd out the other lines.
+    refusal_log_limit: LogLimit<200>,
     enlistments: Arc<Batcher<Enlistment>>,
     markers: Arc<Batcher<MarkerRequest>>,
     gauges: Arc<Gauges>,
@@ -112,6 +114,7 @@ impl Transactions {
                 disks.clone(),
             ),
             log_limit: LogLimit::default(),
+            refusal_log_limit: LogLimit::default(),
             enlistments: Batcher::new(peers.another(), disks.clone()),
             markers: Batcher::new(peers.another(), disks.clone()),
             gauges,

@@ -231,7 +231,9 @@ impl Host<To<Reply>> for Step<'_, '_> {
             ProducerEvent::TimedOut => "aborting a transaction that timed out",
             ProducerEvent::Fenced => "refused a fenced producer",
         };
-        self.shared.log_limit.write(self.journal.now.instant, |omitted_before| {
+        let is_refusal = event == ProducerEvent::Fenced;
+        let limit = if is_refusal { &self.shared.refusal_log_limit } else { &self.shared.log_limit };
+        limit.write(self.journal.now.instant, |omitted_before| {
             tracing::info!(
                 target: "ottla_transactions::shard",
                 transactional_id = clipped(id.as_str()),
