@@ -56,6 +56,13 @@ pub(crate) fn unclean_election(testbed: &mut Testbed) {
     assign(testbed, "risky", 1, &[1, 2]);
     testbed.pods.stop(BROKERS[2]);
     testbed.await_success("echo lost | ottla produce risky");
+    // After a kill, a replica knows only from this checkpoint which of its records were committed.
+    let checkpoints = [0, 1].map(|id| volume(testbed, 1, id).join("kafka-log1/replication-offset-checkpoint"));
+    testbed.await_success(&format!(
+        "grep -q '^risky 0 [1-9]' {} {}",
+        checkpoints[0].display(),
+        checkpoints[1].display()
+    ));
     testbed.pods.stop(BROKERS[1]);
     testbed.pods.start(BROKERS[2]);
     testbed.await_alert("OttlaPartitionsOffline");
