@@ -36,7 +36,7 @@ const ANSWER_BYTES_MAX: usize = 512 << 20;
 /// memory only when bytes arrive.
 const FIRST_BYTES_MAX: usize = 40 << 20;
 /// A response up to this size is read together with its length.
-const SMALL_BYTES: usize = 4 << 10;
+const SMALL_BYTES: usize = 16 << 10;
 
 /// Connects to other nodes over TCP.
 #[derive(Clone, Debug)]

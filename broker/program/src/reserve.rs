@@ -3,7 +3,7 @@
 //! Connections are served fastest by one thread per processor: on two processors, four threads achieve a quarter less
 //! produce throughput than two, because they steal work from each other. But each thread that is blocked on a disk
 //! needs a replacement. tokio cannot add threads later, so the runtime starts with spare ones, and a blocking task
-//! parks each of them until it is needed.
+//! parks each of them until it is needed. Regular threads rest in the same way while the load is light.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -32,7 +32,9 @@ pub(crate) struct Reserve {
     size: usize,
     /// How many of them are serving connections, or about to.
     serving: usize,
-    /// How many of them were parked at the last check.
+    /// The number of regular threads that are parked, or about to be.
+    resting: usize,
+    /// The number of threads that were parked at the last check.
     parked: usize,
     idle_checks: u32,
 }
@@ -84,6 +86,8 @@ impl Rest {
             // `block_in_place` makes it release them, but another thread may take the worker's place meanwhile.
             tokio::task::block_in_place(|| ());
             if is_worker() {
+                // This thread may have polled the sockets. A task from outside wakes another worker, which takes that over.
+                tokio::task::spawn_blocking(|| drop(tokio::spawn(async {})));
                 return self.wait();
             }
             tokio::task::yield_now().await;
@@ -113,17 +117,16 @@ impl Reserve {
     pub(crate) fn new(runtime: &Handle) -> Reserve {
         let size = if RESERVE < runtime.metrics().num_workers() { RESERVE } else { 0 };
         let rest = Arc::<Rest>::default();
-        let end = End { rest: Arc::clone(&rest), size };
+        let end = End { rest: Arc::clone(&rest), size: runtime.metrics().num_workers() };
         runtime.spawn(async move {
             let _end = end;
             std::future::pending::<()>().await;
         });
-        Reserve { rest, size, serving: size, parked: 0, idle_checks: IDLE_CHECKS }
+        Reserve { rest, size, serving: size, resting: 0, parked: 0, idle_checks: IDLE_CHECKS }
     }
 
-    /// Keeps one spare thread serving for each blocked thread; call this at every check. Returns whether a thread was
-    /// parked since the last check, because it may have been the one that polled the sockets.
-    pub(crate) fn replace(&mut self, hanging: usize, runtime: &Handle) -> bool {
+    /// Keeps one spare thread serving for each blocked thread; call this at every check.
+    pub(crate) fn replace(&mut self, hanging: usize, runtime: &Handle) {
         let wanted = hanging.min(self.size);
         if self.serving < wanted {
             self.rest.call(wanted - self.serving);
@@ -138,13 +141,23 @@ impl Reserve {
         for _ in 0..surplus {
             runtime.spawn(Arc::clone(&self.rest).park_worker());
         }
-        let before = std::mem::replace(&mut self.parked, self.rest.who.lock().parked);
-        before < self.parked
+        self.parked = self.rest.who.lock().parked;
     }
 
-    /// Returns whether all spare threads were parked at the last check.
+    /// Parks or wakes regular threads until `count` of them rest.
+    pub(crate) fn set_resting(&mut self, count: usize, runtime: &Handle) {
+        let before = std::mem::replace(&mut self.resting, count);
+        if count < before {
+            self.rest.call(before - count);
+        }
+        for _ in before..count {
+            runtime.spawn(Arc::clone(&self.rest).park_worker());
+        }
+    }
+
+    /// Returns whether all spare threads, and no others, were parked at the last check.
     pub(crate) fn is_parked(&self) -> bool {
-        self.parked == self.size
+        self.parked == self.size && self.serving == 0
     }
 
     pub(crate) fn busy_time(&self) -> BusyTime {
@@ -212,6 +225,21 @@ mod tests {
     }
 
     #[test]
+    fn regular_threads_rest_and_return() {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(3 + RESERVE).build().unwrap();
+        let mut reserve = Reserve::new(runtime.handle());
+        for resting in [2, 0, 1, 2] {
+            reserve.set_resting(resting, runtime.handle());
+            while reserve.parked != RESERVE + resting {
+                reserve.replace(0, runtime.handle());
+                std::thread::yield_now();
+            }
+            assert_eq!(reserve.is_parked(), resting == 0);
+            runtime.block_on(runtime.spawn(async {})).unwrap();
+        }
+    }
+
+    #[test]
     fn parked_threads_are_neither_busy_nor_idle() {
         const WORK: Duration = Duration::from_millis(200);
         let start = Instant::now();
@@ -263,9 +291,7 @@ mod tests {
             let mut reserve = Reserve::new(runtime.handle());
             for _ in 0..50 {
                 while !reserve.is_parked() {
-                    if reserve.replace(0, runtime.handle()) {
-                        runtime.spawn(async {});
-                    }
+                    reserve.replace(0, runtime.handle());
                     std::thread::yield_now();
                 }
                 // All clients are served while the spare threads are parked.

@@ -10,8 +10,9 @@
 //!
 //! In tokio, the worker that polls the sockets also runs the tasks that become ready. If it then blocks on a disk,
 //! nobody polls the sockets, because idle workers are parked elsewhere. So [`Threads::watch`] detects blocked workers
-//! and wakes replacements from the [`Reserve`].
+//! and wakes replacements from the [`Reserve`]. It also lets workers rest that the [`Demand`] does not need.
 
+mod demand;
 mod lane;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -25,6 +26,7 @@ use ottla_vocabulary::{Instant, Now};
 use ottla_waiting::{BoxFuture, Disk, Job, Runtime, Work};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
+use self::demand::Demand;
 use self::lane::Lane;
 use crate::memory::Caller;
 use crate::reserve::{BusyTime, RESERVE, Reserve};
@@ -136,7 +138,8 @@ impl Threads {
             is_watcher_parked: AtomicBool::new(false),
         });
         let watched = Arc::downgrade(&threads);
-        let watch = move || Threads::watch(&watched, reserve);
+        let demand = Demand::new(threads.at_one_disk_max);
+        let watch = move || Threads::watch(&watched, reserve, demand);
         let watcher = std::thread::Builder::new().name("watcher".to_owned()).spawn(watch);
         let watcher = watcher.context("start the thread that watches the others")?;
         threads.watcher.get_or_init(|| watcher.thread().clone());
@@ -144,7 +147,7 @@ impl Threads {
     }
 
     /// Wakes spare workers while others are blocked on disks. Parks while no worker is doing disk I/O.
-    fn watch(threads: &Weak<Threads>, mut reserve: Reserve) {
+    fn watch(threads: &Weak<Threads>, mut reserve: Reserve, mut demand: Demand) {
         let (mut returns, mut quiet_checks) = (Vec::new(), 0);
         loop {
             std::thread::sleep(WATCH_INTERVAL);
@@ -153,7 +156,11 @@ impl Threads {
             let hanging = this.hanging(&mut returns);
             quiet_checks =
                 if returns_before < returns.iter().sum() { 0 } else { QUIET_CHECKS_MAX.min(quiet_checks + 1) };
-            if reserve.replace(hanging, &this.handle) || 0 < hanging {
+            // Workers rest only while this thread stays awake to call them back.
+            let is_steady = quiet_checks < QUIET_CHECKS_MAX && hanging == 0;
+            reserve.set_resting(demand.check(&this.handle, is_steady), &this.handle);
+            reserve.replace(hanging, &this.handle);
+            if 0 < hanging {
                 // A new task wakes an idle worker, which then takes over polling the sockets.
                 this.handle.spawn(async {});
             }
