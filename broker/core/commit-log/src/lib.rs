@@ -5,7 +5,7 @@
 //! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
-//! [`read`], [`prefetch`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
+//! [`read`], [`tail`], [`prefetch`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
 //! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
@@ -46,6 +46,7 @@ pub mod retain;
 pub mod roll;
 mod segment;
 pub mod settings;
+pub mod tail;
 pub mod time_index;
 pub mod times;
 pub mod transaction_index;
@@ -64,11 +65,12 @@ pub use meta_properties::MetaProperties;
 pub use positions::{Checkpoint, CheckpointWork, LogPositions, RecoveryPoints};
 pub use prefetch::Prefetch;
 pub use producer_state::{Origin, ProducerRefusal};
-pub use read::{ReadError, ReadLimits, Span};
+pub use read::{ReadError, ReadLimits, SegmentPosition, Span};
 pub use recover::{Checkpointed, Recovery};
 pub use relocation::{LogCopy, Replaced};
 pub use retain::{DeleteRecordsError, RetentionChoice, RetentionReason, SegmentRemoval, SegmentRemovalOutcome};
 pub use settings::{CompactionSettings, LogSettings};
+pub use tail::Tails;
 pub use time_index::TimestampOffset;
 pub use transaction_index::AbortedTransaction;
 pub use truncate::TruncateError;

@@ -42,13 +42,18 @@ enum Index {
 }
 
 impl Log {
+    /// Returns whether the records from an offset on are so recent that they count as cached.
+    pub fn is_near_end(&self, offset: Offset) -> bool {
+        let is_fresh = self.recovery_point <= offset || self.reached.iter().any(|reached| reached.offset == offset);
+        is_fresh && self.segments.last().is_some_and(|active| active.base() <= offset)
+    }
+
     /// Prepares the prefetch for a read, without any I/O. Returns `None` for a read near the end of the log.
     pub fn prefetch(&mut self, offset: Offset, bytes_max: u32) -> Option<Prefetch> {
-        let index = self.segment_of(offset);
-        let is_fresh = self.recovery_point <= offset || self.reached.iter().any(|reached| reached.offset == offset);
-        if offset < self.log_start || (is_fresh && index + 1 == self.segments.len()) {
+        if offset < self.log_start || self.is_near_end(offset) {
             return None;
         }
+        let index = self.segment_of(offset);
         let (place, segment) = self.segment(index);
         let (base, size, log) = (segment.base(), segment.size(), segment.log(place));
         let file = |suffix| place.files.file(&segment_path(place.folder, base, suffix));

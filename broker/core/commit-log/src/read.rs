@@ -30,7 +30,26 @@ pub struct Span {
     pub has_more: bool,
 }
 
+/// A position in one of a log's segments.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SegmentPosition {
+    segment: Offset,
+    position: u32,
+}
+
+impl SegmentPosition {
+    /// Returns the distance from an earlier position, if that is in the same segment.
+    pub fn bytes_since(self, earlier: SegmentPosition) -> Option<u32> {
+        self.position.checked_sub(earlier.position).filter(|_| self.segment == earlier.segment)
+    }
+}
+
 impl Span {
+    /// Returns where the span begins.
+    pub fn start(&self) -> SegmentPosition {
+        SegmentPosition { segment: self.segment, position: self.position as u32 }
+    }
+
     /// Creates a span of a file that belongs to no log.
     pub fn detached(file: Arc<dyn Descriptor>, position: u64, length: u32, has_more: bool) -> Span {
         Span { file, segment: Offset::NONE, position, length, has_more }
@@ -101,6 +120,12 @@ pub enum ReadError {
 }
 
 impl Log {
+    /// Returns where the last batch ends.
+    pub fn end_position(&self) -> SegmentPosition {
+        let active = &self.segments[self.segments.len() - 1];
+        SegmentPosition { segment: active.base(), position: active.size() }
+    }
+
     /// Returns a span of batches starting at an offset, or `None` if there are none within the limits.
     ///
     /// # Errors
@@ -277,7 +302,7 @@ impl Log {
         })
     }
 
-    fn note_reached(&mut self, reached: Reached) {
+    pub(crate) fn note_reached(&mut self, reached: Reached) {
         if !self.reached.contains(&reached) {
             self.reached.rotate_right(1);
             self.reached[0] = reached;

@@ -21,6 +21,7 @@ use self::indexes::Indexes;
 use crate::files::{FileError, FileFault, Files, LogFile};
 use crate::layout::{LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, segment_path};
 use crate::settings::LogSettings;
+use crate::tail::TailLink;
 use crate::time_index::TimestampOffset;
 use crate::transaction_index::{self, AbortedTransaction, Extent};
 
@@ -54,6 +55,7 @@ pub(crate) struct Segment {
     largest: Option<TimestampOffset>,
     log: Option<Arc<dyn LogFile>>,
     indexes: Option<Box<Indexes>>,
+    pub(crate) tail: TailLink,
     /// Bytes since the last batch that has an index entry. It must outlive `indexes`, or a partition that is idle
     /// between small appends would never get an entry.
     bytes_since_entry: u32,
@@ -117,6 +119,7 @@ impl Segment {
             largest,
             log,
             indexes,
+            tail: TailLink::default(),
             bytes_since_entry: 0,
             aborted: None,
             used: true,
@@ -168,6 +171,7 @@ impl Segment {
                 Err(_) => AppendFault::Torn(error),
             });
         }
+        self.tail.on_written(size, slices, batches);
         for batch in batches {
             self.note(batch, place.index_interval_bytes);
         }
@@ -250,6 +254,7 @@ impl Segment {
     /// Truncates the `.log` file and syncs it. If the recovery point is exactly here, recovery would not check data
     /// that a power failure restored after it.
     pub(crate) fn cut_log(&mut self, place: Place<'_>, position: u32) -> Result<(), FileError> {
+        self.tail.close();
         let log = self.log(place);
         log.truncate(position.into())?;
         log.sync()
@@ -323,6 +328,7 @@ impl Segment {
     /// Closes the files. Indexes that are not written yet stay loaded.
     pub(crate) fn release(&mut self) {
         self.log = None;
+        self.tail.close();
         if self.indexes.as_ref().is_some_and(|indexes| self.size == 0 || indexes.are_written()) {
             self.indexes = None;
         }

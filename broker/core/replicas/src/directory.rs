@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints};
+use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints, Tails};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
 use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, ranks};
@@ -45,6 +45,8 @@ pub struct Directory {
     pub(crate) agenda: Agenda,
     /// Shared by all directories.
     pub(crate) producers: Arc<ProducerBudget>,
+    /// Shared by all directories.
+    pub(crate) tails: Arc<Tails>,
     /// `None` if the directory could not be opened, and after the broker has stopped.
     pub(crate) files: Lock<Option<LogDirectory>>,
     pub(crate) recovery_points: Option<RecoveryPoints>,
@@ -70,6 +72,7 @@ impl Directory {
         found: FoundDirectory,
         backlogs: &Arc<Usage>,
         producers: Arc<ProducerBudget>,
+        tails: Arc<Tails>,
     ) -> Directory {
         let FoundDirectory { path, keeps_partitions, opened } = found;
         let (files, health) = match opened {
@@ -85,6 +88,7 @@ impl Directory {
             health,
             agenda: Agenda::new(),
             producers,
+            tails,
             recovery: OnceLock::new(),
             unscanned_segments: AtomicU64::new(0),
             has_refused: AtomicBool::new(false),

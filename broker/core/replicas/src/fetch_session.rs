@@ -3,14 +3,16 @@
 //! A [`Session`] holds one client's partitions. It reads those that may have new data and watches the others, so the
 //! cost of a fetch depends on the number of changed partitions. `fetch_sessions` stores it between requests.
 
+mod gather;
 mod pointed;
 mod position;
+mod renew;
 mod throttled;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use ottla_commit_log::Span;
+use ottla_commit_log::{SegmentPosition, Span};
 use ottla_vocabulary::{Duration, NodeId, Offset, TopicName};
 use ottla_waiting::{Disk, Inbox};
 use ottla_wire::ErrorCode;
@@ -43,6 +45,10 @@ pub(crate) struct Session {
     looked_up_at: Offset,
     /// The follower for which they were looked up.
     follower: Option<Follower>,
+    /// The scope of the last read.
+    scope: Option<Scope>,
+    /// The keys in the order of the next full response. It is empty if they simply ascend.
+    order: Vec<u32>,
 }
 
 /// One partition of a session.
@@ -64,6 +70,10 @@ struct Position {
     waited: Duration,
     /// The read result since the last response.
     found: Option<Box<Found>>,
+    /// This partition's part of [`Progress::bytes`].
+    counted_bytes: u32,
+    /// The position of the requested offset, if a fetch that gathers bytes has found it.
+    start: Option<SegmentPosition>,
     /// The high watermark and log start offset last sent to the client.
     last_sent: Option<(Offset, Offset)>,
     /// The high watermark at the first read. If it is unknown what a follower was last sent, only later commits count
@@ -91,6 +101,8 @@ pub struct Limits {
     pub scope: Scope,
     /// The byte limit for all partitions together.
     pub bytes_max: u32,
+    /// The number of bytes at which the response is sent without further waiting.
+    pub bytes_min: u64,
     /// Set if the reader is a follower.
     pub follower: Option<Follower>,
     /// Whether a follower's fetch returns as soon as the high watermark advances. Consumers that read from followers
@@ -133,8 +145,10 @@ impl Session {
             quiet: Arc::default(),
             looked_up_at: Offset::NONE,
             follower: None,
+            scope: None,
+            order: Vec::new(),
         };
-        asked.into_iter().for_each(|asked| session.put(asked));
+        asked.into_iter().for_each(|asked| _ = session.put(asked));
         session
     }
 
@@ -154,40 +168,33 @@ impl Session {
         Some(&self.positions.get(self.keys.get(place)?)?.asked)
     }
 
-    /// Adds a partition or updates its request.
-    pub(crate) fn put(&mut self, asked: PartitionRequest) {
-        let key = match self.keys.get(&asked.place) {
-            Some(key) => *key,
-            None => {
-                self.next_key += 1;
-                self.weight += weight(&asked.place);
-                self.keys.insert(asked.place.clone(), self.next_key);
-                self.next_key
+    /// Adds a partition or updates its request, and returns its key.
+    pub(crate) fn put(&mut self, asked: PartitionRequest) -> u32 {
+        if let Some(&key) = self.keys.get(&asked.place)
+            && let Some(position) = self.positions.get_mut(&key)
+        {
+            // A queued partition keeps its position. Searching the queue would make a large request quadratic.
+            if !position.is_queued {
+                self.to_read.push_back(key);
             }
-        };
-        let mut former = self.positions.remove(&key);
-        former.iter_mut().for_each(|position| position.unwatch());
-        // A queued partition keeps its position. Searching the queue would make a large request quadratic.
-        if !former.as_ref().is_some_and(|former| former.is_queued) {
-            self.to_read.push_back(key);
+            position.update(asked);
+            return key;
         }
-        // A follower that has seen a new leader epoch may have discarded the last response.
-        let former = former.filter(|former| former.asked.current_epoch == asked.current_epoch);
-        let last_sent = former.and_then(|former| former.last_sent);
-        let position = Position {
-            asked,
-            partition: None,
-            is_queued: true,
-            is_held: false,
-            watch: None,
-            watch_committed: None,
-            reading: None,
-            waited: Duration::ZERO,
-            found: None,
-            last_sent,
-            first_high_watermark: None,
-        };
-        self.positions.insert(key, Box::new(position));
+        self.next_key += 1;
+        self.weight += weight(&asked.place);
+        self.keys.insert(asked.place.clone(), self.next_key);
+        self.positions.insert(self.next_key, Box::new(Position::new(asked)));
+        self.to_read.push_back(self.next_key);
+        self.next_key
+    }
+
+    /// Makes the next read look up at least the partitions that were put since the last one.
+    pub(crate) fn forget_lookups(&mut self) {
+        for key in &self.to_read {
+            if let Some(position) = self.positions.get_mut(key).filter(|position| position.reading.is_none()) {
+                position.let_go();
+            }
+        }
     }
 
     /// Removes a partition. Its key stays in the queue, where reads skip it, until most keys there are stale.
@@ -259,23 +266,22 @@ impl Session {
                 }
             }
         }
-        for key in self.inbox.take().into_iter().chain(self.quiet.take()) {
-            if let Some(position) = self.positions.get_mut(&key) {
-                position.unwatch(); // only one of the two watches has fired
-                if !std::mem::replace(&mut position.is_queued, true) {
-                    self.to_read.push_back(key);
-                }
-            }
-        }
+        // The first read for an incremental response must not visit the rest of a long queue, and need not.
+        let is_full = self.scope.replace(limits.scope).is_none() || !self.order.is_empty();
+        let may_list_others = is_full || !self.was_read.is_empty();
+        self.queue_changed();
         let mut progress = Progress::default();
         let of_committed = if limits.reports_committed { &self.inbox } else { &self.quiet };
         let mut gave = Vec::new();
-        for _ in 0..self.to_read.len() {
+        for left in (1..=self.to_read.len()).rev() {
             let Some(key) = self.to_read.pop_front() else { break };
             let Some(position) = self.positions.get_mut(&key) else { continue };
             if SPANS_MAX <= progress.spans && limits.follower.is_none() {
                 progress.is_urgent = true;
                 self.to_read.push_front(key);
+                if may_list_others {
+                    self.leave_out(left, &find);
+                }
                 break;
             }
             let before = progress.bytes + progress.pointed_bytes;
@@ -295,6 +301,30 @@ impl Session {
         progress
     }
 
+    /// Queues the partitions whose watches have fired.
+    fn queue_changed(&mut self) {
+        for key in self.inbox.take().into_iter().chain(self.quiet.take()) {
+            if let Some(position) = self.positions.get_mut(&key) {
+                position.unwatch(); // only one of the two watches has fired
+                if !std::mem::replace(&mut position.is_queued, true) {
+                    self.to_read.push_back(key);
+                }
+            }
+        }
+    }
+
+    /// Prepares the first partitions of the queue for a response that has no room for their records. A full response
+    /// still lists their offsets.
+    fn leave_out(&mut self, count: usize, find: impl Fn(&Place) -> Result<Arc<Partition>, ErrorCode>) {
+        for key in self.to_read.iter().take(count) {
+            let Some(position) = self.positions.get_mut(key) else { continue };
+            position.found = None;
+            if position.partition.is_none() {
+                position.partition = Some(find(&position.asked.place));
+            }
+        }
+    }
+
     /// Discards the read results instead of sending them. The next read finds the same data.
     pub(crate) fn withhold(&mut self) {
         // These partitions moved to the back when they were read, but have not had their turn.
@@ -311,18 +341,27 @@ impl Session {
 
     /// Builds the response, with all partitions or only the changed ones, and records it as sent.
     pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas) -> Vec<PartitionAnswer> {
-        let (mut answers, mut waited) = (Vec::new(), None);
-        if !is_incremental {
-            self.was_read.extend(self.positions.keys());
+        let was_read = std::mem::take(&mut self.was_read);
+        let mut keys = std::mem::take(&mut self.order);
+        if is_incremental {
+            keys.extend(was_read);
+        } else if keys.is_empty() {
+            keys.extend(self.positions.keys());
         }
-        while let Some(key) = self.was_read.pop_first() {
+        let mut answers = Vec::with_capacity(keys.len());
+        let mut waited = None;
+        for key in keys {
             let Some(position) = self.positions.get_mut(&key) else { continue };
             let found = position.found.take();
             if found.is_none() && is_incremental {
                 continue;
             }
             let is_of_follower = self.follower.is_some();
-            let (read, span) = found.map_or_else(|| (position.unread(is_of_follower), None), |found| *found);
+            let found = found.map(|found| *found).or_else(|| Some((position.still_idle(self.scope?)?, None)));
+            if found.is_none() && !std::mem::replace(&mut position.is_queued, true) {
+                self.to_read.push_back(key);
+            }
+            let (read, span) = found.unwrap_or_else(|| (position.unread(is_of_follower), None));
             let has_error = read.code != ErrorCode::None;
             let has_records = 0 < read.length || !read.pointers.is_empty();
             let must_send = has_error || has_records || read.diverging.is_some() || read.preferred.is_some();

@@ -4,6 +4,7 @@
 //! during a disk read. As in Kafka, the cache has several shards, and a new session competes only within one.
 
 mod eviction;
+mod kept;
 mod shares;
 
 use std::net::IpAddr;
@@ -15,6 +16,8 @@ use ottla_waiting::{Charge, Lock, Usage, ranks};
 use ottla_wire::ErrorCode;
 
 use self::eviction::Candidates;
+pub use self::kept::LastFetch;
+use self::kept::LastFetches;
 use self::shares::{Shares, Shortage};
 use crate::fetch_session::Session;
 pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
@@ -45,6 +48,16 @@ impl SessionFields {
     /// Returns true if the request asks for a new session.
     pub fn is_initial(self) -> bool {
         self.epoch == INITIAL_EPOCH
+    }
+
+    /// Returns true if the request continues a session.
+    pub fn is_incremental(self) -> bool {
+        !matches!(self.epoch, FINAL_EPOCH | INITIAL_EPOCH)
+    }
+
+    /// Returns true if the request neither has a session nor asks for one.
+    pub fn is_sessionless(self) -> bool {
+        self.id == 0 && self.epoch == FINAL_EPOCH
     }
 }
 
@@ -84,6 +97,8 @@ pub struct BorrowedSession {
     is_incremental: bool,
     is_waiting: bool,
     session: Session,
+    /// The connection that keeps a session without an id.
+    keeper: Option<Arc<LastFetch>>,
 }
 
 impl BorrowedSession {
@@ -112,12 +127,23 @@ impl BorrowedSession {
         self.session.read(replicas, limits, near, find)
     }
 
-    /// Completes when one of the partitions may have new data. The request counts as waiting from now on.
-    pub fn changed(&mut self) -> impl Future<Output = ()> + Send + use<> {
+    /// Makes the next read look up and authorize the partitions that the request lists.
+    pub fn forget_lookups(&mut self) {
+        self.session.forget_lookups();
+    }
+
+    /// Completes when another read may end the fetch, given the progress of the last one. The request counts as waiting
+    /// from now on.
+    pub async fn changed(&mut self, replicas: &Replicas, limits: Limits, mut progress: Progress) {
         if !std::mem::replace(&mut self.is_waiting, true) {
             self.sessions.waiting.fetch_add(1, Ordering::Relaxed);
         }
-        self.session.changed()
+        loop {
+            self.session.changed().await;
+            if !self.session.gather(replicas, limits, &mut progress) {
+                return;
+            }
+        }
     }
 
     /// Discards the read results, because the client is throttled. A session created by this request is closed, because
@@ -141,10 +167,14 @@ impl Drop for BorrowedSession {
         if self.is_waiting {
             self.sessions.waiting.fetch_sub(1, Ordering::Relaxed);
         }
-        if self.id == 0 {
+        if self.id == 0 && self.keeper.is_none() {
             return;
         }
         let session = std::mem::replace(&mut self.session, Session::new(Vec::new()));
+        if let Some(keeper) = &self.keeper {
+            self.sessions.last_fetches.keep(keeper, session);
+            return;
+        }
         let unplaced = self.sessions.shard(self.id).with(|table| match table.slots.get_mut(&self.id) {
             Some(slot) => slot.session.replace(session),
             None => Some(session),
@@ -162,6 +192,7 @@ pub struct FetchSessions {
     requested: AtomicUsize,
     /// The number of waiting fetches. They are futures, which cannot be enumerated.
     waiting: AtomicUsize,
+    last_fetches: LastFetches,
 }
 
 #[derive(Debug)]
@@ -211,7 +242,12 @@ impl FetchSessions {
             evicted: 0,
         };
         let shards = (0..count).map(|index| Lock::new(ranks::TABLE, table(index))).collect();
-        FetchSessions { shards, requested: AtomicUsize::new(0), waiting: AtomicUsize::new(0) }
+        FetchSessions {
+            shards,
+            requested: AtomicUsize::new(0),
+            waiting: AtomicUsize::new(0),
+            last_fetches: LastFetches::new(usage),
+        }
     }
 
     fn shard(&self, id: i32) -> &Lock<Table> {
@@ -250,10 +286,11 @@ impl FetchSessions {
         forgotten: &[Place],
     ) -> Result<BorrowedSession, ErrorCode> {
         let borrowed = |id, is_incremental, session| {
+            self.last_fetches.give_way();
             let sessions = Arc::clone(self);
-            BorrowedSession { sessions, id, is_incremental, is_waiting: false, session }
+            BorrowedSession { sessions, id, is_incremental, is_waiting: false, session, keeper: None }
         };
-        if matches!(fields.epoch, FINAL_EPOCH | INITIAL_EPOCH) {
+        if !fields.is_incremental() {
             let session = Session::new(asked);
             if fields.id != 0 {
                 drop(
@@ -267,7 +304,7 @@ impl FetchSessions {
             return Ok(borrowed(self.create(now, owner, kind, session.weight()), false, session));
         }
         let mut session = self.shard(fields.id).with(|table| table.take(now, owner, fields, kind.by_id))?;
-        asked.into_iter().for_each(|asked| session.put(asked));
+        asked.into_iter().for_each(|asked| _ = session.put(asked));
         forgotten.iter().for_each(|place| session.remove(place));
         let is_kept = self.shard(fields.id).with(|table| table.resize(fields.id, session.weight()));
         match is_kept {

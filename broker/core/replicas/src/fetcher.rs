@@ -15,6 +15,7 @@ mod size;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
 
 use ottla_config::memory::Part;
@@ -218,7 +219,8 @@ impl Fetcher {
             loads_of,
             include_removals: true,
             accepts_pointers: self.accepts_pointers(),
-            wants_commits: self.lane.traffic == Traffic::Diskless,
+            wants_commits: self.lane.traffic == Traffic::Diskless
+                || self.replicas.has_rack_consumers.load(Ordering::Relaxed),
             ..self.session.request(&self.wanted, bytes(partition_max))
         };
         let sent = self.now();

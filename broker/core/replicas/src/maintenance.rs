@@ -141,6 +141,7 @@ impl Replicas {
             let now = disks.runtime().now();
             let expires = self.wall_clock.is_trusted(now);
             self.retry_refused(place);
+            self.directories[place].tails.sweep(now.instant);
             let tasks = due.take(&self.view.config(), now.instant);
             let this = Arc::clone(&self);
             disks.later(disk, Work::Sync, move || this.sync_late(place, now.instant)).await;

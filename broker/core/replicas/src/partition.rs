@@ -31,8 +31,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
-use ottla_commit_log::Log;
 use ottla_commit_log::compaction::Removals;
+use ottla_commit_log::{Log, SegmentPosition};
 use ottla_parcels::Ledger;
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
 use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Work, ranks};
@@ -148,6 +148,7 @@ pub(crate) struct PartitionStatus {
     /// The offset up to which the leader has appended records, and synced them if that is required.
     pub(crate) accepted: Offset,
     pub(crate) bytes: u64,
+    end_position: SegmentPosition,
     pub(crate) segments: u32,
     removals: Removals,
     /// See [`Log::unfinished_copy`].
@@ -323,6 +324,7 @@ impl Partition {
             led_from: (LeaderEpoch::NONE, Offset::ZERO),
             accepted: Offset::ZERO,
             bytes: 0,
+            end_position: SegmentPosition::default(),
             segments: 0,
             removals: Removals::default(),
             unfinished_copy: None,

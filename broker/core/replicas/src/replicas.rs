@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use ottla_commit_log::{FileError, Files};
+use ottla_commit_log::{FileError, Files, Tails};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_controller::metadata_partition;
@@ -57,6 +57,8 @@ pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
 
 /// All replicas of this node.
 pub struct Replicas {
+    /// A consumer that may be sent to a follower has fetched from this broker since it started.
+    pub has_rack_consumers: AtomicBool,
     pub(crate) files: Arc<dyn Files>,
     pub(crate) volumes: Option<Volumes>,
     pub(crate) disks: Disks,
@@ -120,26 +122,21 @@ impl Replicas {
         entropy: Arc<Entropy>,
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
-        let mut found = FoundFolders::new();
-        let kept = directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions);
-        for (place, directory) in kept {
-            let partitions = directory.opened.iter().flat_map(|files| files.partitions());
-            for one in partitions.filter(|one| one.partition != metadata_partition()) {
-                found.entry(one.partition.clone()).or_default().push((place, one.topic));
-            }
-        }
+        let found = found_folders(&directories);
         let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
         let backlogs = Arc::clone(view.usage(Part::Backlog));
+        let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
         let flushes = Arc::<Timer>::default();
         let directories = directories.into_iter().enumerate().map(|(place, found)| {
-            let directory = Directory::new(place, found, &backlogs, Arc::clone(&producers));
+            let directory = Directory::new(place, found, &backlogs, Arc::clone(&producers), Arc::clone(&tails));
             Arc::new(Directory { flush_timer: Some((Arc::clone(&flushes), disks.clone())), ..directory })
         });
         let throttles = Throttles::default();
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);
         let replicas = Replicas {
+            has_rack_consumers: AtomicBool::new(false),
             directories: directories.collect(),
             decompressors: Shelves::new(disks.runtime().processors()),
             files,
@@ -469,4 +466,16 @@ impl Replicas {
             }
         }
     }
+}
+
+/// Lists the folders of each partition in the directories of `log.dirs`.
+fn found_folders(directories: &[FoundDirectory]) -> FoundFolders {
+    let mut found = FoundFolders::new();
+    for (place, directory) in directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions) {
+        let partitions = directory.opened.iter().flat_map(|files| files.partitions());
+        for one in partitions.filter(|one| one.partition != metadata_partition()) {
+            found.entry(one.partition.clone()).or_default().push((place, one.topic));
+        }
+    }
+    found
 }

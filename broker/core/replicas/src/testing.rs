@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{Checkpointed, Files, Log, LogDirectory};
+use ottla_commit_log::{Checkpointed, Files, Log, LogDirectory, Tails};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_metadata::Image;
@@ -36,7 +36,8 @@ pub fn lone_partition(
     let opened = Ok(LogDirectory::open(files, &path).expect("the test's folder is usable"));
     let found = FoundDirectory { path, keeps_partitions: true, opened };
     let producers = ProducerBudget::new(&Arc::new(ottla_waiting::Usage::within(config.memory_budget(Part::Producers))));
-    let directory = Arc::new(Directory::new(0, found, &Arc::default(), producers));
+    let tails = Arc::new(Tails::new(&Arc::default()));
+    let directory = Arc::new(Directory::new(0, found, &Arc::default(), producers, tails));
     let followers = Followers::new(node, described, now.instant);
     let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers, None));
     partition.open(log);

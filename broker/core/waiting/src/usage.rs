@@ -45,6 +45,11 @@ impl Usage {
         self.budget().saturating_sub(self.bytes())
     }
 
+    /// Returns whether a cache may take these bytes. Caches leave half of the budget to the uses that need it.
+    pub fn can_spare(&self, bytes: u64) -> bool {
+        self.bytes().saturating_add(bytes) <= self.budget() / 2
+    }
+
     /// Returns the sum of all charges.
     pub fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)

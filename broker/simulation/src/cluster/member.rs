@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_api::{Apis, Hooks, ListenerRole};
 use ottla_commit_log::files::{Durability, read_whole, replace_whole};
@@ -427,6 +428,8 @@ impl Member {
                 failing.fails().await;
                 let _closed = failing.stop(LEAVE_MAX).await;
             }));
+            // Simulated consumers choose a replica themselves, without naming a rack.
+            node.replicas.has_rack_consumers.store(true, Ordering::Relaxed);
             self.apis = Some(Apis::new(node, Hooks::default()));
             self.network.lock().listening.insert((self.id, ListenerRole::Controller));
         }

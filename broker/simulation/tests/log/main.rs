@@ -22,6 +22,7 @@ mod resume;
 mod retention;
 mod script;
 mod segments;
+mod tail;
 
 use ottla_simulation::{Fault, Random, SimulatedDisk};
 

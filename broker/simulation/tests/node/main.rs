@@ -6,6 +6,7 @@ mod buffers;
 mod cleaner;
 mod cost;
 mod descriptors;
+mod fetches;
 mod power;
 mod restarts;
 mod room;

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use ottla_authorization::policy::Caller;
 use ottla_config::BrokerConfig;
+use ottla_replicas::fetch_sessions::LastFetch;
 use ottla_vocabulary::{NodeId, Principal, Secret};
 
 use super::response::Head;
@@ -29,6 +30,8 @@ pub struct Peer {
     pub is_forwarded: bool,
     /// The name and version of its software, from its first ApiVersions request. Shared between clones.
     pub software: Arc<OnceLock<[String; 2]>>,
+    /// The state of its last fetch without a session. Shared between clones.
+    pub last_fetch: Arc<LastFetch>,
 }
 
 impl Peer {
@@ -42,6 +45,7 @@ impl Peer {
             node_ids: Arc::default(),
             is_forwarded: false,
             software: Arc::default(),
+            last_fetch: Arc::default(),
         }
     }
 

@@ -8,6 +8,7 @@ mod response;
 mod routed;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_config::BrokerConfig;
 use ottla_controller::{Controller, METADATA_DISK, METADATA_TOPIC, METADATA_TOPIC_ID, MetadataFetch, MetadataRead};
@@ -48,9 +49,7 @@ const READ_MAX: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug)]
 struct Fetch {
     limits: Limits,
-    /// The number of bytes at which the response is sent without further waiting.
-    bytes_min: u64,
-    /// How long to wait for `bytes_min`.
+    /// How long to wait for [`Limits::bytes_min`].
     wait_max: Duration,
     /// The consumer's rack, if it should read from a replica in that rack.
     rack: Option<String>,
@@ -75,23 +74,20 @@ pub(crate) fn handle(
     let fetch = Fetch::of(apis, context, request).with_loads(apis, context, request);
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
     let is_follower = fields.is_initial() && fetch.is_follower() && context.allows_as_node(fetch.replica());
-    let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
-    let owner = owner(context);
     if context.inquiry.is_some() {
-        let kept = apis.node.fetch_sessions.forget_rights(&owner, fields.id);
+        let kept = apis.node.fetch_sessions.forget_rights(&owner(context), fields.id);
         let topics = asked.iter().map(|asked| &asked.place.topic).chain(&kept);
         topics.for_each(|topic| fetch.prefetch_ruling(context, topic));
         context.ensure_decided()?;
     }
     if fetch.routed.is_some() && routed::has_silent_leader(apis) {
-        apis.node.fetch_sessions.forget_rights(&owner, fields.id);
+        apis.node.fetch_sessions.forget_rights(&owner(context), fields.id);
     }
-    let begun = apis.node.fetch_sessions.begin(context.now.instant, &owner, fields, kind, asked, &forgotten);
-    let mut session = match begun {
+    let mut session = match fetch.begin(apis, context, fields, is_follower, asked, &forgotten) {
         Ok(session) => session,
         Err(code) => return refuse(context, code).map(now),
     };
-    let progress = fetch.read(apis, context, &mut session);
+    let mut progress = fetch.read(apis, context, &mut session);
     let waits = !fetch.wait_max.is_zero() || progress.is_reading;
     if session.is_empty() || fetch.has_enough(progress) || !waits {
         return Ok(fetch.reply(apis, context, &mut session, progress));
@@ -111,8 +107,8 @@ pub(crate) fn handle(
                     runtime.sleep_until(until).await;
                 }
             };
-            let changed = session.changed();
             let woken = async {
+                let changed = session.changed(&apis.node.replicas, fetch.limits, progress);
                 match resumes {
                     Some(resumes) => _ = before(runtime.sleep_until(resumes.min(until)), changed).await,
                     None => changed.await,
@@ -121,7 +117,7 @@ pub(crate) fn handle(
             let is_late = before(expired, woken).await.is_none();
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
-            let progress = fetch.read(&apis, &context, &mut session);
+            progress = fetch.read(&apis, &context, &mut session);
             is_reading = progress.is_reading && progress.bytes == 0;
             let now = context.now.instant;
             resumes = progress.pause.map(|pause| now + pause);
@@ -168,15 +164,29 @@ impl Fetch {
         let is_routed = follower.is_none() && apis.stand_ins(context).is_some();
         let scope =
             Scope { isolation, any_replica: is_routed || follower.is_none() && ANY_REPLICA <= context.version() };
-        let reports_committed = is_rack_aware || request.wants_commits;
+        let has_rack = is_rack_aware && follower.is_none() && !request.rack_id.is_empty();
+        let has_rack_consumers = apis.node.replicas.has_rack_consumers.load(Ordering::Relaxed);
+        if has_rack && !has_rack_consumers {
+            apis.node.replicas.has_rack_consumers.store(true, Ordering::Relaxed);
+        }
+        // Apache Kafka, which never asks for removals, cannot say that it serves consumers either.
+        let may_serve = is_rack_aware && (has_rack_consumers || !request.include_removals);
+        let reports_committed = may_serve || request.wants_commits;
+        let bytes_min = u64::try_from(request.min_bytes).unwrap_or(0).min(u64::from(bytes_max));
         let accepts_pointers = request.accepts_pointers && BY_ID <= context.version();
         let reports_removals = request.include_removals;
         Fetch {
-            limits: Limits { scope, bytes_max, follower, reports_committed, accepts_pointers, reports_removals },
-            bytes_min: u64::try_from(request.min_bytes).unwrap_or(0).min(u64::from(bytes_max)),
+            limits: Limits {
+                scope,
+                bytes_max,
+                bytes_min,
+                follower,
+                reports_committed,
+                accepts_pointers,
+                reports_removals,
+            },
             wait_max: millis(request.max_wait_ms),
-            rack: Some(request.rack_id.to_string())
-                .filter(|rack| is_rack_aware && follower.is_none() && !rack.is_empty()),
+            rack: has_rack.then(|| request.rack_id.to_string()),
             routed: is_routed.then(|| Routed::of(request, bytes_max)),
             path: match follower {
                 Some(follower) => Path::to_broker(context, follower.node),
@@ -202,6 +212,35 @@ impl Fetch {
 
     fn is_follower(&self) -> bool {
         self.limits.follower.is_some()
+    }
+
+    /// Begins or continues the session. The listed partitions keep their lookups if each of their topics is still allowed.
+    fn begin(
+        &self,
+        apis: &Apis,
+        context: &Context<'_>,
+        fields: SessionFields,
+        is_follower: bool,
+        asked: Vec<PartitionRequest>,
+        forgotten: &[Place],
+    ) -> Result<BorrowedSession, ErrorCode> {
+        let sessions = &apis.node.fetch_sessions;
+        let may_read = |asked: &[PartitionRequest]| {
+            let mut topics = asked.chunk_by(|one, next| one.place.topic == next.place.topic);
+            topics.all(|same| self.resolve(context, &same[0].place).is_ok())
+        };
+        // Each fetch of a follower is a sign of life, and the right replica for a consumer can change while nothing is written.
+        if fields.is_sessionless() && !self.is_follower() && self.routed.is_none() && self.rack.is_none() {
+            let last = &context.peer.last_fetch;
+            return Ok(sessions.begin_after(last, context.view.image.end, self.limits.scope, asked, may_read));
+        }
+        let must_look_up = fields.is_incremental() && (self.routed.is_some() || !may_read(&asked));
+        let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
+        let mut session = sessions.begin(context.now.instant, &owner(context), fields, kind, asked, forgotten)?;
+        if must_look_up {
+            session.forget_lookups();
+        }
+        Ok(session)
     }
 
     /// Reads the partitions that may have changed.
@@ -299,7 +338,7 @@ impl Fetch {
 
     fn has_enough(&self, progress: Progress) -> bool {
         let is_reading = progress.is_reading && progress.bytes == 0;
-        progress.is_urgent || (self.bytes_min <= progress.bytes && !is_reading)
+        progress.is_urgent || (self.limits.bytes_min <= progress.bytes && !is_reading)
     }
 }
 

@@ -271,6 +271,7 @@ fn an_answer_keeps_a_bounded_number_of_files_open_and_the_next_ones_bring_the_ot
         let response = read::<FetchResponse<'_>>(&bytes, 17);
         session_id = response.session_id;
         let partitions = response.responses.iter().flat_map(|topic| topic.partitions.iter().collect::<Vec<_>>());
+        let partitions = partitions.inspect(|partition| assert_eq!(partition.error_code, 0));
         let with_records =
             partitions.filter(|partition| partition.records.as_ref().is_some_and(|records| !records.is_empty()));
         asked = with_records.map(|partition| (partition.partition_index, 1)).collect();

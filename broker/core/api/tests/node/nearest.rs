@@ -210,6 +210,27 @@ fn a_replica_that_waits_for_records_is_told_what_is_committed() {
 }
 
 #[test]
+fn commits_are_reported_at_once_only_if_the_leader_or_the_follower_has_consumers_with_a_rack() {
+    for (rack, wants_commits, at_once) in [("", false, false), ("rack-2", false, true), ("", true, true)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut racks = Racks::new(folder.path(), RACKS);
+        drop(racks.consume(0, rack));
+        assert!(matches!(racks.world.send_batch("flights", &batch(&["a"], None), 1), Came::Reply(_)));
+        let replica_state = ReplicaState { replica_id: 2, replica_epoch: racks.epochs[0] };
+        let request = FetchRequest {
+            max_wait_ms: 500,
+            replica_state,
+            include_removals: true,
+            wants_commits,
+            ..FetchRequest::default()
+        };
+        let waiting = later(&racks.fetch(1, (0, -1), request, 17));
+        drop(racks.replicate(3, 1, (0, -1))); // now everybody has it
+        assert_eq!(racks.world.late(waiting).is_some(), at_once, "{rack:?}, {wants_commits}");
+    }
+}
+
+#[test]
 fn a_replica_takes_the_session_of_a_consumer_when_the_cache_is_full() {
     let folder = tempfile::tempdir().unwrap();
     let mut racks = Racks::new(folder.path(), "max.incremental.fetch.session.cache.slots=1");

@@ -54,7 +54,7 @@ impl Position {
             self.watch = Some(partition.watch(Isolation::Replicate, seen, inbox, key));
         }
         // A follower does not lag by the records that its leader holds back.
-        let committed = (of_committed, key);
+        let committed = Some((of_committed, key));
         let is_new = self.on_follower(&replicas.disks, partition, (follower, offered_end), &mut read, committed);
         let has_records = !pointers.is_empty();
         progress.is_urgent |= has_records || (limits.reports_committed && is_new);

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use ottla_vocabulary::{NodeId, Offset};
+use ottla_commit_log::Span;
+use ottla_vocabulary::{Duration, NodeId, Offset};
 use ottla_waiting::{Disks, Inbox};
 use ottla_wire::ErrorCode;
 
 use super::{Limits, Position, Progress};
-use crate::partition::{Fetched, Follower, Isolation, Partition, Place, Read, Scope};
+use crate::partition::{Fetched, Follower, Isolation, Partition, PartitionRequest, Place, Read, Scope};
 use crate::replicas::Replicas;
 
 /// The end that is offered to a follower from which no records are held back.
@@ -23,6 +24,35 @@ struct Room {
 }
 
 impl Position {
+    /// Creates a queued position.
+    pub(super) fn new(asked: PartitionRequest) -> Position {
+        Position {
+            asked,
+            partition: None,
+            is_queued: true,
+            is_held: false,
+            watch: None,
+            watch_committed: None,
+            reading: None,
+            waited: Duration::ZERO,
+            found: None,
+            counted_bytes: 0,
+            start: None,
+            last_sent: None,
+            first_high_watermark: None,
+        }
+    }
+
+    /// Replaces the request, and marks the position as queued. A successful lookup stays.
+    pub(super) fn update(&mut self, asked: PartitionRequest) {
+        self.unwatch();
+        // A follower that has seen a new leader epoch may have discarded the last response.
+        let is_same_epoch = self.asked.current_epoch == asked.current_epoch;
+        let last_sent = self.last_sent.filter(|_| is_same_epoch);
+        let partition = self.partition.take().filter(|found| is_same_epoch && found.is_ok());
+        *self = Position { partition, last_sent, ..Position::new(asked) };
+    }
+
     pub(super) fn unwatch(&mut self) {
         let watches = [self.watch.take(), self.watch_committed.take()];
         if let Some(Ok(partition)) = &self.partition {
@@ -46,6 +76,8 @@ impl Position {
         (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
     ) -> bool {
         self.found = None;
+        self.counted_bytes = 0;
+        self.start = None;
         let found = self.partition.get_or_insert_with(|| find(&self.asked.place)).clone();
         let partition = match found {
             Ok(partition) => partition,
@@ -84,23 +116,43 @@ impl Position {
         {
             return stays;
         }
-        if self.watch.is_none() {
+        let length = u64::from(read.length);
+        // With enough records the fetch ends now, and the next one reads this partition in any case.
+        let may_wait = span.is_none() || progress.bytes + length < limits.bytes_min;
+        if may_wait && self.watch.is_none() {
             self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
         }
         if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
-            let is_new = self.on_follower(disks, &partition, (follower, WHOLE_LOG), &mut read, (of_committed, key));
+            let notify = may_wait.then_some((of_committed, key));
+            let is_new = self.on_follower(disks, &partition, (follower, WHOLE_LOG), &mut read, notify);
             progress.is_urgent |= limits.reports_committed && is_new;
         }
+        self.add(&partition, (read, span), limits, must_wait, progress)
+    }
+
+    /// Ends [`Position::read`] by adding its result to the response.
+    fn add(
+        &mut self,
+        partition: &Partition,
+        (read, span): (Read, Option<Span>),
+        limits: Limits,
+        must_wait: bool,
+        progress: &mut Progress,
+    ) -> bool {
         let length = u64::from(read.length);
         if 0 < progress.bytes && u64::from(limits.bytes_max) < progress.bytes + length {
             progress.is_urgent = true;
             return true; // it was read before the other partitions used up the limit
         }
-        let has_records = self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
+        let has_records = span.is_some() || self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
         // A span consists of whole batches of one segment, so a full response may be below the reader's minimum size.
         // Waiting would only delay the records that did not fit.
         let is_cut_short = span.as_ref().map_or(has_records && 0 < progress.bytes, |span| span.has_more);
         progress.is_urgent |= read.diverging.is_some() || (is_cut_short && !must_wait);
+        if limits.gathers() {
+            self.start = span.as_ref().map(Span::start).or_else(|| partition.position_at_end(self.asked.offset));
+        }
+        self.counted_bytes = read.length;
         progress.bytes += length;
         progress.spans += usize::from(span.is_some());
         self.found = Some(Box::new((read, span.map(|span| (partition.disk(), span)))));
@@ -134,7 +186,7 @@ impl Position {
         partition: &Arc<Partition>,
         follower: (Follower, Offset),
         read: &mut Read,
-        (inbox, key): (&Arc<Inbox>, u32),
+        notify: Option<(&Arc<Inbox>, u32)>,
     ) -> bool {
         let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
         let last_sent = self.last_sent.map_or(first, |(high_watermark, _)| high_watermark);
@@ -142,7 +194,7 @@ impl Position {
         read.high_watermark = seen.mark;
         // The watch begins at `seen`, so it would miss a log start that has moved since the read.
         read.log_start = read.log_start.max(log_start.min(self.asked.offset));
-        if self.watch_committed.is_none() {
+        if let Some((inbox, key)) = notify.filter(|_| self.watch_committed.is_none()) {
             self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
         }
         last_sent < read.high_watermark
@@ -190,16 +242,18 @@ impl Position {
         if let Some(idle) = partition.idle(asked, scope) {
             return Some(idle);
         }
-        let fetched = partition.now(disks, |one| {
-            one.uncached(asked, bytes_max, at_least_one)
-                .is_none()
-                .then(|| one.fetch(asked, scope, bytes_max, at_least_one))
-        });
+        let fetched = partition.now(disks, |one| one.fetch_cached(asked, scope, bytes_max, at_least_one));
         if fetched.as_ref().is_none_or(|cached| cached.is_none() && may_load) {
             let notify = (Arc::clone(inbox), key);
             self.reading = Some(partition.fetch_later(disks, asked.clone(), scope, bytes_max, at_least_one, notify));
         }
         fetched?
+    }
+
+    /// Returns the response for a partition that an earlier request found idle, if it still is.
+    pub(super) fn still_idle(&self, scope: Scope) -> Option<Read> {
+        let partition = self.partition.as_ref().filter(|_| !self.is_queued)?.as_ref().ok()?;
+        Some(partition.idle(&self.asked, scope)?.read)
     }
 
     /// Returns the response for a partition that was not read in time.

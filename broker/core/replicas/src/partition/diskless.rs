@@ -25,6 +25,9 @@ impl Partition {
         replicas: &Replicas,
         asked: &PartitionRequest,
     ) -> Option<(Route, Read, Seen)> {
+        if !self.settings.load().is_diskless {
+            return None;
+        }
         let appended = self.appended.seen(); // taken first, so that no later append or upload is missed
         let (status, Seen { mark: high_watermark, .. }) = self.read_and_mark();
         let epoch = status.role.epoch;
@@ -32,7 +35,7 @@ impl Partition {
         // Only the log can tell whether a follower with another last epoch has diverged.
         let agrees = asked.current_epoch == epoch && asked.last_fetched_epoch == status.last_epoch;
         let is_recent = (high_watermark.max(status.local_start)..status.log_end).contains(&asked.offset);
-        if !(leads && agrees && is_recent && self.settings.load().is_diskless) {
+        if !(leads && agrees && is_recent) {
             return None;
         }
         let courier = replicas.courier.as_ref().filter(|courier| courier.admits())?;

@@ -1,5 +1,6 @@
 //! Reading a partition's log for clients: records, offsets, epochs and producers.
 
+mod published;
 mod search;
 
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, 
 use ottla_waiting::{Inbox, Seen, Ticket};
 use ottla_wire::ErrorCode;
 
-use super::{Partition, PartitionStatus, Phase};
+use super::{LogState, Partition, PartitionStatus, Phase};
 
 /// Which records a reader may see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,36 +170,6 @@ pub(crate) struct Fetched {
 }
 
 impl Partition {
-    /// Serves a fetch that is already at the end of the log, without touching the disk. This is the most common case.
-    pub(crate) fn idle(&self, asked: &PartitionRequest, scope: Scope) -> Option<Fetched> {
-        let isolation = scope.isolation;
-        let appended = self.appended.seen(); // taken first, so that no later append is missed
-        let (status, seen) = self.status.read_and_mark(|status, _| *status);
-        let (end, last_epoch) = match isolation {
-            Isolation::Replicate => (status.log_end, status.last_epoch),
-            Isolation::ReadUncommitted | Isolation::ReadCommitted => (seen.mark, LeaderEpoch::NONE),
-        };
-        let is_at_end = status.phase == Phase::Open
-            && self.check_reader(&status, asked.current_epoch, scope).is_ok()
-            && asked.last_fetched_epoch == last_epoch
-            // A consumer that comes from the leader may know more than a follower's high watermark.
-            && (end..=status.log_end).contains(&asked.offset)
-            && status.log_start <= asked.offset;
-        let aborted = (isolation == Isolation::ReadCommitted).then(Vec::new);
-        let read = || Read { aborted, ..status.empty(seen.mark) };
-        let seen = if isolation == Isolation::Replicate { appended } else { seen };
-        is_at_end.then(|| Fetched { read: read(), span: None, seen })
-    }
-
-    /// Returns the response for a partition that was not read in time.
-    pub(crate) fn unread(&self) -> Read {
-        let (status, seen) = self.status.read_and_mark(|status, _| *status);
-        match status.phase {
-            Phase::Open | Phase::Opening => status.empty(seen.mark),
-            Phase::Refused | Phase::Closed => Read::failed(status.absence()),
-        }
-    }
-
     /// Returns the end of the records that the reader of `read` may see.
     pub(crate) fn upper_bound(&self, read: &Read, isolation: Isolation) -> Offset {
         match isolation {
@@ -250,28 +221,58 @@ impl Partition {
 
     /// Reads from the partition.
     pub(crate) fn fetch(&self, asked: &PartitionRequest, scope: Scope, bytes_max: u32, at_least_one: bool) -> Fetched {
-        let isolation = scope.isolation;
-        self.log.with(|slot| {
-            let appended = self.appended.seen();
-            let (status, seen) = self.status.read_and_mark(|status, _| *status);
-            let seen = if isolation == Isolation::Replicate { appended } else { seen };
-            let role = status.role;
-            if let Err(code) = self.check_reader(&status, asked.current_epoch, scope) {
-                let reports_leader = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
-                let leader = role.leader.filter(|_| reports_leader).map(|leader| (leader, role.epoch));
-                return Fetched { read: Read { leader, ..Read::failed(code) }, span: None, seen };
-            }
-            let Some(state) = slot else { return Fetched { read: Read::failed(status.absence()), span: None, seen } };
-            let end = self.end_for_follower(&state.log, role.epoch, asked.offset);
-            let (read, span) = read(&mut state.log, role.epoch, asked, isolation, end, bytes_max, at_least_one)
-                .unwrap_or_else(|error| {
-                    // A follower whose log ends before our log start needs to know where to continue.
-                    let log_start =
-                        if isolation == Isolation::Replicate { state.log.partition_start() } else { Offset::NONE };
-                    (Read { log_start, ..Read::failed(read_code(&error, &self.name)) }, None)
-                });
-            Fetched { read, span, seen }
+        self.log.with(|slot| self.fetch_locked(slot.as_mut(), asked, scope, bytes_max, at_least_one))
+    }
+
+    /// Like [`Partition::fetch`], but returns `None` if the lookups are not in the page cache.
+    pub(crate) fn fetch_cached(
+        &self,
+        asked: &PartitionRequest,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+    ) -> Option<Fetched> {
+        let near_end = self.log.with(|slot| {
+            let state = slot.as_mut().filter(|state| state.log.is_near_end(asked.offset))?;
+            Some(self.fetch_locked(Some(state), asked, scope, bytes_max, at_least_one))
+        });
+        near_end.or_else(|| {
+            let is_cached = self.uncached(asked, bytes_max, at_least_one).is_none();
+            is_cached.then(|| self.fetch(asked, scope, bytes_max, at_least_one))
         })
+    }
+
+    fn fetch_locked(
+        &self,
+        slot: Option<&mut LogState>,
+        asked: &PartitionRequest,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+    ) -> Fetched {
+        let isolation = scope.isolation;
+        let appended = (isolation == Isolation::Replicate).then(|| self.appended.seen());
+        let (status, seen) = self.read_and_mark();
+        let seen = appended.unwrap_or(seen);
+        let role = status.role;
+        if let Err(code) = self.check_reader(&status, asked.current_epoch, scope) {
+            let reports_leader = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
+            let leader = role.leader.filter(|_| reports_leader).map(|leader| (leader, role.epoch));
+            return Fetched { read: Read { leader, ..Read::failed(code) }, span: None, seen };
+        }
+        let Some(state) = slot else { return Fetched { read: Read::failed(status.absence()), span: None, seen } };
+        let upper_bound = match isolation {
+            Isolation::ReadUncommitted => state.log.high_watermark(),
+            Isolation::ReadCommitted => state.log.last_stable_offset(),
+            Isolation::Replicate => self.end_for_follower(&state.log, role.epoch, asked.offset),
+        };
+        let limits = ReadLimits { upper_bound, bytes_max: bytes_max.min(asked.bytes_max), at_least_one };
+        let (read, span) = read(self, &mut state.log, role.epoch, asked, isolation, limits).unwrap_or_else(|error| {
+            // A follower whose log ends before our log start needs to know where to continue.
+            let log_start = if isolation == Isolation::Replicate { state.log.partition_start() } else { Offset::NONE };
+            (Read { log_start, ..Read::failed(read_code(&error, &self.name)) }, None)
+        });
+        Fetched { read, span, seen }
     }
 
     /// Answers like [`Partition::list_offset`] for the start or the end of a healthy log, without locking it. Returns
@@ -422,13 +423,12 @@ pub(super) fn end_of_epoch(log: &Log, epoch: LeaderEpoch, current: LeaderEpoch) 
 }
 
 fn read(
+    partition: &Partition,
     log: &mut Log,
     current: LeaderEpoch,
     asked: &PartitionRequest,
     isolation: Isolation,
-    end_for_follower: Offset,
-    bytes_max: u32,
-    at_least_one: bool,
+    limits: ReadLimits,
 ) -> Result<(Read, Option<Span>), ReadError> {
     let last_stable = log.last_stable_offset();
     let mut told =
@@ -446,17 +446,18 @@ fn read(
     if (told.log_start..log.log_start()).contains(&asked.offset) {
         return Ok((Read { log_start: told.log_start, ..Read::failed(ErrorCode::OffsetMovedToTieredStorage) }, None));
     }
-    let upper_bound = match isolation {
-        Isolation::ReadUncommitted => told.high_watermark,
-        Isolation::ReadCommitted => last_stable,
-        Isolation::Replicate => end_for_follower,
+    let (span, after) = match log.read_tail(asked.offset, limits) {
+        Some((span, after)) => (Some(span), Some(after)),
+        None => (log.read(asked.offset, limits)?, None),
     };
-    let limits = ReadLimits { upper_bound, bytes_max: bytes_max.min(asked.bytes_max), at_least_one };
-    let span = log.read(asked.offset, limits)?;
+    if after.is_none() && span.as_ref().is_some_and(|span| !span.has_more) {
+        log.keep_tail(&partition.directory().tails);
+    }
     if isolation == Isolation::ReadCommitted {
-        let aborted = match &span {
-            Some(span) => log.aborted_transactions_in(span, asked.offset, upper_bound)?,
-            None => Vec::new(),
+        let aborted = match (&span, after) {
+            (_, Some(after)) => log.aborted_transactions(asked.offset, after)?,
+            (Some(span), None) => log.aborted_transactions_in(span, asked.offset, limits.upper_bound)?,
+            (None, None) => Vec::new(),
         };
         told.aborted = Some(aborted.iter().map(|aborted| (aborted.producer.0, aborted.first_offset)).collect());
     }

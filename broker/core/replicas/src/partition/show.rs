@@ -50,6 +50,7 @@ impl Partition {
             status.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
             status.accepted = accepted;
             status.bytes = log.bytes();
+            status.end_position = log.end_position();
             status.segments = log.segment_count() as u32;
             status.producers = log.producers().producers().len();
             status.oldest_transaction = log.producers().oldest_open().map(|entry| entry.last_timestamp);
