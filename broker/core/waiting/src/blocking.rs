@@ -6,6 +6,8 @@
 
 use std::sync::OnceLock;
 
+use crate::together::wake_deferred;
+
 /// Relieves the current thread of its other tasks, if it has any, and then calls the function once.
 pub type HandOver = fn(&mut dyn FnMut());
 
@@ -18,6 +20,7 @@ pub fn set_hand_over(hand_over: HandOver) {
 
 /// Runs a function that may take milliseconds or longer, without delaying any other task.
 pub fn blocking<T>(act: impl FnOnce() -> T) -> T {
+    wake_deferred();
     let Some(hand_over) = HAND_OVER.get() else { return act() };
     let (mut act, mut result) = (Some(act), None);
     hand_over(&mut || result = act.take().map(|act| act()));

@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`Timer`], [`LogLimit`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`wake_together`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`Timer`], [`LogLimit`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -39,6 +39,7 @@ mod shelves;
 pub mod simulation;
 mod team;
 mod timer;
+mod together;
 mod usage;
 mod vacancies;
 mod wall_clock;
@@ -57,6 +58,7 @@ pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before
 pub use shelves::{Shards, Shelves};
 pub use team::Team;
 pub use timer::{Timer, Timings};
+pub use together::wake_together;
 pub use usage::{Charge, Usage};
 pub use wall_clock::WallClock;
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

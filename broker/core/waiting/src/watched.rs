@@ -13,6 +13,7 @@ use std::task::{Poll, Waker};
 use ottla_vocabulary::Offset;
 
 use crate::lock::{Lock, Rank};
+use crate::together::notify;
 
 /// Inboxes are notified while other locks may be held, so they come last in the lock order.
 const INBOX: Rank = Rank(u8::MAX);
@@ -37,6 +38,21 @@ impl Inbox {
             waker.take()
         });
         if let Some(waker) = waker {
+            waker.wake();
+        }
+    }
+
+    /// Adds a key, and returns whether the owner needs [`Inbox::wake`].
+    pub(crate) fn put_quietly(&self, key: u32) -> bool {
+        self.state.with(|(keys, waker)| {
+            keys.push(key);
+            waker.is_some()
+        })
+    }
+
+    /// Wakes the owner, unless it has taken all keys.
+    pub(crate) fn wake(&self) {
+        if let Some(waker) = self.state.with(|(keys, waker)| waker.take_if(|_| !keys.is_empty())) {
             waker.wake();
         }
     }
@@ -78,6 +94,9 @@ pub struct Woken(Vec<Waiter>);
 impl Woken {
     /// Merges two sets of waiters.
     pub fn and(mut self, mut others: Woken) -> Woken {
+        if self.0.is_empty() {
+            return others;
+        }
         self.0.append(&mut others.0);
         self
     }
@@ -86,7 +105,7 @@ impl Woken {
 impl Drop for Woken {
     fn drop(&mut self) {
         for waiter in self.0.drain(..) {
-            waiter.inbox.put(waiter.key);
+            notify(waiter.inbox, waiter.key);
         }
     }
 }
@@ -196,6 +215,26 @@ impl<T> Watched<T> {
             inbox.put(key);
         }
         Ticket(ticket.unwrap_or(0))
+    }
+
+    /// Calls `test` with the value and the mark, and returns its result.
+    ///
+    /// # Errors
+    /// If there is none. `key` is then put into `inbox` when the mark rises past `beyond`, or at the next turn.
+    pub fn test_or_watch<R>(
+        &self,
+        beyond: Offset,
+        inbox: &Arc<Inbox>,
+        key: u32,
+        test: impl FnOnce(&T, Offset) -> Option<R>,
+    ) -> Result<R, Ticket> {
+        self.state.with(|state| {
+            test(&state.value, state.seen.mark).ok_or_else(|| {
+                state.tickets += 1;
+                state.waiters.insert(state.tickets, Waiter { beyond, inbox: Arc::clone(inbox), key });
+                Ticket(state.tickets)
+            })
+        })
     }
 
     /// Cancels a registration, unless it has already fired.

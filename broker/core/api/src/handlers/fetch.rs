@@ -22,7 +22,7 @@ use ottla_replicas::partition::{Follower, Isolation, PartitionRequest, Place, Re
 use ottla_vocabulary::{
     BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, TopicId, Uuid,
 };
-use ottla_waiting::{MaybeReady, Work, before};
+use ottla_waiting::{MaybeReady, Work, before, wake_together};
 use ottla_wire::fetch_response::PartitionLoad;
 use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse};
 
@@ -250,7 +250,8 @@ impl Fetch {
             self.routed.map_or(Ok(()), |routed| routed.check(apis, context, topic, place.partition)).map(|()| topic)
         };
         let near = self.near(context);
-        session.read(&apis.node.replicas, context.view.image.end, self.limits, &near, resolve)
+        // One fetch of a follower commits the batches of a whole produce.
+        wake_together(|| session.read(&apis.node.replicas, context.view.image.end, self.limits, &near, resolve))
     }
 
     /// Builds the reply from the data read. A consumer over its quota gets only the throttle time, and fetches the same
