@@ -11,6 +11,7 @@ mod receive;
 mod seat;
 mod session;
 mod size;
+mod width;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -22,7 +23,7 @@ use ottla_config::memory::Part;
 use ottla_peers::network::Address;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, PartitionIndex, TopicId};
-use ottla_waiting::{BoxFuture, Lock, MaybeReady, before};
+use ottla_waiting::{BoxFuture, Lock, MaybeReady, before, wake_together};
 use ottla_wire::fetch_request::{LoadPartition, ReplicaState};
 use ottla_wire::{FetchRequest, FetchResponse, Records};
 
@@ -32,6 +33,7 @@ use self::seat::Claim;
 pub(crate) use self::seat::Seat;
 use self::session::Session;
 use self::size::FetchSize;
+use self::width::{Payload, Width};
 use crate::load::LOADS_MAX;
 use crate::partition::{Partition, Phase, Wanted};
 use crate::replicas::Replicas;
@@ -77,6 +79,8 @@ struct Fetcher {
     peers: Peers,
     session: Session,
     size: FetchSize,
+    /// Set if the lane is adaptive.
+    width: Option<Width>,
     /// The partitions that are fetched, with their positions. Only a response of the leader moves the end of a log.
     wanted: BTreeMap<Key, (Arc<Partition>, Wanted)>,
     /// The partitions that are checked before the next fetch: they have changed, or cannot be fetched now.
@@ -98,6 +102,9 @@ impl Fetcher {
         Fetcher {
             peers: replicas.peers.another(),
             size: FetchSize::new(&replicas.fetchers.growth),
+            width: lane
+                .is_adaptive
+                .then(|| Width::new(replicas.fetchers.wide_until(lane.leader, lane.traffic), replicas.lanes_max())),
             replicas,
             lane,
             mailbox,
@@ -116,6 +123,7 @@ impl Fetcher {
     async fn run(mut self) {
         loop {
             self.collect_changes();
+            self.follow_width();
             let due = self.check_unsettled();
             if self.wanted.is_empty() && self.unsettled.is_empty() && self.try_end() {
                 return self.set_unanswered(false);
@@ -234,21 +242,47 @@ impl Fetcher {
         self.session.on_answer(response.session_id);
         self.replicas.inherit_loads(&response);
         let downloaded = self.download(&response).await;
-        let (mut appending, mut largest, mut total) = (Vec::new(), 0, 0);
+        let (appending, payload) = wake_together(|| self.take_response(&response, &downloaded));
+        // A response has only whole batches, so it can be full at just over half of a limit.
+        let is_full =
+            partition_max as usize <= 2 * payload.partition_bytes_max || response_max as usize <= 2 * payload.bytes;
+        // Apache Kafka does not tell how long it has waited for records, so then only the appends count as the time of a copy.
+        let held = u64::try_from(response.held_micros).ok().map(Duration::from_micros);
+        self.size.on_round_trip(elapsed.saturating_sub(held.unwrap_or_default()), self.wanted.len());
+        self.size.on_response(elapsed, is_full);
+        if let Some(width) = &mut self.width {
+            width.on_response(payload, is_full, sent + elapsed);
+        }
+        self.wait_for(appending).await;
+        if 0 < payload.bytes && matches!(self.lane.traffic, Traffic::InSync | Traffic::Synced) {
+            self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held.unwrap_or(elapsed)));
+        }
+        Ok(())
+    }
+
+    /// Passes a response to its partitions. Returns those whose records a disk thread is appending.
+    fn take_response(
+        &mut self,
+        response: &FetchResponse<'_>,
+        downloaded: &BTreeMap<Key, Vec<u8>>,
+    ) -> (Vec<Key>, Payload) {
+        let now = self.replicas.disks.runtime().now();
+        let mut appending = Vec::new();
+        let mut payload = Payload::default();
         for topic in &response.responses {
             for mut received in &topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(received.partition_index));
                 let Some((partition, asked)) = self.wanted.get(&key) else { continue };
                 self.unsettled.insert(key, Arc::clone(partition));
                 let length = received.records.as_ref().map_or(0, Records::len);
-                (largest, total) = (largest.max(length), total + length);
+                payload.add_partition(length);
                 if let Some(records) = downloaded.get(&key) {
                     received.records = Some(Records::Bytes(records));
                 }
                 if 0 < length || downloaded.contains_key(&key) {
                     self.session.on_records(key);
                 }
-                match self.replicas.take(partition, *asked, &received) {
+                match self.replicas.take(partition, *asked, &received, now) {
                     MaybeReady::Now(is_healthy) => self.pause_unless(is_healthy, key),
                     MaybeReady::Later(taking) => {
                         self.taking.insert(key, taking);
@@ -259,17 +293,7 @@ impl Fetcher {
                 }
             }
         }
-        // A response has only whole batches, so it can be full at just over half of a limit.
-        let is_full = partition_max as usize <= 2 * largest || response_max as usize <= 2 * total;
-        // Apache Kafka does not tell how long it has waited for records, so then only the appends count as the time of a copy.
-        let held = u64::try_from(response.held_micros).ok().map(Duration::from_micros);
-        self.size.on_round_trip(elapsed.saturating_sub(held.unwrap_or_default()), self.wanted.len());
-        self.size.on_response(elapsed, is_full);
-        self.wait_for(appending).await;
-        if 0 < total && matches!(self.lane.traffic, Traffic::InSync | Traffic::Synced) {
-            self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held.unwrap_or(elapsed)));
-        }
-        Ok(())
+        (appending, payload)
     }
 
     /// Takes the partitions whose load the next fetch asks for: those that have joined the lane, and regularly all.

@@ -79,8 +79,18 @@ fn create(cluster: &mut Cluster, partitions: i32, configs: Vec<CreatableTopicCon
 
 /// Writes a record to each partition in one request. Returns the milliseconds until the response, if it came in time.
 fn produce_to_all(cluster: &mut Cluster, topic_id: Uuid, partitions: i32, millis_max: u64) -> Option<u128> {
+    produce_bytes_to_all(cluster, topic_id, partitions, 1, millis_max)
+}
+
+fn produce_bytes_to_all(
+    cluster: &mut Cluster,
+    topic_id: Uuid,
+    partitions: i32,
+    bytes: usize,
+    millis_max: u64,
+) -> Option<u128> {
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.push(Timestamp(1_700_000_000_000), None, Some(b"a"), &[]);
+    builder.push(Timestamp(1_700_000_000_000), None, Some(&vec![7; bytes]), &[]);
     let (batch, began) = (builder.finish().unwrap(), cluster.now().instant);
     let data = |index| PartitionProduceData { index, records: Some(Records::Bytes(&batch)) };
     let topic =
@@ -95,9 +105,28 @@ fn one_response_to_a_follower_has_the_records_of_hundreds_of_partitions() {
     assert_eq!(set(&mut cluster, 0, &[(BROKER, "", "num.replica.fetchers", "1")]), [ErrorCode::None]);
     let topic = create(&mut cluster, 800, Vec::new());
     cluster.hold(ApiKey::Fetch, 400);
-    // The fetch in flight ends at the first record. The next brings the others, and the third acknowledges them.
+    // A busy disk can split the records over two fetches, and a third acknowledges them.
     let latency = produce_to_all(&mut cluster, topic, 800, 9000).unwrap();
     assert!(latency < 4 * 400, "{latency} ms");
+}
+
+#[test]
+fn a_follower_opens_more_lanes_only_under_load_and_loses_no_partition_between_them() {
+    let Moving(mut cluster) = Moving::begin(0);
+    let topic = create(&mut cluster, 16, Vec::new());
+    let sessions = |cluster: &Cluster| cluster.node(0).unwrap().fetch_sessions.metrics().0;
+    let before = sessions(&cluster);
+    for (bytes, more) in [(1000, 0), (40_000, 1), (1000, 1)] {
+        for _ in 0..12 {
+            assert!(produce_bytes_to_all(&mut cluster, topic, 16, bytes, 200).is_some());
+        }
+        assert_eq!(sessions(&cluster), before + more, "with {bytes} bytes");
+    }
+    // The second lane closes in this time.
+    for _ in 0..70 {
+        cluster.pass(1000).unwrap();
+        assert!(produce_to_all(&mut cluster, topic, 16, 200).is_some());
+    }
 }
 
 #[test]

@@ -10,6 +10,7 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_waiting::{Lock, ranks};
 
 use super::size::Growth;
+use super::width::WideUntil;
 use super::{Fetcher, Key};
 use crate::partition::Partition;
 use crate::replicas::Replicas;
@@ -21,6 +22,8 @@ pub(crate) struct Lane {
     pub(super) traffic: Traffic,
     /// Below `num.replica.fetchers`.
     pub(super) number: u32,
+    /// The load decides how many such lanes there are.
+    pub(super) is_adaptive: bool,
 }
 
 /// The kinds of replicas that must not wait for each other.
@@ -40,6 +43,7 @@ pub(super) enum Traffic {
 #[derive(Debug)]
 pub(crate) struct Fetchers {
     lanes: Lock<BTreeMap<Lane, Arc<Lock<Mailbox>>>>,
+    widths: Lock<BTreeMap<(NodeId, Traffic), WideUntil>>,
     pub(super) growth: Arc<Growth>,
 }
 
@@ -54,17 +58,54 @@ pub(super) struct Mailbox {
 
 impl Fetchers {
     pub(crate) fn new() -> Fetchers {
-        Fetchers { lanes: Lock::new(ranks::TABLE, BTreeMap::new()), growth: Arc::default() }
+        Fetchers {
+            lanes: Lock::new(ranks::TABLE, BTreeMap::new()),
+            widths: Lock::new(ranks::TABLE, BTreeMap::new()),
+            growth: Arc::default(),
+        }
     }
 
     /// Sets the lane in which a partition belongs during a leader epoch, or takes it out of all lanes.
     pub(crate) fn assign(&self, topic: TopicId, partition: &Arc<Partition>, lane: Option<(Lane, LeaderEpoch)>) {
         for lane in partition.seat.assign(lane) {
-            let empty =
-                || Arc::new(Lock::new(ranks::TABLE, Mailbox { changed: BTreeMap::new(), ended_session: Some(0) }));
-            let mailbox = self.lanes.with(|lanes| Arc::clone(lanes.entry(lane).or_insert_with(empty)));
-            mailbox.with(|mailbox| mailbox.changed.insert((topic, partition.index()), Arc::clone(partition)));
+            self.mailbox(lane)
+                .with(|mailbox| mailbox.changed.insert((topic, partition.index()), Arc::clone(partition)));
         }
+    }
+
+    pub(super) fn wide_until(&self, leader: NodeId, traffic: Traffic) -> WideUntil {
+        self.widths.with(|widths| widths.entry((leader, traffic)).or_default().clone())
+    }
+
+    fn mailbox(&self, lane: Lane) -> Arc<Lock<Mailbox>> {
+        let empty = || Arc::new(Lock::new(ranks::TABLE, Mailbox { changed: BTreeMap::new(), ended_session: Some(0) }));
+        self.lanes.with(|lanes| Arc::clone(lanes.entry(lane).or_insert_with(empty)))
+    }
+}
+
+impl Fetcher {
+    /// Passes partitions to other lanes after the load has changed their number.
+    pub(super) fn follow_width(&mut self) {
+        let now = self.now();
+        let Some(count) = self.width.as_mut().and_then(|width| width.take_change(self.lane.number, now)) else {
+            return;
+        };
+        for (key, (partition, _)) in &self.wanted {
+            self.unsettled.entry(*key).or_insert_with(|| Arc::clone(partition));
+        }
+        for (key, partition) in &self.unsettled {
+            let to = Lane { number: spread(*key, count), ..self.lane };
+            if to == self.lane {
+                continue;
+            }
+            // Both steps share a lock, or a deleted replica could displace its successor in the other lane.
+            self.replicas.fetchers.mailbox(to).with(|mailbox| {
+                if partition.seat.redirect(self.lane, to) {
+                    mailbox.changed.insert(*key, Arc::clone(partition));
+                }
+            });
+        }
+        self.replicas.start_fetchers();
     }
 }
 
@@ -80,18 +121,25 @@ impl Replicas {
             true => Traffic::InSync,
             false => Traffic::CatchUp,
         };
-        let count = match (traffic, config.replication.fetchers) {
+        let fixed = match (traffic, config.replication.fetchers) {
             // Each further lane would pay for requests of its own to the store.
-            (Traffic::Diskless, _) => 1,
-            (_, Some(count)) => count,
+            (Traffic::Diskless, _) => Some(1),
+            (_, Some(count)) => Some(count),
             // Disks and throttles limit these replicas, so more lanes would only take more memory.
-            (Traffic::CatchUp, None) => 1,
-            // Lanes beyond the processors would only split the same records over more requests.
-            (Traffic::InSync | Traffic::Synced, None) => (self.disks.runtime().processors() as u32 / 2).clamp(2, 8),
+            (Traffic::CatchUp, None) => Some(1),
+            (Traffic::InSync | Traffic::Synced, None) => None,
         };
-        let number = spread((topic, partition.index()), count);
-        let leader = role.leader.filter(|_| !role.is_leader);
-        self.fetchers.assign(topic, partition, leader.map(|leader| (Lane { leader, traffic, number }, role.epoch)));
+        let lane = role.leader.filter(|_| !role.is_leader).map(|leader| {
+            let now = self.disks.runtime().now().instant;
+            let count = fixed.unwrap_or_else(|| self.fetchers.wide_until(leader, traffic).lanes(self.lanes_max(), now));
+            Lane { leader, traffic, number: spread((topic, partition.index()), count), is_adaptive: fixed.is_none() }
+        });
+        self.fetchers.assign(topic, partition, lane.map(|lane| (lane, role.epoch)));
+    }
+
+    /// Returns the number of lanes under load. Lanes beyond the processors would only split the records over more requests.
+    pub(super) fn lanes_max(&self) -> u32 {
+        (self.disks.runtime().processors() as u32 / 2).clamp(2, 8)
     }
 
     /// Starts a fetcher for each lane that has new partitions, unless one is already running.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_commit_log::compaction::Removals;
-use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, Offset};
 use ottla_waiting::MaybeReady;
 use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{ErrorCode, Records};
@@ -29,6 +29,7 @@ impl Replicas {
         partition: &Arc<Partition>,
         asked: Wanted,
         received: &PartitionData<'_>,
+        now: Now,
     ) -> MaybeReady<bool> {
         let is_out_of_range =
             received.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= received.log_start_offset;
@@ -48,7 +49,7 @@ impl Replicas {
         partition.seat.on_response(Offset(received.high_watermark));
         let diverging = (LeaderEpoch(received.diverging_epoch.epoch), Offset(received.diverging_epoch.end_offset));
         if partition.settings.load().throttled_from_leader.contains(partition.index()) {
-            self.throttles.follower.on_copied(records.len() as u64, self.disks.runtime().now().instant);
+            self.throttles.follower.on_copied(records.len() as u64, now.instant);
         }
         let copied = Copied {
             high_watermark: Offset(received.high_watermark),
@@ -58,7 +59,6 @@ impl Replicas {
             removals: Removals::reported(received.removed_before, received.removal_stamp),
             records,
         };
-        let now = self.disks.runtime().now();
         if let Some(charged) = partition.charge_fetched(asked.offset, &copied) {
             self.moves.receiving.on_copied(records.len() as u64, charged, now.instant);
         }

@@ -54,6 +54,15 @@ impl Seat {
         before.into_iter().chain(*seat).flat_map(|taken| [taken.owner, taken.target]).collect()
     }
 
+    /// Changes the lane in which the partition belongs, if that is still `from`. Returns whether it was.
+    pub(super) fn redirect(&self, from: Lane, to: Lane) -> bool {
+        let mut seat = self.0.lock();
+        let Some(taken) = seat.as_mut().filter(|taken| taken.target == from) else { return false };
+        taken.target = to;
+        taken.is_requested = false;
+        true
+    }
+
     /// Remembers the leader's high watermark, if a response has one.
     pub(super) fn on_response(&self, high_watermark: Offset) {
         if let Some(taken) = self.0.lock().as_mut().filter(|_| Offset::ZERO <= high_watermark) {
@@ -95,8 +104,12 @@ mod tests {
 
     #[test]
     fn two_lanes_never_fetch_a_partition_in_the_same_epoch_at_once() {
-        let [old, new] =
-            [Traffic::CatchUp, Traffic::InSync].map(|traffic| Lane { leader: NodeId(1), traffic, number: 0 });
+        let [old, new] = [Traffic::CatchUp, Traffic::InSync].map(|traffic| Lane {
+            leader: NodeId(1),
+            traffic,
+            number: 0,
+            is_adaptive: false,
+        });
         let (seat, epoch) = (Seat::default(), LeaderEpoch(3));
         seat.assign(Some((old, epoch)));
         let told = seat.assign(Some((new, epoch)));
@@ -107,5 +120,9 @@ mod tests {
 
         seat.assign(Some((old, LeaderEpoch(4))));
         assert_eq!([old, new].map(|lane| seat.claim(lane)), [Claim::Granted(LeaderEpoch(4)), Claim::Denied]);
+
+        assert!(seat.redirect(old, new));
+        assert!(!seat.redirect(old, old), "the partition belongs elsewhere by now");
+        assert_eq!([old, new].map(|lane| seat.claim(lane)), [Claim::Leaving(LeaderEpoch(4)), Claim::Arriving]);
     }
 }

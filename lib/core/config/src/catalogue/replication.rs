@@ -23,8 +23,9 @@ pub(super) const BROKER: &[Key] = &[
              directory.",
         ),
     int("num.replica.fetchers", "1").at_least(1).high().cluster_wide().by("replication").doc(
-        "The number of concurrent fetches from this broker to each leader that it follows. If unset, one for \
-             every two cores, from 2 to 8. Replicas that catch up have fetches of their own: as many, or one if unset.",
+        "The number of concurrent fetches from this broker to each leader that it follows. If unset, one, and under \
+             load one for every two cores, from 2 to 8. \
+             Replicas that catch up have fetches of their own: as many, or one if unset.",
     ),
     int("replica.fetch.backoff.ms", "1000")
         .at_least(0)
