@@ -3,26 +3,23 @@
 //!
 //! Each log directory has its own task and threads, so a slow disk delays only its own maintenance.
 
+mod sweep;
+
 use std::sync::Arc;
 
 use ottla_commit_log::{Checkpoint, FileOperation, FolderRemoval, Log, LogSettings, SegmentRemoval};
 use ottla_config::BrokerConfig;
 use ottla_peers::ClusterView;
 use ottla_vocabulary::{Duration, Instant, Now};
-use ottla_waiting::{Team, Work, before};
+use ottla_waiting::{Work, before};
 
+use self::sweep::{GAP_MAX, sweep};
 use crate::agenda::Chore;
 use crate::partition::{IDLE_MIN, Partition};
 use crate::replicas::Replicas;
 
 /// How often a directory is checked for due work.
 const INTERVAL: Duration = Duration::from_secs(1);
-
-/// The number of logs that are synced at once before a checkpoint. That covers 20,000 logs in seconds, and leaves most of
-/// the disk's queue to requests.
-const SWEEP_THREADS: usize = 8;
-/// The number of logs after which a sweep adapts to the load.
-const SWEEP_STEP_LOGS: usize = 128;
 
 /// The unsynced bytes of a directory above which its busy logs are synced early, before Linux throttles their writers.
 const UNSYNCED_BYTES_MAX: u64 = 256 << 20;
@@ -109,21 +106,29 @@ impl Replicas {
     /// Syncs all logs and checkpoints them, periodically. That can take long, so nothing else waits for it.
     async fn keep_recovery_points(self: Arc<Self>, place: usize) {
         let (disks, disk) = (&self.disks, self.directories[place].disk);
+        let mut took = Duration::ZERO;
         loop {
             let interval = self.view.config().log.recovery_point_interval.max(INTERVAL);
-            disks.sleep(interval).await;
+            disks.sleep(interval - took.min(interval / 2)).await;
+            let began = disks.runtime().now().instant;
             let this = Arc::clone(&self);
             let partitions = disks.later(disk, Work::Sweep, move || this.unsettled(place)).await;
-            let overdue = disks.runtime().now().instant + interval;
-            for step in partitions.chunks(SWEEP_STEP_LOGS) {
-                // Each thread takes as much of a busy processor as one that serves connections.
-                let gives_way = disks.runtime().is_crowded() && disks.runtime().now().instant < overdue;
-                let team = Team::new(disks, disk, if gives_way { 1 } else { SWEEP_THREADS });
-                team.map(step.to_vec(), |partition| partition.sync_for_checkpoint()).await;
-            }
+            let spread = if self.is_any_growing(&partitions).await { interval / 2 } else { Duration::ZERO };
+            let sync = |partition: Arc<Partition>| partition.sync_for_checkpoint();
+            sweep(disks, disk, partitions, spread, interval, sync).await;
+            took = disks.runtime().now().instant.since(began);
             let this = Arc::clone(&self);
             disks.later(disk, Work::Upkeep, move || this.checkpoint(place, Checkpoint::All)).await;
         }
+    }
+
+    /// Watches logs for a moment, and returns whether any is being written.
+    async fn is_any_growing(&self, partitions: &[Arc<Partition>]) -> bool {
+        let ends: Vec<_> = partitions.iter().map(|partition| partition.log_end()).collect();
+        if !ends.is_empty() {
+            self.disks.sleep(GAP_MAX).await;
+        }
+        partitions.iter().zip(ends).any(|(partition, end)| end < partition.log_end())
     }
 
     /// Returns the partitions whose logs need a sync or a resume point.
