@@ -43,4 +43,4 @@ pub use self::peer::{Listener, ListenerRole, Peer, Proof};
 pub(crate) use self::referrals::{Referral, Referrals};
 pub(crate) use self::response::{Encoded, Failure, Head, error_fields};
 pub use self::summary::{Summary, trace_parent};
-pub(crate) use self::work::{Job, PartitionWork, TopicWork, all_results};
+pub(crate) use self::work::{Job, PartitionWork, TopicWork};

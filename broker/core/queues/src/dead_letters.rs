@@ -166,7 +166,7 @@ impl Queues {
                 relayed: None,
             };
             let produced = self.replicas.produce(topic.id, index, batch, &options, self.disks.runtime().now());
-            return produced.outcome.get().await.map(drop).map_err(|refused| PeerError::Refused(refused.code));
+            return produced.outcome().await.map(drop).map_err(|refused| PeerError::Refused(refused.code));
         }
         let address = leader.and_then(|leader| self.view.address_of(leader));
         let address = address.ok_or(PeerError::Refused(ErrorCode::LeaderNotAvailable))?;

@@ -7,6 +7,7 @@
 //! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
 
 mod abandon;
+mod commit;
 mod compact;
 mod discard;
 mod diskless;
@@ -39,6 +40,7 @@ use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Work, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::Mutex;
 
+pub(crate) use self::commit::CommitWatch;
 pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
 use self::moving::Moving;

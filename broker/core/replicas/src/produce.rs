@@ -1,5 +1,7 @@
 //! Appends a produced batch to its partition, and waits until it can be acknowledged.
 
+mod outcome;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -11,12 +13,14 @@ use ottla_records::compression::memory::{QUICK_BYTES_MAX, USUAL_BYTES_MAX};
 use ottla_records::{BatchView, Decompressor, HEADER_BYTES};
 use ottla_vocabulary::{Duration, Now, PartitionIndex, Principal, TopicId, TopicPartition};
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{BoxFuture, MaybeReady, Work, all, before};
+use ottla_waiting::{Work, before};
 use ottla_wire::ErrorCode;
 use parking_lot::Mutex;
 
+pub use self::outcome::Produced;
+use self::outcome::{Stage, Uncommitted};
 use crate::counts::TopicCount;
-use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
+use crate::partition::{Acks, Admission, Appended, CommitWatch, NotWritten, Partition, Written};
 use crate::replicas::Replicas;
 
 /// The least time that a request gets for its work on this broker. In Kafka a request's timeout bounds only the wait for
@@ -114,28 +118,6 @@ impl Expansion {
     }
 }
 
-/// The state of a batch when [`Replicas::produce`] returns.
-pub struct Produced {
-    /// True if the batch is already in the log. False if it was rejected, or if `outcome` will append it later.
-    pub is_appended: bool,
-    /// Set if `outcome` appends the batch. It becomes true while `outcome` is polled, before the wait for the commit.
-    pub is_appended_later: Option<Arc<AtomicBool>>,
-    /// The result, once the batch can be acknowledged.
-    pub outcome: MaybeReady<Result<Written, NotWritten>>,
-}
-
-impl Produced {
-    /// Wraps an outcome that is known at once.
-    pub fn now(outcome: Result<Written, NotWritten>) -> Produced {
-        Produced { is_appended: outcome.is_ok(), is_appended_later: None, outcome: MaybeReady::Now(outcome) }
-    }
-
-    /// Waits for the outcomes of several batches.
-    pub async fn outcomes(batches: Vec<Produced>) -> Vec<Result<Written, NotWritten>> {
-        all(batches.into_iter().map(|batch| Box::pin(batch.outcome.get()) as BoxFuture<_>).collect()).await
-    }
-}
-
 /// Counts a produce request while it waits.
 #[derive(Debug)]
 pub struct WaitingProduce(Arc<AtomicUsize>);
@@ -188,6 +170,15 @@ impl Replicas {
                 self.record_latency(now);
                 return Produced::now(Ok(appended.written));
             }
+            Some(Ok(appended)) if lacks_only_commit(&partition, &appended, options) => {
+                let batch = Uncommitted {
+                    replicas: Arc::clone(self),
+                    watch: CommitWatch::new(partition, appended),
+                    arrived: now.instant,
+                    deadline: now.instant + options.timeout,
+                };
+                return Produced { is_appended: true, is_appended_later: None, stage: Stage::Uncommitted(batch) };
+            }
             Some(Err(refused)) => return Produced::now(Err(refused)),
             Some(Ok(_)) | None => {}
         }
@@ -202,7 +193,7 @@ impl Replicas {
         let (is_appended, waits_for_store) = (appended.is_ok(), partition.delays_followers());
         let is_appended_later = (!is_appended).then(Arc::<AtomicBool>::default);
         let (this, options, flag) = (Arc::clone(self), options.clone(), is_appended_later.clone());
-        let outcome = MaybeReady::Later(Box::pin(async move {
+        let stage = Stage::Other(Box::pin(async move {
             let is_overflow = appended.as_ref().is_err_and(Waiting::is_overflow);
             let own_work_max = if is_overflow { OWN_WORK_MIN } else { options.timeout.max(OWN_WORK_MIN) };
             let appended = async {
@@ -221,7 +212,7 @@ impl Replicas {
             }
             written
         }));
-        Produced { is_appended, is_appended_later, outcome }
+        Produced { is_appended, is_appended_later, stage }
     }
 
     /// Waits until a batch is as safe as its producer has asked, or its time is up.
@@ -394,6 +385,13 @@ impl Replicas {
         }
         done
     }
+}
+
+/// Returns whether one wait for the commit suffices. A commit implies the leader's sync, but that may have a later deadline.
+fn lacks_only_commit(partition: &Partition, appended: &Appended, options: &ProduceOptions) -> bool {
+    options.acks == Acks::All
+        && !partition.delays_followers()
+        && (OWN_WORK_MIN <= options.timeout || partition.is_accepted(appended.last_offset))
 }
 
 /// Returns the number of a batch's records if its topic demands another codec.

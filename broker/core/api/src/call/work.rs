@@ -68,7 +68,7 @@ impl Apis {
 }
 
 /// Returns the results if all are available, and otherwise a future of them that does not borrow the request.
-pub(crate) fn all_results<'a, R: Send + 'static>(
+fn all_results<'a, R: Send + 'static>(
     results: Vec<TopicWork<'a, MaybeReady<R>>>,
 ) -> Result<Vec<TopicWork<'a, R>>, BoxFuture<Vec<TopicWork<'static, R>>>> {
     let is_there = |topic: &TopicWork<'_, MaybeReady<R>>| {

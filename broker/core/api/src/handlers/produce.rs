@@ -14,19 +14,19 @@ use std::sync::Arc;
 use ottla_records::{BatchView, Codec};
 use ottla_replicas::openings::OpeningBatch;
 use ottla_replicas::partition::{Acks, Admission, NotWritten};
-use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
+use ottla_replicas::produce::{Expansion, ProduceOptions};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
-use ottla_waiting::{BoxFuture, MaybeReady};
+use ottla_waiting::{MaybeReady, wake_together};
 use ottla_wire::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
-use self::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
+use self::pending::{Outcome, Outcomes, complete_later, produce_each};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
     Answer, Apis, Close, Context, Encoded, ErrorCounts, Failure, Handled, Job, Operation, PartitionWork, Resource,
-    TopicWork, WEIGHT_USUAL, all_results, millis, now, topics,
+    TopicWork, WEIGHT_USUAL, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -39,6 +39,9 @@ const BY_ID: i16 = 13;
 /// compressed record can take one or two. If a rejected batch has no record errors, clients apply the batch's error to
 /// all of its records.
 const RECORD_ERRORS_MAX: usize = 1000;
+
+/// Readers are woken once for a request up to this size. They can copy the start of a larger one while the rest is appended.
+const WOKEN_ONCE_BYTES_MAX: u64 = 1 << 20;
 
 /// Returns whether a frame is a produce.
 pub fn is_produce(frame: &[u8]) -> bool {
@@ -88,13 +91,7 @@ pub(crate) fn handle<'a>(
         relayed: None,
     };
     let transactional_id = transactional_id.filter(|_| is_transactional);
-    let write = |topics| match transactional_id {
-        Some(id) => (Err(in_transaction(apis, id, topics, options.clone(), context.now)), None),
-        None => {
-            let (outcomes, overlap) = append(apis, context, topics, &options);
-            (all_results(outcomes), overlap)
-        }
-    };
+    let write = |topics| append(apis, context, topics, transactional_id, &options, bytes);
     let routed = options.is_routed.then(|| Arc::clone(apis));
     let (written, overlap) = match &apis.node.stand_ins {
         None => write(topics),
@@ -124,53 +121,50 @@ pub(crate) fn handle<'a>(
     Ok(Handled { answer, may_overlap: overlap.is_some(), weight: overlap.unwrap_or(WEIGHT_USUAL), is_internal: false })
 }
 
-/// Appends the batches of a request without transactions. Also returns its weight, if the next request may overlap with it.
+/// Appends the batches of a request. Also returns its weight, if the next request may overlap with it.
 fn append<'a>(
     apis: &Apis,
     context: &Context<'_>,
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
+    transactional_id: Option<&str>,
     options: &ProduceOptions,
-) -> (Vec<TopicWork<'a, MaybeReady<Outcome>>>, Option<usize>) {
-    let mut appended = 0;
-    let mut produce = |id, index, batch: Job<&[u8]>| match batch {
-        Ok(batch) => {
-            let produced = apis.node.replicas.produce(id, index, batch, options, context.now);
-            appended += usize::from(produced.is_appended);
-            produced.outcome
+    bytes: u64,
+) -> (Outcomes<'a>, Option<usize>) {
+    let act = || match transactional_id {
+        Some(id) => in_transaction(apis, id, topics, options.clone(), context.now),
+        None => {
+            produce_each(topics, |id, index, batch| apis.node.replicas.produce(id, index, batch, options, context.now))
         }
-        Err(code) => MaybeReady::Now(Err(code.into())),
     };
-    let outcomes: Vec<_> = topics.into_iter().map(|topic| topic.map(&mut produce)).collect();
-    // A topic without partitions counts as a batch that was not appended, because nothing has checked its name's length.
-    let batches: usize = outcomes.iter().map(|topic| topic.partitions.len().max(1)).sum();
-    let is_unthrottled = context.head.throttle_ms == 0;
-    let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
-    (outcomes, (overlaps && is_unthrottled).then_some(WEIGHT_USUAL))
+    let (outcomes, may_overlap) = if bytes <= WOKEN_ONCE_BYTES_MAX { wake_together(act) } else { act() };
+    let overlaps = may_overlap && options.acks != Acks::None && context.head.throttle_ms == 0;
+    (outcomes, overlaps.then_some(WEIGHT_USUAL))
 }
 
-/// Appends the batches of a request in which at least one batch is transactional.
-fn in_transaction(
+/// Like [`produce_each`], for a request in which at least one batch is transactional.
+fn in_transaction<'a>(
     apis: &Apis,
     transactional_id: &str,
-    topics: Vec<TopicWork<'_, Job<&[u8]>>>,
+    topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: ProduceOptions,
     now: Now,
-) -> BoxFuture<Vec<TopicWork<'static, Outcome>>> {
+) -> (Outcomes<'a>, bool) {
     let mut batches = Vec::new();
-    let topics = topics.into_iter().map(|topic| {
-        let topic = topic.map(|id, index, batch| batch.map(|batch| batches.push((id, index, batch))));
-        TopicWork { name: Cow::Owned(topic.name.into_owned()), id: topic.id, partitions: topic.partitions }
-    });
-    let topics: Vec<TopicWork<'static, Job<()>>> = topics.collect();
-    let written = apis.node.transactions.produce(transactional_id, &batches, options, now);
-    Box::pin(async move {
-        let mut written = Produced::outcomes(written.await).await.into_iter();
-        let mut outcome = |_, _, job: Job<()>| match job {
-            Ok(()) => written.next().expect("every batch has an outcome"),
-            Err(code) => Err(code.into()),
-        };
-        topics.into_iter().map(|topic| topic.map(&mut outcome)).collect()
-    })
+    let topics = topics
+        .into_iter()
+        .map(|topic| topic.map(|id, index, batch| batch.map(|batch| batches.push((id, index, batch)))));
+    let topics: Vec<TopicWork<'a, Job<()>>> = topics.collect();
+    match apis.node.transactions.produce(transactional_id, &batches, options, now) {
+        MaybeReady::Now(produced) => {
+            let mut produced = produced.into_iter();
+            produce_each(topics, |_, _, ()| produced.next().expect("every batch was produced"))
+        }
+        // The next request could overtake the batches that wait for the coordinator.
+        held @ MaybeReady::Later(_) => {
+            let refusal = |_, _, job: Job<()>| job.err().map(|code| Err(NotWritten::from(code)));
+            (Err(complete_later(topics.into_iter().map(|topic| topic.map(refusal)).collect(), held)), false)
+        }
+    }
 }
 
 /// Notes the opening batches that their producers will send again, as soon as their outcomes are known.

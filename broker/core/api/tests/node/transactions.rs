@@ -5,6 +5,7 @@ pub(crate) mod client;
 use std::path::Path;
 
 use ottla_vocabulary::Timestamp;
+use ottla_wire::frame::request_frame;
 use ottla_wire::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode, ListTransactionsRequest,
     ListTransactionsResponse, WriteTxnMarkersResponse,
@@ -49,6 +50,29 @@ fn abort_in_partition(world: &mut World, producer: &Producer, coordinator_epoch:
 fn a_new_cluster_begins_with_transaction_version_2() {
     let folder = tempfile::tempdir().unwrap();
     assert_eq!(World::new(folder.path(), "").node.image().features.level("transaction.version"), 2);
+}
+
+#[test]
+fn a_produce_overlaps_with_the_next_once_its_partitions_are_in_the_transaction() {
+    in_both_protocols(|mut world, mut producer, _| {
+        let apis = ottla_api::Apis::new(std::sync::Arc::clone(&world.node), ottla_api::Hooks::default());
+        for _ in 0..2 {
+            producer.begin(&mut world);
+            for (value, overlaps) in [("a", false), ("b", true), ("c", true)] {
+                let batch = producer.batch(&world, value);
+                let version = producer.produce_version();
+                let frame = request_frame(&producer.produce_request(&batch), version, 5, None).unwrap().into_bytes();
+                let handled = apis.handle_pipelined(world.now, &world.peer, &frame[4..]);
+                assert_eq!(handled.may_overlap, overlaps, "{value}");
+                let answer = world.runtime.start(handled.answer.get());
+                world.pass(100);
+                assert!(answer.take().is_some());
+                producer.sequence += 1;
+            }
+            assert_eq!(producer.end(&mut world, true), OK);
+        }
+        assert_eq!(committed(&mut world), "a b c a b c");
+    });
 }
 
 #[test]

@@ -5,6 +5,8 @@
 //! The next coordinator then starts over, with a higher coordinator epoch that fences the markers still in flight.
 
 use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
 
 use ottla_metadata::Image;
@@ -13,7 +15,7 @@ use ottla_replicas::partition::Marker;
 use ottla_transactions::transaction::by_topic;
 use ottla_transactions::{Ending, Outcome};
 use ottla_vocabulary::{Duration, NodeId, Offset, ProducerId, TopicPartition};
-use ottla_waiting::{BoxFuture, all, before};
+use ottla_waiting::{BoxFuture, all, before, wake_together};
 use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_wire::{ErrorCode, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
@@ -142,7 +144,9 @@ impl Transactions {
                 Box::pin(async move { this.write_marker(marker, partition).await.err().unwrap_or(ErrorCode::None) })
                     as BoxFuture<ErrorCode>
             });
-            codes.extend(all(written.collect()).await);
+            let mut written = pin!(all(written.collect()));
+            // The next transaction waits for these markers, so one round of replication must take them all.
+            codes.extend(poll_fn(|task| wake_together(|| written.as_mut().poll(task))).await);
         }
         codes
     }

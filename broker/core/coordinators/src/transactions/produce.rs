@@ -1,7 +1,6 @@
 //! Producing in a transaction. A batch for a partition in which its transaction is open is appended at once. The others are held
 //! while the coordinator is asked about all of them together.
 
-use std::future::ready;
 use std::sync::Arc;
 
 use ottla_records::{BatchHeader, BatchView};
@@ -10,7 +9,7 @@ use ottla_replicas::produce::{ProduceOptions, Produced};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{BoxFuture, MaybeReady, all, before};
+use ottla_waiting::{BoxFuture, MaybeReady, all, before, wake_together};
 use ottla_wire::ErrorCode;
 
 use super::{COMMIT_TIMEOUT, Enlistment, Transactions};
@@ -37,7 +36,7 @@ impl Transactions {
         batches: &[(TopicId, PartitionIndex, &[u8])],
         options: ProduceOptions,
         now: Now,
-    ) -> BoxFuture<Vec<Produced>> {
+    ) -> MaybeReady<Vec<Produced>> {
         let (replicas, version) =
             (&self.shared.replicas, TransactionVersion::of_request(options.version, ADDS_PARTITIONS));
         let mut producers =
@@ -45,7 +44,7 @@ impl Transactions {
         let producer = producers.next().unwrap_or(Producer::NONE);
         if producers.any(|other| other != producer) {
             let refuse = |_| Produced::now(Err(ErrorCode::InvalidProducerIdMapping.into()));
-            return Box::pin(ready(batches.iter().map(refuse).collect()));
+            return MaybeReady::Now(batches.iter().map(refuse).collect());
         }
         let (mut held, mut admissions) = (Vec::new(), Vec::new());
         let mut begin = |place, topic, index, bytes| {
@@ -72,22 +71,25 @@ impl Transactions {
             begin(place, topic, index, bytes).unwrap_or_else(|refused| Produced::now(Err(refused)))
         });
         let mut outcomes: Vec<Produced> = outcomes.collect();
+        if held.is_empty() {
+            return MaybeReady::Now(outcomes);
+        }
         let adds = version.bumps_epoch().then_some(version);
         let (this, enlistment) =
             (self.clone(), Enlistment { id: TransactionalId::new(id), producer, partitions: Vec::new(), adds });
-        Box::pin(async move {
-            if !held.is_empty() {
-                // With acks=1 a client may send a timeout of zero.
-                let timeout = options.timeout.max(COMMIT_TIMEOUT);
-                let has_overflow = held.iter().any(|held| held.bytes.is_overflow());
-                let deadline = this.shared.disks.sleep(if has_overflow { COMMIT_TIMEOUT } else { timeout });
-                let admitted = before(deadline, this.admit(enlistment, &held, admissions)).await;
+        MaybeReady::Later(Box::pin(async move {
+            // With acks=1 a client may send a timeout of zero.
+            let timeout = options.timeout.max(COMMIT_TIMEOUT);
+            let has_overflow = held.iter().any(|held| held.bytes.is_overflow());
+            let deadline = this.shared.disks.sleep(if has_overflow { COMMIT_TIMEOUT } else { timeout });
+            let admitted = before(deadline, this.admit(enlistment, &held, admissions)).await;
+            wake_together(|| {
                 for (held, admitted) in held.into_iter().zip(admitted.unwrap_or_default()) {
                     outcomes[held.place] = this.release(&held, admitted, &options, now);
                 }
-            }
+            });
             outcomes
-        })
+        }))
     }
 
     /// Asks the coordinator about the partitions that have issued a guard.

@@ -120,18 +120,7 @@ impl Partition {
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if the log has failed.
     pub async fn committed(&self, last_offset: Offset, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
-        let is_decided = |status: &mut PartitionStatus, high_watermark: Offset| {
-            let role = status.role;
-            if !role.is_leader || role.led_since != led_since {
-                Some(Err(ErrorCode::NotLeaderOrFollower))
-            } else if last_offset < high_watermark {
-                Some(Ok(()))
-            } else if status.has_failed {
-                Some(Err(ErrorCode::KafkaStorageError))
-            } else {
-                (status.phase != Phase::Open).then_some(Err(ErrorCode::NotLeaderOrFollower))
-            }
-        };
+        let is_decided = |status: &mut PartitionStatus, mark| status.decide_commit(mark, last_offset, led_since);
         self.status.until(last_offset, is_decided).await
     }
 

@@ -71,7 +71,7 @@ impl StandIns {
             relayed: fields.is_routed.then(|| Arc::new(relayed)),
         };
         let produced = match &fields.transactional_id {
-            Some(id) => self.transactions.produce(id, &admitted, options, now).await,
+            Some(id) => self.transactions.produce(id, &admitted, options, now).get().await,
             None => admitted
                 .iter()
                 .map(|&(id, index, bytes)| self.replicas.produce(id, index, bytes, &options, now))

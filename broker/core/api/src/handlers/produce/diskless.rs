@@ -1,7 +1,7 @@
 //! Splits a produce: the stand-ins hold its diskless batches, and the others take the ordinary path.
 //!
 //! A leader holds the batches of a client that is not routed too, but only in a queue. On the ordinary path, at most eight
-//! requests overlap, and none in a transaction or with a busy disk. librdkafka sends one for each partition.
+//! requests overlap, and none that opens a transaction or finds a busy disk. librdkafka sends one for each partition.
 
 use std::sync::Arc;
 

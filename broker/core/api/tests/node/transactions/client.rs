@@ -71,11 +71,16 @@ impl Producer {
         }
     }
 
-    fn produce_version(&self) -> i16 {
+    pub(crate) fn produce_version(&self) -> i16 {
         if self.bumps_epoch { 12 } else { 10 }
     }
 
     pub(crate) fn send(&self, world: &mut World, value: &str) -> Came {
+        let batch = self.batch(world, value);
+        world.send(&self.produce_request(&batch), self.produce_version())
+    }
+
+    pub(crate) fn batch(&self, world: &World, value: &str) -> Vec<u8> {
         let mut builder = BatchBuilder::new(BatchOptions {
             producer_id: ProducerId(self.id),
             producer_epoch: ProducerEpoch(self.epoch),
@@ -84,11 +89,14 @@ impl Producer {
             ..BatchOptions::default()
         });
         builder.push(world.now.wall, None, Some(value.as_bytes()), &[]);
-        let batch = builder.finish().unwrap();
-        let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) }].into();
+        builder.finish().unwrap()
+    }
+
+    pub(crate) fn produce_request<'a>(&'a self, batch: &'a [u8]) -> ProduceRequest<'a> {
+        let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(batch)) }].into();
         let topic_data = vec![TopicProduceData { name: TOPIC.into(), partition_data, ..Default::default() }].into();
         let transactional_id = Some(self.name.as_str().into());
-        world.send(&ProduceRequest { transactional_id, acks: -1, timeout_ms: 1000, topic_data }, self.produce_version())
+        ProduceRequest { transactional_id, acks: -1, timeout_ms: 1000, topic_data }
     }
 
     pub(crate) fn produced(&mut self, bytes: &[u8]) -> ErrorCode {
