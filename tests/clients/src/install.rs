@@ -113,6 +113,22 @@ pub fn go() -> Result<PathBuf> {
     })
 }
 
+/// The load generator of the benchmarks. Unlike the other Go clients, it is fully optimized.
+///
+/// # Errors
+/// When Go or a module cannot be installed.
+pub fn load_generator() -> Result<PathBuf> {
+    let package = sources().join("go/load");
+    let files = ["../go.mod", "../go.sum", "main.go", "prepare.go", "produce.go", "consume.go", "measure.go"];
+    let folder = installed("go-load", &[], &files.map(|file| package.join(file)), |folder| {
+        std::fs::create_dir_all(folder)?;
+        let mut go = Command::new("go");
+        go.args(["build", "-buildvcs=false", "-o"]).arg(folder).current_dir(&package);
+        run(&mut go, "build the load generator; apt-get install golang")
+    })?;
+    Ok(folder.join("load"))
+}
+
 /// The program that uses rust-rdkafka. Building it compiles librdkafka, which takes minutes.
 ///
 /// # Errors
