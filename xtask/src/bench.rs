@@ -1,13 +1,16 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
 //! Apache Kafka and the operator against an API server. It updates docs/reference/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
-//! `OTTLA_BRIDGE`, `OTTLA_REGISTRY`, `OTTLA_CONSOLE` and `OTTLA` name binaries to measure instead of building them.
+//! `OTTLA_BRIDGE`, `OTTLA_REGISTRY`, `OTTLA_CONSOLE`, `OTTLA_BASELINE` and `OTTLA` name binaries to measure instead of building them.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
 use crate::{build, console, images, kubernetes, long, packages, place};
+
+/// The release that the scenario `applications` measures beside this checkout.
+const BASELINE: &str = "5c403eb0";
 
 /// The arguments of `cargo xtask bench`.
 #[derive(clap::Args)]
@@ -21,7 +24,7 @@ pub struct Arguments {
     /// Run only this scenario (load, compressed, idle, waiting, coordinators, queues, stalled, replicated, moving, tls, acls,
     /// acl-changes, planner). May be given several times. These slow ones run only when named: at-rest, clean-stop, cold-reads,
     /// distance, idle-partitions, memory, idempotent, node-tls, partitions, lag, scrape, recovery, kills, restarts, compaction,
-    /// connect, bridge, registry, console. One round of connect takes about four minutes.
+    /// connect, bridge, registry, console, applications. One round of connect takes about four minutes, and applications has only one.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
     /// Replace the tables of the named scenarios in docs/reference/performance.md. A run without --scenario always does.
@@ -111,6 +114,9 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         console::install_browser()?;
         bench.env("OTTLA", build::named_or_built("OTTLA", "ottla-cli", "ottla")?);
     }
+    if arguments.only.is_none() && arguments.scenarios.iter().any(|scenario| scenario == "applications") {
+        bench.env("OTTLA_BASELINE", baseline()?);
+    }
     for (scenario, variable, package) in [
         ("bridge", "OTTLA_BRIDGE", "ottla-bridge"),
         ("registry", "OTTLA_REGISTRY", "ottla-registry"),
@@ -137,6 +143,14 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
     ensure!(status.success(), "the bench ended with {status}");
     Ok(())
+}
+
+/// Returns the broker that `OTTLA_BASELINE` names, or else builds that of [`BASELINE`].
+fn baseline() -> Result<PathBuf> {
+    match std::env::var_os("OTTLA_BASELINE") {
+        Some(path) => std::fs::canonicalize(&path).with_context(|| format!("find OTTLA_BASELINE={}", path.display())),
+        None => Ok(long::upgrade::built(BASELINE, &build::profile())?.1.join("ottla-broker")),
+    }
 }
 
 /// Runs the full sizes of `tests/kubernetes/tests/scale.rs` with release binaries.

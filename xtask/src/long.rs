@@ -24,7 +24,7 @@ mod services;
 mod simulated;
 mod stale;
 mod supply_chain;
-mod upgrade;
+pub mod upgrade;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -55,6 +55,15 @@ impl Cgroup {
         self.set(("blkio.throttle.read_bps_device", &limit("")), ("io.max", &limit("rbps=")))
     }
 
+    /// Limits the write requests to a device. Version 1 does not count those of the kernel's own threads.
+    ///
+    /// # Errors
+    /// As [`Cgroup::limit_memory`].
+    pub fn limit_writes(&mut self, device: u64, iops: u32) -> Result<()> {
+        let limit = |key| format!("{}:{} {key}{iops}", rustix::fs::major(device), rustix::fs::minor(device));
+        self.set(("blkio.throttle.write_iops_device", &limit("")), ("io.max", &limit("wiops=")))
+    }
+
     /// Applies the limits that are set so far to all threads of a process.
     ///
     /// # Errors

@@ -4,12 +4,14 @@
 //! Reading order: [`scenario`] and the modules that it calls are the measurements; [`server`] and [`floor`] are their
 //! subjects; [`load`], [`mod@batch`], [`spread`] and [`connection`] generate the load; [`steady`] and [`latency`] keep
 //! comparisons fair; [`disk`] slows storage down; [`statistics`], [`profile`], [`report`] and [`page`] present the results.
+//! [`applications`] has its own client, sides and tables.
 
 // A command: printing is its output.
 #![allow(clippy::print_stdout)]
 #![allow(unreachable_pub)]
 
 mod acls;
+mod applications;
 mod batch;
 mod cold;
 mod compaction;
@@ -98,6 +100,8 @@ struct Arguments {
     compacted_mib: u64,
     #[command(flatten)]
     console: console::Sizes,
+    #[command(flatten)]
+    applications: applications::Flags,
     /// The size of an image, as NAME=BYTES.
     #[arg(long = "image", value_parser = image)]
     images: Vec<(String, u64)>,
@@ -139,6 +143,13 @@ fn main() -> Result<()> {
     let mut failed = Vec::new();
     for &scenario in scenarios {
         let name = scenario.to_possible_value().expect("every scenario has a name").get_name().to_owned();
+        if scenario == Scenario::Applications {
+            if let Err(error) = applications::run(&arguments) {
+                println!("{name} failed: {error:#}");
+                failed.push(name);
+            }
+            continue;
+        }
         let mut report = Report::default();
         match measure(scenario, &name, &arguments, &mut report) {
             Ok(()) => arguments.publish(&name, &report)?,

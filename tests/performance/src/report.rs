@@ -192,7 +192,7 @@ fn show(cell: &Cell, unit: &str) -> String {
 }
 
 /// Formats a value with three significant digits.
-fn short(value: f64) -> String {
+pub fn short(value: f64) -> String {
     let decimals = if value.abs() >= 100.0 {
         0
     } else if value.abs() >= 10.0 {

@@ -149,6 +149,8 @@ pub enum Scenario {
     Idempotent,
     /// The same with TLS between the nodes.
     NodeTls,
+    /// Small keyed batches and tailing groups from an outside client, in one round. Needs root, Go and strace.
+    Applications,
 }
 
 impl Scenario {
@@ -220,6 +222,7 @@ impl Scenario {
             Scenario::Memory => dense::memory(whose, extent, report),
             Scenario::Idempotent => idempotent::measure(whose, false, extent, report),
             Scenario::NodeTls => idempotent::measure(whose, true, extent, report),
+            Scenario::Applications => anyhow::bail!("--profile: the scenario applications cannot be profiled"),
             Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }
     }

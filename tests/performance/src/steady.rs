@@ -55,6 +55,18 @@ pub fn warm(processes: &[u32], extent: Extent, mut step: impl FnMut() -> Result<
     }
 }
 
+/// Takes a measurement, and also returns whether the JIT compilers were quiet meanwhile.
+///
+/// # Errors
+/// When the measurement fails or a process has ended.
+pub fn watch<T>(processes: &[u32], measure: impl FnOnce() -> Result<T>) -> Result<(T, bool)> {
+    let total_before = profile::total(processes)?;
+    let compiling_before = compiler_time(processes);
+    let measured = measure()?;
+    let compiling = compiler_time(processes).saturating_sub(compiling_before);
+    Ok((measured, compiling <= (profile::total(processes)? - total_before).mul_f64(TOLERANCE)))
+}
+
 fn is_steady(costs: &[Cost]) -> bool {
     costs.last_chunk::<3>().is_some_and(|recent| {
         let last = recent[2].seconds_per_unit;

@@ -53,15 +53,23 @@ pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
     Ok(Finding::new("upgrade", seeds, format!("{records}{ARRIVED}"), failure).shortened_if(!is_complete))
 }
 
-/// Builds a release, and returns the commands that test the upgrade from it.
-fn tests_from(from: &str, profile: &str) -> Result<Vec<Command>> {
+/// Builds a release, and returns the folders of its sources and its programs.
+///
+/// # Errors
+/// When this clone lacks the commit, or the build fails.
+pub fn built(from: &str, profile: &str) -> Result<(PathBuf, PathBuf)> {
     let commit =
         program::output(git().args(["rev-parse", "--verify", "--end-of-options", &format!("{from}^{{commit}}")]));
     let commit = commit.with_context(|| format!("--from: must be a commit of this clone; got {from}"))?;
     let folder = cache::folder(&format!("released/{}", commit.trim()))?;
     let sources = cached(folder.join("sources"), |into| extract(commit.trim(), into))?;
     let programs = cached(folder.join(profile), |into| compile(&sources, profile, into))?;
+    Ok((sources, programs))
+}
 
+/// Builds a release, and returns the commands that test the upgrade from it.
+fn tests_from(from: &str, profile: &str) -> Result<Vec<Command>> {
+    let (sources, programs) = built(from, profile)?;
     packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
     let mut command = ignored_tests("ottla-test-end-to-end", "--test upgrade")?;
     // Each test replaces the operator.

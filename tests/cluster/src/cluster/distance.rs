@@ -23,6 +23,16 @@ impl Cluster {
     /// # Errors
     /// As [`Cluster::start_node_behind_link`].
     pub fn start_node_advertising(&mut self, id: i32, added: &[String]) -> Result<Link> {
+        let link = self.link_node(id, added)?;
+        self.start_node(id)?;
+        Ok(link)
+    }
+
+    /// Like [`Cluster::start_node_advertising`], but leaves the broker stopped.
+    ///
+    /// # Errors
+    /// When the configuration cannot be written.
+    pub fn link_node(&mut self, id: i32, added: &[String]) -> Result<Link> {
         let node = self.node(id)?;
         let Addresses { clients, brokers, .. } = &node.addresses;
         // The node's certificate names only this host.
@@ -30,7 +40,6 @@ impl Cluster {
         let mut file = File::options().append(true).open(node.configuration()).context("open the configuration")?;
         let own = [format!("CLIENTS://{clients}"), format!("BROKERS://{}:{}", host(id), link.port)];
         writeln!(file, "advertised.listeners={}", [&own, added].concat().join(","))?;
-        self.start_node(id)?;
         Ok(link)
     }
 }
