@@ -15,8 +15,8 @@ use crate::server::{Server, Whose};
 use crate::{batch, load, steady};
 
 const CALM: Figure = Figure { name: "p99 of a 1 KiB produce without readers", unit: "ms", goal: "" };
-const BESIDE: Figure = Figure { name: "p99 beside four cold readers", unit: "ms", goal: "" };
-const RATIO: Figure = Figure { name: "the same against calm", unit: "×", goal: "≤ 2 × calm" };
+const BESIDE: Figure = Figure { name: "p99 beside four cold readers", unit: "ms", goal: "≤ 5 ms" };
+const RATIO: Figure = Figure { name: "the same against calm", unit: "×", goal: "" };
 const RATE: Figure = Figure { name: "consumed by the four readers", unit: "MB/s", goal: "" };
 
 const TOPIC: &str = "cold";

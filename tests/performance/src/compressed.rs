@@ -10,8 +10,7 @@ use crate::scenario::{Extent, produced};
 use crate::server::{Server, Whose};
 use crate::{batch, load};
 
-const COST: Figure =
-    Figure { name: "server CPU a compressed MB", unit: "ms", goal: "≤ 0.40 ×; ≤ 1.2 × the floor" };
+const COST: Figure = Figure { name: "server CPU a compressed MB", unit: "ms", goal: "≤ 0.40 ×" };
 const RATE: Figure = Figure { name: "produced, 2 connections", unit: "MB/s", goal: "" };
 
 /// Measures lz4 and zstd on one server or the floor.

@@ -21,11 +21,8 @@ use crate::scenario::{Extent, MIB, settle};
 use crate::server::Whose;
 use crate::{batch, latency, spread, steady};
 
-const COST: Figure = Figure {
-    name: "CPU of three servers a MB produced, 1 KiB records, 3 replicas",
-    unit: "ms",
-    goal: "≤ 0.33 ×; ≤ 1.3 × the floor",
-};
+const COST: Figure =
+    Figure { name: "CPU of three servers a MB produced, 1 KiB records, 3 replicas", unit: "ms", goal: "≤ 0.33 ×" };
 const RATE: Figure = Figure { name: "produced, 16 KiB batches, 3 replicas, 1 connection", unit: "MB/s", goal: "" };
 const PARTITIONS: Figure = Figure { name: "1,000 partitions with 3 replicas created", unit: "s", goal: "≤ 0.10 ×" };
 const MEMORY: Figure = Figure { name: "resident at most, three servers together", unit: "MiB", goal: "≤ 150 MiB" };

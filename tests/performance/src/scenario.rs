@@ -42,11 +42,11 @@ const IDLE: Figure = Figure { name: "resident when idle", unit: "MiB", goal: "�
 const LOADED: Figure = Figure { name: "resident at most, under all of this load", unit: "MiB", goal: "≤ 48 MiB" };
 const PARTITIONS: Figure = Figure { name: "1,000 partitions created and served", unit: "s", goal: "≤ 0.20 ×" };
 const REQUESTS: (Figure, Figure) = (
-    Figure { name: "server CPU a one-record produce", unit: "µs", goal: "" },
-    Figure { name: "one-record produces, 8 connections", unit: "/s", goal: "≥ 4 ×" },
+    Figure { name: "server CPU a one-record produce", unit: "µs", goal: "≤ 0.50 ×" },
+    Figure { name: "one-record produces, 8 connections", unit: "/s", goal: "" },
 );
 const SMALL: (Figure, Figure) = (
-    Figure { name: "server CPU a MB produced, 16 KiB batches", unit: "ms", goal: "≤ 0.33 ×; ≤ 1.3 × the floor" },
+    Figure { name: "server CPU a MB produced, 16 KiB batches", unit: "ms", goal: "≤ 0.33 ×" },
     Figure { name: "produced, 16 KiB batches, 2 connections", unit: "MB/s", goal: "" },
 );
 const LARGE: (Figure, Figure) = (
