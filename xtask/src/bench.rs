@@ -1,5 +1,5 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
-//! Apache Kafka and the operator against an API server. It updates docs/reference/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
+//! Apache Kafka and the operator against an API server. It updates docs/internals/measurements.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
 //! `OTTLA_BRIDGE`, `OTTLA_REGISTRY`, `OTTLA_CONSOLE`, `OTTLA_BASELINE` and `OTTLA` name binaries to measure instead of building them.
 
 use std::path::{Path, PathBuf};
@@ -27,7 +27,8 @@ pub struct Arguments {
     /// connect, bridge, registry, console, applications. One round of connect takes about four minutes, and applications has only one.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
-    /// Replace the tables of the named scenarios in docs/reference/performance.md. A run without --scenario always does.
+    /// Replace the tables of the named scenarios in docs/internals/measurements.md. A run without --scenario always does.
+    /// The scenario applications also draws the chart of docs/reference/performance.md.
     #[arg(long, conflicts_with = "brief")]
     write: bool,
     /// How many leaders the scenario `kills` kills. Each takes a few seconds.
@@ -67,7 +68,7 @@ pub struct Arguments {
     /// Instead, how long it takes to replace three nodes of Apache Kafka, and how long partitions have no leader meanwhile.
     #[arg(long, exclusive = true)]
     adoption: bool,
-    /// Further flags of the benchmark, such as sizes, --tuned and --kafka-rounds. docs/reference/performance.md lists them.
+    /// Further flags of the benchmark, such as sizes, --tuned and --kafka-rounds. docs/internals/benchmarks.md lists them.
     #[arg(last = true)]
     flags: Vec<String>,
 }
@@ -135,7 +136,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         bench.arg("--operator").env("OTTLA_OPERATOR", build::release_binary("ottla-operator", "ottla-operator")?);
     }
     if is_whole || arguments.write {
-        bench.arg("--page").arg(place::checkout().join("docs/reference/performance.md"));
+        bench.arg("--docs").arg(place::checkout().join("docs"));
     }
     let status = bench.args(&arguments.flags).status().context("start the bench")?;
     if is_whole {

@@ -68,7 +68,7 @@ enum Task {
     Docs(docs::Arguments),
     /// Set up Kubernetes and a cluster, produce and consume, kill the broker, and show that nothing is lost.
     Demo(demo::Arguments),
-    /// Benchmark Apache Kafka and Ottla side by side, and write docs/reference/performance.md.
+    /// Benchmark Apache Kafka and Ottla side by side, and write docs/internals/measurements.md.
     Bench(bench::Arguments),
     /// Run the short tier of tests, as CI does, or the full one.
     Test(test::Arguments),

@@ -100,7 +100,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<()> {
     let ratios = results.ratios();
     println!("\n{table}\n{}", chart::caption(&ratios));
     ensure!(failed.is_empty(), "these loads failed: {}", failed.join(", "));
-    arguments.page.iter().try_for_each(|file| page::update(file, "applications", &table))
+    let Some(docs) = &arguments.docs else { return Ok(()) };
+    ensure!(!ratios.is_empty(), "the pages compare Ottla with Kafka, so both must be measured");
+    std::fs::write(docs.join(chart::FILE), chart::draw(&ratios)).context("write the chart")?;
+    let caption = chart::caption(&ratios);
+    let summary = format!("![Ottla against a tuned Apache Kafka, for each load](../{})\n\n{caption}", chart::FILE);
+    page::update(&docs.join(page::SUMMARY), "chart", &summary)?;
+    page::update(&docs.join(page::TABLES), "applications", &table)
 }
 
 impl Flags {

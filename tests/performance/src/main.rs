@@ -1,5 +1,5 @@
 //! `cargo xtask bench`: Apache Kafka and Ottla side by side on this machine, alternating, several rounds, and their figures
-//! as the tables of `docs/reference/performance.md`.
+//! as the tables of `docs/internals/measurements.md`.
 //!
 //! Reading order: [`scenario`] and the modules that it calls are the measurements; [`server`] and [`floor`] are their
 //! subjects; [`load`], [`mod@batch`], [`spread`] and [`connection`] generate the load; [`steady`] and [`latency`] keep
@@ -111,9 +111,9 @@ struct Arguments {
     /// Add a round of Ottla under `perf`, and show where its CPU time goes.
     #[arg(long)]
     profile: bool,
-    /// Replace the tables of the measured scenarios in this file. Without it, they are only printed.
+    /// Replace the tables of the measured scenarios in the manual in this folder. Without it, they are only printed.
     #[arg(long, conflicts_with = "brief")]
-    page: Option<PathBuf>,
+    docs: Option<PathBuf>,
     #[command(subcommand)]
     role: Option<Role>,
 }
@@ -181,7 +181,7 @@ fn main() -> Result<()> {
             .try_for_each(|&scenario| run(scenario, Whose::Ottla, arguments.extent(Whose::Ottla), &mut profiled))?;
         let table = profile::table(&profiled.profiles.unwrap_or_default());
         println!("{table}");
-        arguments.page.iter().try_for_each(|file| page::update(file, "profile", &table))?;
+        arguments.docs.iter().try_for_each(|docs| page::update(&docs.join(page::TABLES), "profile", &table))?;
     }
     Ok(())
 }
@@ -243,7 +243,10 @@ impl Arguments {
     fn publish(&self, name: &str, report: &Report) -> Result<()> {
         let table = report.table();
         println!("\n{table}");
-        self.page.iter().filter(|_| report.has_ottla()).try_for_each(|file| page::update(file, name, &table))
+        self.docs
+            .iter()
+            .filter(|_| report.has_ottla())
+            .try_for_each(|docs| page::update(&docs.join(page::TABLES), name, &table))
     }
 }
 

@@ -1,9 +1,14 @@
-//! Replaces the tables of `docs/reference/performance.md`. Each lies between `<!-- bench: NAME -->` and `<!-- end -->`; the text
+//! Replaces the measured parts of the manual. Each lies between `<!-- bench: NAME -->` and `<!-- end -->`; the text
 //! around them is edited by hand.
 
 use std::path::Path;
 
 use anyhow::{Context, Result};
+
+/// The page with the chart.
+pub const SUMMARY: &str = "reference/performance.md";
+/// The page with the tables of all scenarios.
+pub const TABLES: &str = "internals/measurements.md";
 
 /// Replaces one table of the page, if the page has a place for it.
 ///

@@ -1,4 +1,4 @@
-//! A scenario's table in `docs/reference/performance.md`: the values, their spreads and ratios, and the goals that they miss.
+//! A scenario's table in `docs/internals/measurements.md`: the values, their spreads and ratios, and the goals that they miss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
