@@ -56,10 +56,14 @@ pub struct OttlaConfig {
     pub topic_policy: TopicPolicy,
     /// `ottla.accept.metadata.loss`: whether a node gives up committed metadata that the controllers have lost.
     pub accepts_metadata_loss: bool,
+    /// `ottla.journal.bytes`: the size of each log directory's journal; `None` for no journal.
+    pub journal_bytes: Option<NonZeroU64>,
 }
 
 /// The key of [`OttlaConfig::accepts_metadata_loss`].
 pub const ACCEPT_METADATA_LOSS: &str = "ottla.accept.metadata.loss";
+/// The key of [`OttlaConfig::journal_bytes`].
+pub const JOURNAL_BYTES: &str = "ottla.journal.bytes";
 /// The key of [`OttlaConfig::log_format`].
 pub const LOG_FORMAT: &str = "ottla.log.format";
 /// The key of [`OttlaConfig::log_levels`].
@@ -141,6 +145,13 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "empty",
         "The brokers and log directories that get a new replica only if there is no other place for it. Set it dynamically, as a \
          default of all brokers. The operator does so for those that a [KafkaRebalance has emptied](../../run/balancing.md#emptied-brokers-and-volumes).",
+    ),
+    (
+        JOURNAL_BYTES,
+        "0, or 65536 to 1073741824",
+        "0",
+        "The size of a [journal](../../run/storage.md#syncing-every-write) in each log directory, through which the partitions of \
+         topics with `flush.messages` share their syncs. With 0, each partition syncs its own files.",
     ),
     (
         lag::ENABLE,
@@ -320,6 +331,7 @@ impl OttlaConfig {
                 Err(_) => refuse(RATE_PER_IP, text),
             }
         }
+        config.journal_bytes = journal_bytes(file, &mut refuse);
         config.schemas = SchemaConfig::read(properties, &mut refuse);
         config.traces = TraceConfig::read(properties, &mut refuse);
         let levels = properties.get(LOG_LEVELS).unwrap_or_default();
@@ -349,4 +361,14 @@ impl OttlaConfig {
         config.reserved_principals = principals(RESERVED_PRINCIPALS, file.get(RESERVED_PRINCIPALS).unwrap_or_default());
         config
     }
+}
+
+/// Reads the size of the journal. A start must be able to replay and refill the largest one before its disk counts as hanging.
+fn journal_bytes(file: &Properties, refuse: &mut impl FnMut(&str, &str)) -> Option<NonZeroU64> {
+    let text = file.get(JOURNAL_BYTES)?;
+    let Ok(bytes @ (0 | 65_536..=1_073_741_824)) = text.trim().parse::<u64>() else {
+        refuse(JOURNAL_BYTES, text);
+        return None;
+    };
+    NonZeroU64::new(bytes)
 }

@@ -17,7 +17,7 @@ use crate::rules::Pass;
 const OLDEST: Series = (0, 1);
 
 /// The keys that older brokers accept and ignore, each with the first series that acts on it.
-const NEWER_KEYS: [(&str, Series); 22] = [
+const NEWER_KEYS: [(&str, Series); 23] = [
     (ottla_config::broker::shared_quotas::CLASS, (1, 0)),
     ("num.recovery.threads.per.data.dir", (1, 0)),
     ("num.replica.fetchers", (1, 0)),
@@ -28,6 +28,7 @@ const NEWER_KEYS: [(&str, Series); 22] = [
     (ottla_config::diskless::PARCEL_MIN_BYTES, (1, 0)),
     (ottla_config::diskless::TIMEOUT_MS, (1, 0)),
     (ottla_config::diskless::WINDOW_MS, (1, 0)),
+    (ottla_config::ottla::JOURNAL_BYTES, (1, 0)),
     (ottla_config::memory::LIMIT, (1, 0)),
     (ottla_config::broker::shared_quotas::ENABLE, (1, 0)),
     (ottla_config::topic_policy::EXEMPT_REGEX, (1, 0)),
