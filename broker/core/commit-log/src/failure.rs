@@ -6,6 +6,7 @@
 
 use std::path::Path;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
 
@@ -17,6 +18,8 @@ use crate::past_incarnations;
 #[derive(Debug, Default)]
 pub(crate) struct Failure {
     first: OnceLock<FileError>,
+    /// A sync has failed, perhaps after the first failure.
+    has_lost_writes: AtomicBool,
     turn: Mutex<()>,
 }
 
@@ -30,6 +33,11 @@ impl Failure {
         self.get().map_or(Ok(()), |failure| Err(failure.clone()))
     }
 
+    /// Like [`Failure::check`], but passes as long as a successful sync still proves that all writes are durable.
+    pub(crate) fn check_syncs(&self) -> Result<(), FileError> {
+        if self.has_lost_writes.load(Ordering::SeqCst) { self.check() } else { Ok(()) }
+    }
+
     /// Rejects all further writes. After a failed sync, a marker file warns the next process, which would otherwise
     /// find data in the page cache that never reached the disk, and sync it successfully.
     pub(crate) fn set(&self, error: &FileError, files: &dyn Files, folder: &Path) {
@@ -40,6 +48,7 @@ impl Failure {
             let _ = folder.parent().map(|directory| past_incarnations::forget(files, directory));
         }
         let _ = self.first.set(error.clone()); // a later failure changes nothing
+        self.has_lost_writes.fetch_or(error.act == FileOperation::Sync, Ordering::SeqCst);
     }
 
     /// Waits until no other flush of the log is running, after which any earlier failure is visible.

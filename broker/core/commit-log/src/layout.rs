@@ -49,6 +49,8 @@ pub const UNREPORTED: &str = "ottla-unreported";
 pub const LOCK: &str = ".lock";
 /// The cluster and node that own a log directory.
 pub const META_PROPERTIES: &str = "meta.properties";
+/// The [journal](crate::journal) of a log directory. Specific to Ottla.
+pub const JOURNAL: &str = "ottla-journal";
 /// The clean shutdown marker.
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// The earlier broker incarnations whose writes are intact. Specific to Ottla; Kafka ignores it.

@@ -6,7 +6,7 @@
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
 //! [`read`], [`tail`], [`prefetch`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
-//! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
+//! [`log_directory`] with [`positions`], [`deletion`], [`relocation`] and [`journal`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
 
@@ -24,6 +24,7 @@ pub mod flush;
 mod forget;
 mod import;
 pub mod inherit;
+pub mod journal;
 pub mod layout;
 mod leftovers;
 pub mod log;

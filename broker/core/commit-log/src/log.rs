@@ -21,6 +21,7 @@ use crate::compaction::Compacted;
 use crate::epoch_history::EpochHistory;
 use crate::failure::Failure;
 use crate::files::{Durability, FileError, FileFault, FileOperation, Files};
+use crate::journal::Lease;
 use crate::layout::{LEADER_EPOCHS, PRODUCER_SNAPSHOT, segment_path};
 use crate::offload::Offloaded;
 use crate::producer_state::ProducerState;
@@ -52,6 +53,10 @@ pub struct Log {
     pub(crate) trusted: Offset,
     /// The log end when the latest flush began. That flush may still be running, and will then raise the recovery point to it.
     pub(crate) flush_end: Offset,
+    /// The offset up to which the journal has made the log durable.
+    pub(crate) journaled_end: Offset,
+    /// Set while the journal may have valid entries for the active segment.
+    pub(crate) lease: Option<Lease>,
     pub(crate) epochs: EpochHistory,
     /// Whether the next flush must write the epoch file.
     pub(crate) are_epochs_unwritten: bool,
@@ -144,7 +149,7 @@ impl Log {
         unstable.unwrap_or(self.high_watermark).min(self.high_watermark)
     }
 
-    /// Returns the offset up to which the log is durable.
+    /// Returns the offset up to which the log's own files are durable. See also [`Log::durable_end`].
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point
     }

@@ -13,6 +13,7 @@ use crate::checkpoint::CheckpointError;
 use crate::clean_shutdown::{self, CleanShutdown};
 use crate::deletion::Deletions;
 use crate::files::{FileError, Files, HeldLock};
+use crate::journal::{self, Journal};
 use crate::layout::{LOCK, LOG, PARTITION_METADATA, PartitionFolder};
 use crate::log::Log;
 use crate::meta_properties::{self, MetaProperties, MetaPropertiesError};
@@ -35,6 +36,7 @@ pub struct LogDirectory {
     others: Vec<(String, PartitionFolder)>,
     pub(crate) checkpoints: Arc<Checkpoints>,
     pub(crate) deletions: Deletions,
+    pub(crate) journal: Option<Arc<Journal>>,
     pub(crate) lock: Box<dyn HeldLock>,
 }
 
@@ -77,14 +79,15 @@ pub enum DirectoryError {
 
 impl LogDirectory {
     /// Opens a directory, creating it if needed. Reads and removes the clean shutdown marker, so that a later crash is
-    /// detected.
+    /// detected. Replays the journal that a crash has left.
     ///
     /// # Errors
     /// On an I/O error, if another broker holds the lock, or if one of the directory's files is corrupt.
     pub fn open(files: Arc<dyn Files>, path: &Path) -> Result<LogDirectory, DirectoryError> {
         create_synced(&*files, path)?;
         let lock = files.lock(&path.join(LOCK))?;
-        let meta = meta_properties::read_with_mark(&*files, path)?;
+        let meta = meta_properties::read_with_marks(&*files, path)?;
+        journal::recover(&*files, path, meta.as_ref().is_some_and(|(_, marks)| marks.has_journal))?;
         let clean_stop = clean_shutdown::read(&*files, path)?;
         let mut past_incarnations = past_incarnations::read(&*files, path)?;
         past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
@@ -97,11 +100,9 @@ impl LogDirectory {
         let is_local = |found: &FoundPartition| {
             matches!(files.facts(&path.join(found.partition.to_string()).join(crate::offload::FILE)), Ok(None))
         };
-        if let Some((meta, true)) = &meta
-            && partitions.iter().all(is_local)
-        {
+        if meta.as_ref().is_some_and(|(_, marks)| marks.is_tiered) && partitions.iter().all(is_local) {
             // This allows a rollback again. A full disk keeps the mark, and must still open.
-            let _refused = meta_properties::write(&*files, path, meta);
+            let _refused = meta_properties::change_marks(&*files, path, |marks| marks.is_tiered = false);
         }
         if clean_stop.is_some() {
             clean_shutdown::remove(&*files, path)?;
@@ -119,6 +120,7 @@ impl LogDirectory {
             others,
             checkpoints: Arc::new(checkpoints),
             deletions: Deletions::default(),
+            journal: None,
             lock,
         })
     }

@@ -3,13 +3,14 @@
 //!
 //! While a directory has offloaded records, the version is `1-tiered`. Kafka and earlier releases refuse that. They
 //! would start each partition at its first local record, and the other replicas would then delete the earlier ones.
+//! While it has a [journal](crate::journal), the version ends in `-journal`, because they would not replay it.
 
 use std::io::IoSlice;
 use std::path::Path;
 
 use ottla_vocabulary::{NodeId, Uuid};
 
-use crate::files::{Durability, FileError, Files, read_whole, replace_whole};
+use crate::files::{Durability, FileError, FileFault, FileOperation, Files, read_whole, replace_whole};
 use crate::layout::META_PROPERTIES;
 use crate::offload;
 
@@ -17,7 +18,13 @@ use crate::offload;
 const BYTES_MAX: u64 = 64 << 10;
 
 const VERSION: &str = "\nversion=1\n";
-const TIERED_VERSION: &str = "\nversion=1-tiered\n";
+
+/// The reasons why only some brokers may open a directory.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Marks {
+    pub(crate) is_tiered: bool,
+    pub(crate) has_journal: bool,
+}
 
 /// The content of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,18 +58,21 @@ pub enum MetaPropertiesError {
 /// # Errors
 /// On an I/O error, or if the file is malformed.
 pub fn read(files: &dyn Files, directory: &Path) -> Result<Option<MetaProperties>, MetaPropertiesError> {
-    Ok(read_with_mark(files, directory)?.map(|(properties, _)| properties))
+    Ok(read_with_marks(files, directory)?.map(|(properties, _)| properties))
 }
 
-/// Like [`read`], and also returns whether the directory is marked as tiered.
-pub(crate) fn read_with_mark(
+/// Like [`read`], and also returns the directory's marks.
+pub(crate) fn read_with_marks(
     files: &dyn Files,
     directory: &Path,
-) -> Result<Option<(MetaProperties, bool)>, MetaPropertiesError> {
+) -> Result<Option<(MetaProperties, Marks)>, MetaPropertiesError> {
     let path = directory.join(META_PROPERTIES);
     let Some(text) = read_whole(files, &path, BYTES_MAX)? else { return Ok(None) };
     let malformed = |what| MetaPropertiesError::Malformed { path: path.display().to_string(), what };
-    Ok(Some((parse(&text).map_err(malformed)?, String::from_utf8_lossy(&text).contains(TIERED_VERSION))))
+    let version = java_properties::read(text.as_slice()).ok().and_then(|mut all| all.remove("version"));
+    let version = version.unwrap_or_default();
+    let marks = Marks { is_tiered: version.contains("-tiered"), has_journal: version.contains("-journal") };
+    Ok(Some((parse(&text).map_err(malformed)?, marks)))
 }
 
 /// Durably writes the file of a log directory.
@@ -73,23 +83,47 @@ pub fn write(files: &dyn Files, directory: &Path, properties: &MetaProperties) -
     replace_whole(files, &directory.join(META_PROPERTIES), render(properties).as_bytes(), Durability::Synced)
 }
 
+/// Durably changes the marks of a directory, none of whose logs may be open. Does nothing if it is not formatted.
+pub(crate) fn change_marks(
+    files: &dyn Files,
+    directory: &Path,
+    change: impl FnOnce(&mut Marks),
+) -> Result<(), FileError> {
+    let path = directory.join(META_PROPERTIES);
+    let found = read_with_marks(files, directory).map_err(|error| match error {
+        MetaPropertiesError::File(error) => error,
+        MetaPropertiesError::Malformed { what, .. } => FileError::new(FileOperation::Read, &path, FileFault::Io(what)),
+    })?;
+    let Some((properties, mut marks)) = found else { return Ok(()) };
+    change(&mut marks);
+    replace_whole(files, &path, render_marked(&properties, marks).as_bytes(), Durability::Synced)
+}
+
 /// Durably marks the directory of a partition's folder as tiered.
 pub(crate) fn mark_tiered(files: &dyn Files, folder: &Path) -> Result<(), FileError> {
     let directory = folder.parent().unwrap_or(folder);
-    let properties = match read_with_mark(files, directory) {
-        Ok(Some((properties, false))) => properties,
+    let text = match read_with_marks(files, directory) {
+        Ok(Some((properties, marks))) if !marks.is_tiered => {
+            render_marked(&properties, Marks { is_tiered: true, ..marks })
+        }
         Err(MetaPropertiesError::File(error)) => return Err(error),
         // No broker without tiered storage starts on such a directory.
-        Ok(Some((_, true)) | None) | Err(MetaPropertiesError::Malformed { .. }) => return Ok(()),
+        Ok(_) | Err(MetaPropertiesError::Malformed { .. }) => return Ok(()),
     };
     // Several partitions may do this at once, so each has its own temporary file.
     let unique = offload::crc(folder.as_os_str().as_encoded_bytes());
     let temporary = directory.join(format!("{META_PROPERTIES}.{unique:08x}.tmp"));
     let file = files.create(&temporary)?;
-    file.write_at(0, &[IoSlice::new(render(&properties).replacen(VERSION, TIERED_VERSION, 1).as_bytes())])?;
+    file.write_at(0, &[IoSlice::new(text.as_bytes())])?;
     file.sync()?;
     files.rename(&temporary, &directory.join(META_PROPERTIES))?;
     files.sync_folder(directory)
+}
+
+fn render_marked(properties: &MetaProperties, marks: Marks) -> String {
+    let tiered = if marks.is_tiered { "-tiered" } else { "" };
+    let journal = if marks.has_journal { "-journal" } else { "" };
+    render(properties).replacen(VERSION, &format!("\nversion=1{tiered}{journal}\n"), 1)
 }
 
 fn render(properties: &MetaProperties) -> String {
@@ -124,7 +158,7 @@ fn parse(text: &[u8]) -> Result<MetaProperties, String> {
     let needed = |key: &str| properties.get(key).ok_or_else(|| format!("has no {key}"));
     let version = needed("version")?;
     let node_key = match version.as_str() {
-        "1" | "1-tiered" => "node.id",
+        "1" | "1-tiered" | "1-journal" | "1-tiered-journal" => "node.id",
         "0" => "broker.id", // written by a ZooKeeper-based cluster
         _ => return Err(format!("has the unknown version {version}")),
     };

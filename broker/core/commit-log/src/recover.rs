@@ -98,6 +98,8 @@ impl Log {
             recovery_point: checkpointed.recovery_point.max(Offset::ZERO),
             trusted: checkpointed.recovery_point.max(Offset::ZERO),
             flush_end: Offset::NONE,
+            journaled_end: Offset::NONE,
+            lease: None,
             epochs: EpochHistory::default(),
             are_epochs_unwritten: false,
             producers: ProducerState::default(),
@@ -122,19 +124,17 @@ impl Log {
             unreadable: None,
         };
         if log.segments.is_empty() {
-            let segment = Segment::create(log.place(), log.log_start, now.wall)?;
-            log.segments.push(segment);
+            log.segments = vec![Segment::create(log.place(), log.log_start, now.wall)?];
             log.note_folder_unsynced();
         }
-        let sync_failed = log.folder.join(SYNC_FAILED);
-        let had_failed = log.files.facts(&sync_failed)?.is_some();
+        let had_failed = log.files.facts(&log.folder.join(SYNC_FAILED))?.is_some();
         if had_failed {
             log.forget_cached(0)?;
         }
         let recovery = log.load(checkpointed, now, report)?;
         log.load_compacted(contents.has_removals, checkpointed.cleaned, now.wall)?;
         if had_failed {
-            log.files.remove(&sync_failed)?;
+            log.files.remove(&log.folder.join(SYNC_FAILED))?;
         }
         if !checkpointed.clean_stop {
             log.suppose_nothing_synced()?;

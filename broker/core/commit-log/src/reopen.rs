@@ -38,6 +38,7 @@ impl RecoveryPoints {
     pub fn reopen(&self, partition: &TopicPartition, log: &mut Log, now: Now) -> Result<(), FileError> {
         // The log stays readable until there is room for recovery.
         log.check_room()?;
+        log.end_lease()?;
         let failure = Arc::clone(&log.failure);
         let _no_flush_runs = failure.turn();
         (log.unreadable, log.lineage) = (failure.get().cloned(), Arc::default());

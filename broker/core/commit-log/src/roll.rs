@@ -66,6 +66,7 @@ impl Log {
     }
 
     fn roll_at(&mut self, base: Offset, now: Now, old: After) -> Result<(), FileError> {
+        self.end_lease()?;
         let (place, active) = self.active();
         active.finish_indexes(place)?;
         if self.trusted < base && self.flush_end != base {

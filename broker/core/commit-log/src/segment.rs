@@ -309,9 +309,14 @@ impl Segment {
         self.synced_cuts = self.synced_cuts.max(cuts);
     }
 
+    /// Returns whether a power failure could restore a failed write.
+    pub(crate) fn has_unsynced_cut(&self) -> bool {
+        self.synced_cuts < self.cuts
+    }
+
     /// Makes all truncations durable. Call it before recovery stops checking the end of this segment.
     pub(crate) fn sync_cut(&mut self, place: Place<'_>) -> Result<(), FileError> {
-        if self.synced_cuts < self.cuts {
+        if self.has_unsynced_cut() {
             self.log(place).sync()?;
             self.synced_cuts = self.cuts;
         }

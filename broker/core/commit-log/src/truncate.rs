@@ -169,6 +169,7 @@ impl Log {
     }
 
     fn cut_at(&mut self, cut: &Cut, now: Now) -> Result<(), FileError> {
+        self.end_lease()?;
         // A sealed segment may have been compacted since its points were taken.
         let is_in_active = cut.segment + 1 == self.segments.len();
         self.forget_resume_points_after(if is_in_active { cut.end } else { Offset::NONE })?;
@@ -187,6 +188,7 @@ impl Log {
     }
 
     pub(crate) fn try_reset_to(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
+        self.end_lease()?;
         self.lineage = Arc::default();
         self.forget_resume_points_after(Offset::NONE)?;
         self.drop_segments_after(0)?;
@@ -235,6 +237,7 @@ impl Log {
         self.cleaned = self.cleaned.min(self.log_end);
         self.high_watermark = self.high_watermark.min(self.log_end);
         self.recovery_point = self.recovery_point.min(self.log_end);
+        self.journaled_end = self.journaled_end.min(self.log_end);
         self.note_folder_unsynced();
     }
 }

@@ -18,6 +18,7 @@ impl Log {
             ("high watermark <= log end", self.high_watermark, self.log_end),
             ("recovery point <= log end", self.recovery_point, self.log_end),
             ("recovery point <= trusted offset", self.recovery_point, self.trusted),
+            ("journaled offset <= log end", self.journaled_end, self.log_end),
             ("cleaned offset <= log end", self.cleaned, self.log_end),
             ("start of the last epoch <= log end", epochs.last().map_or(self.log_end, |last| last.start), self.log_end),
         ] {

@@ -1,0 +1,63 @@
+//! Writes the journal of a crashed process back into the segments, before any log is opened. The recovery of each log
+//! then verifies the batches, and rebuilds indexes, leader epochs and producers from them.
+
+use std::collections::{BTreeMap, btree_map};
+use std::io::IoSlice;
+use std::path::Path;
+use std::sync::Arc;
+
+use super::lease::lease_path;
+use super::pages::{Entry, PAGE_BYTES, entries};
+use super::{STEP_PAGES, empty, remove_empty};
+use crate::files::{FileError, FileOperation, Files, LogFile};
+use crate::layout::{JOURNAL, LOG, segment_path};
+use crate::past_incarnations;
+
+/// Replays and removes the journal of a directory, if it has one. A file without the mark in `meta.properties` is the
+/// leftover of an interrupted creation or removal.
+pub(crate) fn recover(files: &dyn Files, directory: &Path, is_marked: bool) -> Result<(), FileError> {
+    if is_marked {
+        replay(files, directory)?;
+    } else if files.facts(&directory.join(JOURNAL))?.is_none() {
+        return Ok(());
+    }
+    empty(files, directory)?;
+    match remove_empty(files, directory) {
+        // A full disk keeps the mark, and must still open.
+        Err(error) if error.may_be_transient() && error.act != FileOperation::Sync => Ok(()),
+        removed => removed,
+    }
+}
+
+fn replay(files: &dyn Files, directory: &Path) -> Result<(), FileError> {
+    let journal = files.file(&directory.join(JOURNAL));
+    let mut segments = BTreeMap::new();
+    let mut buffer = vec![0; STEP_PAGES * PAGE_BYTES];
+    for position in (0..journal.length()?).step_by(buffer.len()) {
+        let read = journal.read_at(position, &mut buffer)?;
+        for entry in buffer[..read].chunks(PAGE_BYTES).flat_map(entries) {
+            if let btree_map::Entry::Vacant(vacant) = segments.entry(entry.lease) {
+                vacant.insert(leased_segment(files, directory, &entry)?);
+            }
+            let Some(segment) = &segments[&entry.lease] else { continue };
+            // A read makes the kernel read ahead. A write alone would fetch each page of the segment on its own.
+            segment.read_at(entry.position.into(), &mut [0; PAGE_BYTES])?;
+            segment.write_at(entry.position.into(), &[IoSlice::new(entry.bytes)])?;
+        }
+    }
+    let synced = segments.values().flatten().try_for_each(|segment| segment.sync());
+    // A failed sync may also have lost writes that a killed process left in the page cache.
+    synced.inspect_err(|_| drop(past_incarnations::forget(files, directory)))
+}
+
+/// Returns the segment of an entry, unless the entry is void.
+fn leased_segment(
+    files: &dyn Files,
+    directory: &Path,
+    entry: &Entry<'_>,
+) -> Result<Option<Arc<dyn LogFile>>, FileError> {
+    let folder = directory.join(entry.folder);
+    let segment = segment_path(&folder, entry.segment, LOG);
+    let is_leased = files.facts(&lease_path(&folder, entry.lease))?.is_some() && files.facts(&segment)?.is_some();
+    Ok(is_leased.then(|| files.file(&segment)))
+}
