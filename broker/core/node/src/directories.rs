@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{DirectoryError, FileError, FileFault, Files, LogDirectory, partition_metadata};
 use ottla_config::BrokerConfig;
+use ottla_config::ottla::JOURNAL_BYTES;
 use ottla_peers::Identity;
 use ottla_replicas::directory::{FoundDirectory, SILENCE_MAX, disk_of};
 use ottla_waiting::{Disks, Team, Work, before};
@@ -35,9 +36,16 @@ pub(crate) async fn open_directories(
     let open = |(place, path): (usize, &PathBuf)| {
         let (files, path) = (files.clone(), path.clone());
         let team = Team::new(disks, disk_of(place), config.log.recovery_threads);
+        let keeps_partitions = config.roles.broker && config.log.dirs.iter().any(|dir| Path::new(dir) == path);
+        let journal_bytes = config.ottla.journal_bytes.filter(|_| keeps_partitions);
+        let node_id = config.node_id;
         disks.later(disk_of(place), Work::Arrange, move || -> Result<_, DirectoryError> {
             read_ahead(&team, &files, &path);
-            let directory = LogDirectory::open(files, &path)?;
+            let mut directory = LogDirectory::open(files, &path)?;
+            let is_own = directory.meta().is_some_and(|meta| meta.node_id == node_id);
+            if let Some(bytes) = journal_bytes.filter(|_| is_own) {
+                create_journal(&mut directory, bytes.get())?;
+            }
             for error in directory.damaged_checkpoints() {
                 tracing::warn!("{error}; recovering its offsets from the logs");
             }
@@ -85,6 +93,19 @@ fn read_ahead(team: &Arc<Team>, files: &Arc<dyn Files>, directory: &Path) {
     for entry in entries.into_iter().filter(|entry| entry.is_folder) {
         let (files, folder) = (files.clone(), directory.join(entry.name));
         team.queue(Box::new(move || drop(partition_metadata::read(&*files, &folder))));
+    }
+}
+
+/// Creates the journal of a directory. A full disk must still open, so it gets none.
+fn create_journal(directory: &mut LogDirectory, bytes: u64) -> Result<(), FileError> {
+    match directory.create_journal(bytes) {
+        Err(error) if error.fault == FileFault::Full => {
+            tracing::warn!(
+                "{JOURNAL_BYTES}: must fit on the disk (got {bytes}); each partition syncs its own files until the next start: {error}"
+            );
+            Ok(())
+        }
+        created => created,
     }
 }
 

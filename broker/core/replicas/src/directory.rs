@@ -11,6 +11,7 @@ use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, ranks};
 
 use crate::agenda::Agenda;
 use crate::directory_health::DirectoryHealth;
+use crate::group_commit::GroupCommit;
 use crate::producer_budget::ProducerBudget;
 
 /// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
@@ -50,6 +51,8 @@ pub struct Directory {
     /// `None` if the directory could not be opened, and after the broker has stopped.
     pub(crate) files: Lock<Option<LogDirectory>>,
     pub(crate) recovery_points: Option<RecoveryPoints>,
+    /// Set if the directory has a journal.
+    pub(crate) group_commit: Option<Arc<GroupCommit>>,
     /// The threads that open the logs found at startup.
     pub(crate) recovery: OnceLock<Arc<Team>>,
     /// The number of segments that the running recoveries have yet to scan.
@@ -97,6 +100,7 @@ impl Directory {
             discarded_committed: AtomicU64::new(0),
             flush_timer: None,
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
+            group_commit: files.as_ref().and_then(LogDirectory::journal).map(GroupCommit::new),
             files: Lock::new(ranks::DIRECTORY, files),
         }
     }
@@ -104,6 +108,15 @@ impl Directory {
     /// Returns a partition's entries in the checkpoint files. May block on the disk.
     pub(crate) fn checkpointed(&self, partition: &TopicPartition) -> Checkpointed {
         self.recovery_points.as_ref().map(|files| files.checkpointed(partition)).unwrap_or_default()
+    }
+
+    /// Runs a sync, and records its duration.
+    pub(crate) fn time_sync<T>(&self, sync: impl FnOnce() -> T) -> T {
+        let Some((timer, disks)) = &self.flush_timer else { return sync() };
+        let began = disks.runtime().now().instant;
+        let outcome = sync();
+        timer.record(began, disks.runtime().now().instant);
+        outcome
     }
 
     /// Returns why the directory has failed, if it has.

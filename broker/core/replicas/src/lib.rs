@@ -8,7 +8,7 @@
 //!
 //! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `producer_budget`, `schema_log`, [`leader`], [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
-//! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
+//! - Disks: [`directory`], `directory_health`, `group_commit`, `maintenance`, [`cleaner`], `relocations`, `assign`.
 //! - The object store: `tiered`, `diskless`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
@@ -23,6 +23,7 @@ mod diskless;
 mod fetch_session;
 pub mod fetch_sessions;
 mod fetcher;
+mod group_commit;
 mod in_sync;
 pub mod leader;
 pub mod load;

@@ -54,6 +54,7 @@ pub(crate) use self::read::{Fetched, Watch};
 pub use self::read::{Isolation, ListedOffset, OffsetSpec, PartitionRequest, Place, Read, Scope, TopicKey};
 pub(crate) use self::relocate::{Lacking, NotRelocated, end_of, follow};
 pub(crate) use self::replicate::{Copied, Wanted};
+pub(crate) use self::sync::SyncStep;
 use self::transactions::Guards;
 pub use self::transactions::{Admission, FirstBatch, Guard as TransactionGuard, Marker};
 pub use self::write::{Acks, Appended, NotWritten, Written};

@@ -9,7 +9,7 @@ use ottla_commit_log::compaction::{Removals, Replication};
 use ottla_commit_log::{AppendError, Log, RecoveryPoints};
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
-use ottla_waiting::{BoxFuture, Disks, Seen, Work};
+use ottla_waiting::{BoxFuture, Disks, MaybeReady, Seen, Work};
 
 use super::{Follower, LogState, Partition, PartitionRequest, Phase, Read, Role};
 use crate::agenda::Chore;
@@ -72,10 +72,19 @@ impl Partition {
 
     /// Returns whether a disk thread is still working on the last response.
     pub(crate) fn is_taking(&self) -> bool {
-        self.is_taking.load(Ordering::Acquire)
+        self.is_taking.load(Ordering::Acquire) || self.awaits_journal()
     }
 
-    /// Runs [`Partition::take_copies`] on a disk thread. The partition is not fetched again until that is done.
+    /// Returns whether a follower has appended records that it may not acknowledge yet.
+    fn awaits_journal(&self) -> bool {
+        if !self.uses_journal() || self.directory().failure().is_some() {
+            return false;
+        }
+        let status = self.status();
+        status.must_sync && status.phase == Phase::Open && !status.role.is_leader
+    }
+
+    /// Runs [`Partition::take_copies`] and its sync without blocking. The partition is not fetched again until that is done.
     /// Returns `None` if too many records wait for the disk already.
     pub(crate) fn take_copies_later(
         self: &Arc<Self>,
@@ -84,10 +93,39 @@ impl Partition {
         copied: Copied<'_>,
         now: Now,
     ) -> Option<BoxFuture<bool>> {
+        if !self.uses_journal() {
+            let work = if self.may_sync(&asked, &copied) { Work::Sync } else { Work::Serve };
+            return self.queue_copies(disks, work, asked, copied, now);
+        }
+        // Only the journal's thread waits for the sync, so a plain append needs no thread of its own.
+        let take = |_: &Partition| self.take_copies(disks, &asked, copied, now);
+        let is_plain = self.is_plain_append(&asked, &copied);
+        let work = if is_plain { Work::Serve } else { Work::Sync };
+        let taken = match is_plain.then(|| self.now(disks, take)).flatten() {
+            Some(is_healthy) => MaybeReady::Now(is_healthy),
+            None => MaybeReady::Later(self.queue_copies(disks, work, asked, copied, now)?),
+        };
+        let this = Arc::clone(self);
+        Some(Box::pin(async move {
+            let is_healthy = taken.get().await;
+            if is_healthy {
+                this.appended.until(Offset(i64::MAX), |(), _| (!this.awaits_journal()).then_some(())).await;
+            }
+            is_healthy
+        }))
+    }
+
+    fn queue_copies(
+        self: &Arc<Self>,
+        disks: &Disks,
+        work: Work,
+        asked: Wanted,
+        copied: Copied<'_>,
+        now: Now,
+    ) -> Option<BoxFuture<bool>> {
         let records = self.directory().health.fetched_backlog.hold(copied.records)?;
         self.is_taking.store(true, Ordering::Release);
         let (this, later) = (Arc::clone(self), disks.clone());
-        let work = if self.may_sync(&asked, &copied) { Work::Sync } else { Work::Serve };
         let copied = Copied { records: &[], ..copied };
         Some(disks.later(self.disk(), work, move || {
             let is_healthy = this.take_copies(&later, &asked, Copied { records: &records, ..copied }, now);
@@ -98,15 +136,20 @@ impl Partition {
 
     /// Returns whether applying a response may have to wait for a sync.
     pub(crate) fn may_sync(&self, asked: &Wanted, copied: &Copied<'_>) -> bool {
+        !self.is_plain_append(asked, copied) || (!copied.records.is_empty() && self.settings.load().syncs_writes())
+    }
+
+    /// Returns whether a response neither truncates the log nor may have gaps. Both need syncs under the log's lock.
+    fn is_plain_append(&self, asked: &Wanted, copied: &Copied<'_>) -> bool {
         let settings = self.settings.load();
         let has_gaps = || settings.log.compaction.is_some() || self.status().unfinished_copy.is_some();
         let may_be_compacted = (asked.offset < copied.high_watermark && has_gaps())
             || copied.removals.is_some_and(|removals| asked.offset < removals.end);
-        copied.is_cut() || (!copied.records.is_empty() && (settings.syncs_writes() || may_be_compacted))
+        !copied.is_cut() && (copied.records.is_empty() || !may_be_compacted)
     }
 
     /// Applies a fetch response: appends records, or truncates the log. If `flush.messages` requires it, records are
-    /// synced before this returns, because the next fetch acknowledges them. Returns false on an error.
+    /// synced or queued for the journal, because the next fetch acknowledges them. Returns false on an error.
     pub(crate) fn take_copies(self: &Arc<Self>, disks: &Disks, asked: &Wanted, copied: Copied<'_>, now: Now) -> bool {
         let taken = self.log.with(|slot| {
             let directory = self.directory();
@@ -132,10 +175,10 @@ impl Partition {
         drop(woken);
         match applied {
             Ok(needs_write_back) => {
-                while is_due {
+                while is_due && !self.uses_journal() {
                     is_due = self.sync();
                 }
-                if needs_write_back {
+                if is_due || needs_write_back {
                     self.queue_sync(disks);
                 }
                 true

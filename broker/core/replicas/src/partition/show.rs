@@ -22,7 +22,7 @@ impl Partition {
         if before.role.is_leader {
             let accepted_end = match log.failure() {
                 Some(_) => found_end,
-                None if is_due => log.recovery_point(),
+                None if is_due => log.durable_end(),
                 None => log.log_end(),
             };
             accepted = accepted_end.max(found_end);

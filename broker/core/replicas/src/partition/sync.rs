@@ -1,8 +1,10 @@
-//! Syncs a partition's log on disk threads. Producers that wait at the same time share one sync.
+//! Syncs a partition's log on disk threads. Producers that wait at the same time share one sync. With a
+//! journal, [partitions share it too](crate::group_commit).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_commit_log::journal::{Journal, Journaled, Pages};
 use ottla_commit_log::{FileError, FlushOutcome, FlushWork, Log};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
 use ottla_waiting::{Disks, Woken, Work};
@@ -10,11 +12,23 @@ use ottla_wire::ErrorCode;
 
 use super::{Partition, PartitionStatus, Phase};
 use crate::agenda::Chore;
+use crate::directory::Directory;
+
+/// The next step of a sync that was offered to the journal.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum SyncStep {
+    /// The records were copied, and the journal must commit them.
+    Commit(Journaled),
+    /// The log must sync its own files.
+    Flush,
+    /// All records are durable already.
+    End,
+}
 
 impl Partition {
     /// Returns whether so many records are unsynced that the next acknowledgement must wait for a sync.
     pub(super) fn is_sync_due(&self, log: &Log) -> bool {
-        let unsynced = log.log_end().0 - log.recovery_point().0;
+        let unsynced = log.log_end().0 - log.durable_end().0;
         0 < unsynced && self.settings.load().flush_messages <= unsynced && log.failure().is_none()
     }
 
@@ -23,16 +37,58 @@ impl Partition {
         if self.is_syncing.swap(true, Ordering::SeqCst) {
             return;
         }
-        let (this, later) = (Arc::clone(self), disks.clone());
-        disks.queue(self.disk(), Work::Sync, move || {
-            let has_synced = this.sync_all().is_ok();
-            this.is_syncing.store(false, Ordering::SeqCst);
-            // Records appended during a sync need another one. After an error, maintenance retries.
-            let status = this.status();
-            if has_synced && status.must_sync && status.phase == Phase::Open {
-                this.queue_sync(&later);
+        let directory = self.directory();
+        match &directory.group_commit {
+            Some(group_commit) if self.settings.load().syncs_writes() => group_commit.queue(disks, &directory, self),
+            _ => self.queue_flush(disks),
+        }
+    }
+
+    /// Continues a sync with a flush of the log's own files.
+    pub(crate) fn queue_flush(self: &Arc<Self>, disks: &Disks) {
+        let this = Arc::clone(self);
+        let later = disks.clone();
+        disks.queue(self.disk(), Work::Sync, move || drop(this.end_sync(&later, this.sync_all().is_ok())));
+    }
+
+    /// Ends the sync that [`Partition::queue_sync`] began.
+    pub(crate) fn end_sync(self: &Arc<Self>, disks: &Disks, has_synced: bool) -> Woken {
+        self.is_syncing.store(false, Ordering::SeqCst);
+        // Records appended during a sync need another one. After an error, maintenance retries.
+        let status = self.status();
+        if has_synced && status.must_sync && status.phase == Phase::Open {
+            self.queue_sync(disks);
+        }
+        let may_fetcher_wait = !status.role.is_leader && self.uses_journal();
+        if may_fetcher_wait { self.appended.update_and_wake(|()| ()).1 } else { Woken::default() }
+    }
+
+    /// Returns whether the partition's syncs go through a journal.
+    pub(super) fn uses_journal(&self) -> bool {
+        self.directory().group_commit.is_some() && self.settings.load().syncs_writes()
+    }
+
+    /// Copies the records that are not durable yet to the journal of a directory, if that is possible.
+    pub(crate) fn copy_to_journal(&self, directory: &Directory, journal: &Journal, pages: &mut Pages) -> SyncStep {
+        self.log.with(|slot| {
+            // The log may have moved while it was queued.
+            let is_usable = self.directory().place == directory.place && directory.failure().is_none();
+            let Some(state) = slot.as_mut().filter(|_| is_usable) else { return SyncStep::Flush };
+            if state.log.durable_end() < state.log.log_end() {
+                return state.log.copy_to_journal(journal, pages).map_or(SyncStep::Flush, SyncStep::Commit);
             }
-        });
+            // A flush also updates a status that is out of date.
+            if state.rolled || self.status().must_sync { SyncStep::Flush } else { SyncStep::End }
+        })
+    }
+
+    /// Publishes the records that the journal has committed.
+    pub(crate) fn on_journaled(&self, copied: Journaled) -> Woken {
+        self.log.with(|slot| {
+            let Some(state) = slot else { return Woken::default() };
+            state.log.on_journaled(copied);
+            self.show(state).1
+        })
     }
 
     /// Syncs the log. Returns whether another sync is already due.
@@ -80,11 +136,7 @@ impl Partition {
     }
 
     fn run_flush(&self, work: FlushWork) -> FlushOutcome {
-        let Some((timer, disks)) = self.directory().flush_timer.clone() else { return work.run() };
-        let began = disks.runtime().now().instant;
-        let outcome = work.run();
-        timer.record(began, disks.runtime().now().instant);
-        outcome
+        self.directory.load_full().time_sync(|| work.run())
     }
 
     /// Applies the outcome of a flush. Returns whether another sync is already due.

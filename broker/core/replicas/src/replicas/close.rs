@@ -72,6 +72,9 @@ impl Replicas {
     /// Writes the last files of all logs first, so that one call can sync them.
     async fn close_logs(self: Arc<Self>, place: usize) -> ClosedLogs {
         let directory = self.directory(place);
+        if let Some(group_commit) = &directory.group_commit {
+            group_commit.begin_close();
+        }
         let team = Team::new(&self.disks, directory.disk, self.view.config().log.recovery_threads);
         // Logs may still be queued for creation or deletion.
         self.disks.later(directory.disk, Work::Arrange, || ()).await;
@@ -107,6 +110,7 @@ impl Replicas {
     ) -> Result<(), FileError> {
         let files = self.directories[place].files.with(Option::take);
         let (Some(files), None) = (files, closed.failure) else { return Ok(()) };
+        files.close_journal()?;
         let positions = closed.positions.iter().map(|(partition, positions)| (partition, *positions));
         // A partition without a folder has no log that needs recovery.
         let has_folder =

@@ -1,0 +1,165 @@
+//! Makes the records of many partitions durable with one write and one sync of their directory's journal.
+//!
+//! One job commits whatever is queued, without a timer, until nothing is left. Once the journal is half full, a task
+//! flushes the logs that have records in it, and frees their pages. Nothing waits for room: a partition that the journal
+//! does not take flushes its own log.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+
+use ottla_commit_log::journal::Journal;
+use ottla_vocabulary::Duration;
+use ottla_waiting::{Disks, Lock, Woken, Work, ranks};
+
+use crate::directory::Directory;
+use crate::partition::{Partition, SyncStep};
+
+/// A write takes no further partition at this size, which bounds its buffer.
+const WRITE_BYTES_MAX: usize = 1 << 20;
+
+/// From this use of the journal on, logs are flushed to free it.
+const FREE_FROM_PERCENT: u64 = 50;
+/// The pause after each of those flushes, so that they leave most of the disk's requests to the journal.
+const FLUSH_PAUSE: Duration = Duration::from_millis(10);
+/// From this use on, there are no pauses.
+const HURRY_FROM_PERCENT: u64 = 75;
+/// The pause after a failed flush. Each attempt logs an error.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// The journal of a log directory, and the partitions that use it.
+#[derive(Debug)]
+pub(crate) struct GroupCommit {
+    journal: Arc<Journal>,
+    state: Lock<State>,
+    is_closing: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The partitions that wait for a commit, each at most once.
+    queued: Vec<Weak<Partition>>,
+    is_committing: bool,
+    /// The partitions with commits since the last freeing began, by lease.
+    unflushed: BTreeMap<u64, Weak<Partition>>,
+    is_freeing: bool,
+}
+
+impl GroupCommit {
+    pub(crate) fn new(journal: Arc<Journal>) -> Arc<GroupCommit> {
+        let state = Lock::new(ranks::TABLE, State::default());
+        Arc::new(GroupCommit { journal, state, is_closing: AtomicBool::new(false) })
+    }
+
+    /// Queues a partition whose sync has begun. [`Partition::end_sync`] follows.
+    pub(crate) fn queue(self: &Arc<Self>, disks: &Disks, directory: &Arc<Directory>, partition: &Arc<Partition>) {
+        let is_committing = self.state.with(|state| {
+            state.queued.push(Arc::downgrade(partition));
+            std::mem::replace(&mut state.is_committing, true)
+        });
+        if !is_committing {
+            let this = Arc::clone(self);
+            let later = disks.clone();
+            let directory = Arc::clone(directory);
+            disks.queue(directory.disk, Work::Sync, move || this.commit_queued(&later, &directory));
+        }
+    }
+
+    /// Stops freeing pages. A log that is being closed looks like a deleted one, but still needs its records.
+    pub(crate) fn begin_close(&self) {
+        self.is_closing.store(true, Ordering::SeqCst);
+    }
+
+    fn commit_queued(self: &Arc<Self>, disks: &Disks, directory: &Arc<Directory>) {
+        loop {
+            let queued = self.state.with(|state| {
+                state.is_committing = !state.queued.is_empty();
+                std::mem::take(&mut state.queued)
+            });
+            if queued.is_empty() {
+                return;
+            }
+            let mut partitions = queued.iter().filter_map(Weak::upgrade).peekable();
+            while partitions.peek().is_some() {
+                self.commit(disks, directory, &mut partitions);
+                self.begin_freeing(disks, directory);
+            }
+        }
+    }
+
+    /// Commits as many partitions as fit in one write.
+    fn commit(&self, disks: &Disks, directory: &Directory, partitions: &mut impl Iterator<Item = Arc<Partition>>) {
+        let mut pages = self.journal.begin();
+        let mut copies = Vec::new();
+        while pages.bytes() < WRITE_BYTES_MAX
+            && let Some(partition) = partitions.next()
+        {
+            match partition.copy_to_journal(directory, &self.journal, &mut pages) {
+                SyncStep::Commit(copied) => copies.push((partition, copied)),
+                SyncStep::Flush => partition.queue_flush(disks),
+                SyncStep::End => drop(partition.end_sync(disks, true)),
+            }
+        }
+        if copies.is_empty() {
+            return;
+        }
+        if let Err(error) = directory.time_sync(|| self.journal.commit(pages)) {
+            directory.health.refusals.write(disks.runtime().now().instant, |omitted_before| {
+                tracing::error!(omitted_before, "commit the journal: {error}");
+            });
+            directory.health.on_refusal(&error);
+            copies.iter().for_each(|(partition, _)| partition.queue_flush(disks));
+            return;
+        }
+        let leases = copies.iter().map(|(partition, copied)| (copied.lease, Arc::downgrade(partition)));
+        self.state.with(|state| state.unflushed.extend(leases));
+        // A request that waits for many of these partitions is woken once.
+        let mut woken = Woken::default();
+        for (partition, copied) in copies {
+            woken = woken.and(partition.on_journaled(copied)).and(partition.end_sync(disks, true));
+        }
+        drop(woken);
+    }
+
+    /// Starts to free all pages, if that is due. It runs between commits, so the partitions match the pages.
+    fn begin_freeing(self: &Arc<Self>, disks: &Disks, directory: &Arc<Directory>) {
+        let unflushed = self.state.with(|state| {
+            let is_due = !state.is_freeing && FREE_FROM_PERCENT <= self.journal.used_percent();
+            state.is_freeing |= is_due;
+            is_due.then(|| std::mem::take(&mut state.unflushed))
+        });
+        let Some(unflushed) = unflushed else { return };
+        let partitions = unflushed.into_values().collect();
+        let freeing = Arc::clone(self).free(disks.clone(), Arc::clone(directory), partitions, self.journal.written());
+        disks.runtime().spawn(Box::pin(freeing));
+    }
+
+    /// Flushes these partitions one after the other, and frees the pages up to `written`.
+    async fn free(
+        self: Arc<Self>,
+        disks: Disks,
+        directory: Arc<Directory>,
+        mut partitions: Vec<Weak<Partition>>,
+        written: u64,
+    ) {
+        while let Some(partition) = partitions.pop() {
+            let flushed = Weak::clone(&partition);
+            let place = directory.place;
+            // A move to another directory has synced the whole log there.
+            let flush =
+                move || flushed.upgrade().is_none_or(|one| one.directory().place != place || one.sync_all().is_ok());
+            let is_flushed = disks.later(directory.disk, Work::Sync, flush).await;
+            if self.is_closing.load(Ordering::SeqCst) || directory.failure().is_some() {
+                return;
+            }
+            if !is_flushed {
+                partitions.push(partition);
+                disks.sleep(RETRY_PAUSE).await;
+            } else if self.journal.used_percent() < HURRY_FROM_PERCENT {
+                disks.sleep(FLUSH_PAUSE).await;
+            }
+        }
+        self.journal.free(written);
+        self.state.with(|state| state.is_freeing = false);
+    }
+}
