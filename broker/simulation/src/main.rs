@@ -48,6 +48,9 @@ struct Arguments {
     /// Simulate clusters whose topics mix and change their features. In a long sweep, every pair of features must meet.
     #[arg(long, conflicts_with_all = ["cluster", "balancing", "diskless"])]
     mixed: bool,
+    /// Simulate such clusters with all writes synced through journals, and with power losses of all nodes.
+    #[arg(long, conflicts_with_all = ["cluster", "balancing", "diskless", "mixed"])]
+    journal: bool,
     /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
@@ -76,6 +79,7 @@ enum World {
     Balancing(Option<balancing::Mutant>),
     Diskless(Option<cluster::mutant::Mutant>),
     Mixed(Option<cluster::mutant::Mutant>),
+    Journal(Option<cluster::mutant::Mutant>),
 }
 
 /// The counters of a run that kept all promises.
@@ -96,6 +100,7 @@ impl World {
             World::Cluster(mutant) => of_cluster("--cluster", mutant, trouble::run),
             World::Diskless(mutant) => of_cluster("--diskless", mutant, trouble::run_diskless),
             World::Mixed(mutant) => of_cluster("--mixed", mutant, trouble::run_mixed),
+            World::Journal(mutant) => of_cluster("--journal", mutant, trouble::run_journaled),
             World::Balancing(mutant) => {
                 let name = mutant.map(balancing::Mutant::name);
                 explain("--balancing", seed, name, || balancing::run(seed, mutant)).map(Outcome::Balancing)
@@ -112,10 +117,11 @@ impl World {
             };
             return arguments.mutant.as_ref().map(named).transpose().map(World::Balancing);
         }
-        let is_cluster = arguments.cluster || arguments.diskless || arguments.mixed;
+        let is_cluster = arguments.cluster || arguments.diskless || arguments.mixed || arguments.journal;
         let of_cluster = match (arguments.diskless, arguments.mixed) {
             (true, _) => World::Diskless,
             (_, true) => World::Mixed,
+            _ if arguments.journal => World::Journal,
             _ => World::Cluster,
         };
         let Some(name) = &arguments.mutant else {

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 
 use ottla_api::{Apis, Hooks, ListenerRole};
 use ottla_commit_log::files::{Durability, read_whole, replace_whole};
+use ottla_commit_log::layout::JOURNAL;
 use ottla_commit_log::{Files, meta_properties};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_controller::METADATA_TOPIC;
@@ -358,6 +359,11 @@ impl Member {
         }
         if self.mutant == Some(Mutant::EarlierBatchesForgotten) {
             snapshots::keep_last_batches(&self.disk);
+        }
+        if self.mutant == Some(Mutant::JournalsNotReplayed) {
+            for directory in DIRECTORIES {
+                let _missing = self.disk.file(&Path::new(directory).join(JOURNAL)).truncate(0);
+            }
         }
         self.disk.set_drops_markers(self.mutant == Some(Mutant::MarkersDropped));
     }

@@ -67,11 +67,13 @@ pub enum Mutant {
     RemovalsUnreported,
     /// A restarted broker knows only the last batch of each producer.
     EarlierBatchesForgotten,
+    /// A restarted broker discards the journals of its log directories.
+    JournalsNotReplayed,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 23] = [
+    pub const ALL: [Mutant; 24] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -95,6 +97,7 @@ impl Mutant {
         Mutant::OwnRangesTold,
         Mutant::RemovalsUnreported,
         Mutant::EarlierBatchesForgotten,
+        Mutant::JournalsNotReplayed,
     ];
 
     /// Returns the name used on the command line.
@@ -123,6 +126,7 @@ impl Mutant {
             Mutant::OwnRangesTold => "own-ranges-told",
             Mutant::RemovalsUnreported => "removals-unreported",
             Mutant::EarlierBatchesForgotten => "earlier-batches-forgotten",
+            Mutant::JournalsNotReplayed => "journals-not-replayed",
         }
     }
 

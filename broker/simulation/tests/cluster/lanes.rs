@@ -66,7 +66,7 @@ fn a_follower_of_a_long_idle_partition_gets_the_full_lag_time_and_no_more() {
 }
 
 /// Creates a topic whose partitions broker 1 leads, with broker 2 as its follower.
-fn create(cluster: &mut Cluster, partitions: i32, configs: Vec<CreatableTopicConfig<'static>>) -> Uuid {
+pub(crate) fn create(cluster: &mut Cluster, partitions: i32, configs: Vec<CreatableTopicConfig<'static>>) -> Uuid {
     let assignment = |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![1, 2].into() };
     let (assignments, configs) = ((0..partitions).map(assignment).collect(), configs.into());
     let topic =
@@ -78,7 +78,7 @@ fn create(cluster: &mut Cluster, partitions: i32, configs: Vec<CreatableTopicCon
 }
 
 /// Writes a record to each partition in one request. Returns the milliseconds until the response, if it came in time.
-fn produce_to_all(cluster: &mut Cluster, topic_id: Uuid, partitions: i32, millis_max: u64) -> Option<u128> {
+pub(crate) fn produce_to_all(cluster: &mut Cluster, topic_id: Uuid, partitions: i32, millis_max: u64) -> Option<u128> {
     produce_bytes_to_all(cluster, topic_id, partitions, 1, millis_max)
 }
 

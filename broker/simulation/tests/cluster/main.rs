@@ -13,6 +13,7 @@ mod forwarding;
 mod free_space;
 mod history;
 mod interruptions;
+mod journal;
 mod lanes;
 mod lost_controllers;
 mod lost_disks;

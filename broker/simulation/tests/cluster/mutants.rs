@@ -32,7 +32,10 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::StaleCommitsAccepted => Some(72),
         Mutant::RevocationsNotAwaited => Some(62),
         // These need the mixed workload, whose own tests plant them.
-        Mutant::MarkersDropped | Mutant::RemovalsUnreported | Mutant::EarlierBatchesForgotten => None,
+        Mutant::MarkersDropped
+        | Mutant::RemovalsUnreported
+        | Mutant::EarlierBatchesForgotten
+        | Mutant::JournalsNotReplayed => None,
         Mutant::FencedEpochsAccepted | Mutant::LateEndsAccepted => Some(51),
     }
 }

@@ -14,6 +14,7 @@ mod flush;
 mod full_disk;
 mod gaps;
 mod import;
+mod journal;
 mod legacy;
 mod model;
 mod offload;

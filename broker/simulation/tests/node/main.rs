@@ -7,6 +7,7 @@ mod cleaner;
 mod cost;
 mod descriptors;
 mod fetches;
+mod journal;
 mod power;
 mod restarts;
 mod room;

@@ -48,8 +48,13 @@ impl World {
 
     /// Opens a node with this value of `log.dirs`.
     pub(crate) fn start_in(disk: SimulatedDisk, directories: &str) -> Result<World, BootError> {
+        World::start_with(disk, &format!("log.dirs={directories}"))
+    }
+
+    /// Opens a node with further properties, which must include `log.dirs`.
+    pub(crate) fn start_with(disk: SimulatedDisk, properties: &str) -> Result<World, BootError> {
         let runtime = Simulated::new(3);
-        let text = format!("{CONFIG}log.dirs={directories}\n");
+        let text = format!("{CONFIG}{properties}\n");
         let config = BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0;
         let files: Arc<dyn Files> = Arc::new(disk.clone());
         format_if_new(&files, &config, 7, runtime.now()).unwrap();

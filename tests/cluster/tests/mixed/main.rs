@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod journal;
 mod tombstones;
 
 use ottla_test_cluster::leader::Leader;

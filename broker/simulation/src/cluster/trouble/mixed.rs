@@ -11,6 +11,9 @@ use crate::random::Random;
 /// About a virtual minute.
 const STEPS: u32 = 100;
 
+/// The sizes of journals. The smallest wraps after 16 commits.
+const JOURNAL_BYTES: [u32; 5] = [0, 1 << 16, 1 << 16, 1 << 16, 1 << 18];
+
 /// More than [`Trouble::ClockJump`] can add.
 const CLOCKS_PASSED_MS: i64 = 6 * 3_600_000;
 
@@ -21,7 +24,23 @@ const CLOCKS_PASSED_MS: i64 = 6 * 3_600_000;
 pub fn run_mixed(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
     let mut random = Random::new(seed).fork();
     let scenario = if seed % DISKS_EVERY == 3 { Scenario::of_disks(&mut random, 0) } else { Scenario::of(&mut random) };
-    let mut run = Run::of(seed, Scenario { features: Vec::new(), steps: STEPS, ..scenario }, random);
+    let run = Run::of(seed, Scenario { features: Vec::new(), steps: STEPS, ..scenario }, random);
+    perform(run, seed, mutant, Run::change_faults)
+}
+
+/// Like [`run_mixed`], with all writes synced through small journals. All nodes lose power at once, too.
+///
+/// # Errors
+/// The first violation.
+pub fn run_journaled(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
+    let mut random = Random::new(seed).fork();
+    let scenario = Scenario { syncs: true, steps: STEPS, ..Scenario::of(&mut random) };
+    let mut run = Run::of(seed, scenario, random);
+    run.resize_journals();
+    perform(run, seed, mutant, |run| if run.random.percent(3) { run.black_out() } else { run.change_faults() })
+}
+
+fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>, change_faults: fn(&mut Run) -> Kept) -> Kept<Tally> {
     let brokers = run.brokers();
     let mut mixed = Mixed::attach(&mut run.cluster, brokers, run.scenario.syncs, run.random.fork());
     mixed.focus(seed);
@@ -29,7 +48,7 @@ pub fn run_mixed(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
     mixed.begin(&mut run.cluster, run.scenario.delays_requests())?;
     for _ in 0..run.scenario.steps {
         mixed.step(&mut run.cluster)?;
-        run.change_faults()?;
+        change_faults(&mut run)?;
     }
     mixed.heal_store();
     if run.scenario.troubles.contains(&Trouble::ClockJump) {
@@ -59,6 +78,22 @@ impl Run {
             _ => {}
         }
         Ok(())
+    }
+
+    /// Cuts the power of all nodes, and starts them with other journals.
+    fn black_out(&mut self) -> Kept {
+        tracing::info!("blackout");
+        (0..self.cluster.len()).for_each(|place| self.end(place, Death::PowerLoss));
+        self.resize_journals();
+        self.cluster.start_all();
+        self.cluster.pass(self.random.below(5000))
+    }
+
+    fn resize_journals(&mut self) {
+        for place in self.brokers() {
+            let bytes = JOURNAL_BYTES[self.random.index(JOURNAL_BYTES.len())];
+            self.cluster.configure(place, &format!("ottla.journal.bytes={bytes}"));
+        }
     }
 
     /// Sets all clocks to the same later time. Ends the processes, which would distrust their clocks for an hour.

@@ -1,0 +1,53 @@
+//! Clusters whose log directories have journals. `OTTLA_JOURNAL_SEEDS=0..1000` selects a long run.
+
+use std::ops::Range;
+
+use ottla_simulation::cluster::mutant::Mutant;
+use ottla_simulation::cluster::trouble::run_journaled;
+use ottla_simulation::cluster::{Cluster, Layout, THREE};
+use ottla_wire::create_topics_request::CreatableTopicConfig;
+
+use crate::lanes::{create, produce_to_all};
+
+fn seeds() -> Range<u64> {
+    let Ok(asked) = std::env::var("OTTLA_JOURNAL_SEEDS") else { return 0..4 };
+    let (from, to) = asked.split_once("..").unwrap();
+    from.parse().unwrap()..to.parse().unwrap()
+}
+
+#[test]
+fn mixed_features_lose_nothing_when_all_nodes_lose_power() {
+    let failure = |seed| run_journaled(seed, None).err().map(|violation| format!("seed {seed}: {}", violation.0));
+    let failures: Vec<String> = seeds().filter_map(failure).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn a_skipped_replay_is_found() {
+    let found = (0..50).find(|seed| run_journaled(*seed, Some(Mutant::JournalsNotReplayed)).is_err());
+    let seed = found.expect("a seed finds it");
+    assert!(run_journaled(seed, None).is_ok(), "seed {seed} fails with the replay, too");
+}
+
+#[test]
+fn leaders_and_followers_wait_for_the_journal_and_share_its_sync() {
+    let mut cluster = Cluster::new(Layout { controllers: 1, ..THREE }, 3);
+    (0..3).for_each(|place| cluster.configure(place, "ottla.journal.bytes=1048576"));
+    cluster.start_all();
+    assert!(cluster.until(30_000, |cluster| (0..3).all(|place| cluster.serves(place))).unwrap());
+    let syncs = CreatableTopicConfig { name: "flush.messages".into(), value: Some("1".into()) };
+    let topic = create(&mut cluster, 32, vec![syncs]);
+    assert!(produce_to_all(&mut cluster, topic, 32, 5000).is_some());
+    for place in 0..2 {
+        cluster.disk(place).story();
+        // A simulated sync takes no time, so nothing would queue behind it.
+        cluster.hang_syncs(place, true);
+        assert_eq!(produce_to_all(&mut cluster, topic, 32, 1500), None);
+        cluster.hang_syncs(place, false);
+        cluster.pass(500).unwrap();
+        let mut syncs = cluster.disk(place).story();
+        syncs.retain(|line| line.contains(": Sync ") && (line.contains("wide-") || line.contains("journal")));
+        assert!((1..=3).contains(&syncs.len()), "{syncs:?}");
+    }
+    assert!(produce_to_all(&mut cluster, topic, 32, 5000).is_some());
+}
