@@ -13,17 +13,19 @@ use std::sync::Arc;
 
 use ottla_commit_log::{
     Compaction, CompactionError, CompactionLimits, CompactionProgress, CompactionSettings, Log, LogDirectory,
-    LogSettings, NewBatch, Origin,
+    LogSettings, NewBatch, Origin, Tails,
 };
 use ottla_records::control::control_batch;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Compression, ControlRecordType, EndTransactionMarker};
 use ottla_simulation::SimulatedDisk;
 use ottla_simulation::compacted::{History, Reading, Written};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TopicId, Uuid};
+use ottla_waiting::Usage;
 
 use crate::check::contents;
 use crate::legacy::{SEGMENTS, all_offsets};
 use crate::script::{now, partition};
+use crate::tail::{ALL, served};
 
 /// `delete.retention.ms`.
 const RETENTION_MS: u64 = 1000;
@@ -193,4 +195,20 @@ fn messages_from_before_kafka_0_11_are_compacted() {
             table.write(Writer::Anonymous, &[("other", Some("value"))]);
         }
     }
+}
+
+#[test]
+fn a_tail_serves_compacted_records_only_to_earlier_reads() {
+    let tails = Tails::new(&Arc::new(Usage::within(1 << 20)));
+    let mut table = Table::new(settings());
+    table.log.keep_tail(&tails);
+    table.put(Writer::Anonymous, "a=1 | a=2");
+    let (span, _) = table.log.read_tail(Offset(0), ALL).unwrap();
+    let bytes = span.read().unwrap();
+    table.compact();
+    table.log.keep_tail(&tails);
+    table.put(Writer::Anonymous, "b=1");
+    assert_eq!(all_offsets(&mut table.log), [1, 2]);
+    assert_eq!(served(&mut table.log), [2]);
+    assert_eq!(span.read().unwrap(), bytes);
 }

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{Checkpointed, Files, Log, LogSettings, NewBatch, Origin, ReadLimits, Span, Tails};
+use ottla_commit_log::{AppendError, Checkpointed, Files, Log, LogSettings, NewBatch, Origin, ReadLimits, Span, Tails};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
-use ottla_simulation::SimulatedDisk;
+use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_vocabulary::{Instant, LeaderEpoch, Now, Offset, Timestamp};
 use ottla_waiting::Usage;
 
-const ALL: ReadLimits = ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: u32::MAX, at_least_one: true };
+pub(crate) const ALL: ReadLimits =
+    ReadLimits { upper_bound: Offset(i64::MAX), bytes_max: u32::MAX, at_least_one: true };
 
 fn open(disk: &SimulatedDisk) -> Log {
     let folder = "/data/flights-0";
@@ -17,15 +18,42 @@ fn open(disk: &SimulatedDisk) -> Log {
     Log::open(Arc::new(disk.clone()), folder.into(), settings, Checkpointed::default(), Now::default()).unwrap().0
 }
 
-/// Appends a batch of two records.
 fn append(log: &mut Log, value: &[u8]) {
+    try_append(log, value).unwrap();
+}
+
+/// Appends a batch of two records.
+fn try_append(log: &mut Log, value: &[u8]) -> Result<(), AppendError> {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(1), None, Some(value), &[]);
     builder.push(Timestamp(1), None, None, &[]);
     let bytes = builder.finish().unwrap();
     let batch = BatchView::parse(&bytes).unwrap();
     let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-    log.append(batch, LeaderEpoch(0), Origin::Client, Now::default()).unwrap();
+    log.append(batch, LeaderEpoch(0), Origin::Client, Now::default()).map(drop)
+}
+
+/// Returns the offsets that the tail serves, and checks that the file has the same bytes for each.
+pub(crate) fn served(log: &mut Log) -> Vec<i64> {
+    let mut offsets = Vec::new();
+    for offset in (0..=log.log_end().0).map(Offset) {
+        let Some((span, _)) = log.read_tail(offset, ALL) else { continue };
+        let expected = log.read(offset, ALL).unwrap().unwrap();
+        assert_eq!(span.read().unwrap(), expected.read().unwrap(), "offset {offset}");
+        offsets.push(offset.0);
+    }
+    offsets
+}
+
+/// Opens a log whose tail has two batches.
+fn with_tail(disk: &SimulatedDisk) -> (Log, Tails) {
+    let tails = Tails::new(&Arc::new(Usage::within(1 << 20)));
+    let mut log = open(disk);
+    log.keep_tail(&tails);
+    append(&mut log, b"one");
+    append(&mut log, b"two");
+    assert_eq!(served(&mut log), [0, 1, 2, 3]);
+    (log, tails)
 }
 
 #[test]
@@ -82,4 +110,54 @@ fn a_span_outlives_its_tail_but_not_a_truncation() {
     let (span, _) = log.read_tail(Offset(2), ALL).unwrap();
     log.truncate_unchecked(Offset(2), Now::default()).unwrap();
     assert!(span.read().unwrap().is_empty() && log.read_tail(Offset(2), ALL).is_none());
+}
+
+#[test]
+fn a_tail_has_the_batch_that_replaces_a_truncated_one_of_the_same_size() {
+    for rolls in [false, true] {
+        let (mut log, tails) = with_tail(&SimulatedDisk::new(1));
+        if rolls {
+            log.roll(Now::default()).unwrap();
+        }
+        log.truncate_unchecked(Offset(2), Now::default()).unwrap();
+        log.keep_tail(&tails);
+        append(&mut log, b"new");
+        assert_eq!(served(&mut log), [2, 3]);
+    }
+}
+
+#[test]
+fn a_tail_serves_no_deleted_records() {
+    let (mut log, tails) = with_tail(&SimulatedDisk::new(1));
+    log.advance_high_watermark(Offset(4));
+    log.delete_records(Offset(3)).unwrap();
+    assert_eq!(served(&mut log), [3]);
+
+    log.reset_to_unchecked(Offset(0), Now::default()).unwrap();
+    log.keep_tail(&tails);
+    append(&mut log, b"new");
+    assert_eq!(served(&mut log), [0, 1]);
+}
+
+#[test]
+fn a_tail_omits_a_refused_batch_and_is_not_read_once_its_log_has_failed() {
+    let disk = SimulatedDisk::new(1);
+    let (mut log, _tails) = with_tail(&disk);
+    disk.plan(disk.operations(), Fault::Full);
+    try_append(&mut log, b"bad").unwrap_err();
+    append(&mut log, b"new");
+    assert_eq!(served(&mut log), [0, 1, 2, 3, 4, 5]);
+
+    disk.plan(disk.operations(), Fault::Io);
+    try_append(&mut log, b"bad").unwrap_err();
+    assert!(served(&mut log).is_empty());
+}
+
+#[test]
+fn a_tail_is_not_read_once_its_file_has_a_known_bad_sector() {
+    let disk = SimulatedDisk::new(1);
+    let (mut log, _tails) = with_tail(&disk);
+    disk.spoil("/data/flights-0/00000000000000000000.log".as_ref(), 0..10);
+    log.read(Offset(0), ALL).unwrap_err();
+    assert!(served(&mut log).is_empty());
 }
