@@ -61,6 +61,8 @@ pub(super) struct Member {
     settling: Option<Outcome<()>>,
     is_serving: bool,
     pub(super) is_frozen: bool,
+    /// The node starts as if it had seen a consumer with a rack, so its replicas learn of commits at once.
+    pub(super) has_rack_consumers: bool,
     mutant: Option<Mutant>,
     /// The file `quorum-state` as it was a while ago, for [`Mutant::VotesUnsynced`].
     old_votes: (Instant, Option<Vec<u8>>),
@@ -152,6 +154,7 @@ pub(super) fn all(
                 settling: None,
                 is_serving: false,
                 is_frozen: false,
+                has_rack_consumers: true,
                 mutant: None,
                 old_votes: (Instant::default(), None),
                 network: Arc::clone(network),
@@ -435,7 +438,7 @@ impl Member {
                 let _closed = failing.stop(LEAVE_MAX).await;
             }));
             // Simulated consumers choose a replica themselves, without naming a rack.
-            node.replicas.has_rack_consumers.store(true, Ordering::Relaxed);
+            node.replicas.has_rack_consumers.store(self.has_rack_consumers, Ordering::Relaxed);
             self.apis = Some(Apis::new(node, Hooks::default()));
             self.network.lock().listening.insert((self.id, ListenerRole::Controller));
         }

@@ -50,6 +50,10 @@ const WORKERS_EVERY: u64 = 10;
 /// One seed in this many loses disks. Successive ones go through all combinations of feature levels.
 const DISKS_EVERY: u64 = 5;
 
+/// Three seeds in this many have consumers with racks. It shares no factor with the other periods, so all workloads
+/// also run with followers that learn of commits late.
+const RACKS_PERIOD: u64 = 7;
+
 /// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -191,8 +195,10 @@ impl Run {
     /// Creates a run without the optional workloads.
     fn of(seed: u64, scenario: Scenario, random: Random) -> Run {
         tracing::info!(?scenario, "begin");
+        let mut cluster = Cluster::with_features(scenario.layout, seed, &scenario.features);
+        cluster.members.iter_mut().for_each(|member| member.has_rack_consumers = seed % RACKS_PERIOD < 3);
         Run {
-            cluster: Cluster::with_features(scenario.layout, seed, &scenario.features),
+            cluster,
             commits: None,
             copiers: None,
             namesakes: None,
