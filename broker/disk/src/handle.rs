@@ -225,8 +225,18 @@ fn open_existing(path: &Path) -> io::Result<File> {
 
 /// Writes all slices with one call, and repeats it after a short write.
 fn write_all_at(file: &File, position: u64, slices: &[IoSlice<'_>]) -> io::Result<()> {
+    // One call nearly always writes everything, which needs no copy of the list.
+    let written = match rustix::io::pwritev(file, &slices[..slices.len().min(SLICES_MAX)], position) {
+        Err(Errno::INTR) => 0,
+        written => written?,
+    };
+    if written == slices.iter().map(|slice| slice.len()).sum::<usize>() {
+        return Ok(());
+    }
     let mut slices: Vec<IoSlice<'_>> = slices.iter().copied().filter(|slice| !slice.is_empty()).collect();
-    let (mut slices, mut position) = (slices.as_mut_slice(), position);
+    let mut slices = slices.as_mut_slice();
+    let mut position = position + written as u64;
+    IoSlice::advance_slices(&mut slices, written);
     while !slices.is_empty() {
         match rustix::io::pwritev(file, &slices[..slices.len().min(SLICES_MAX)], position) {
             Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
