@@ -131,16 +131,17 @@ async fn requests(
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let bytes = frames.bytes(&frame);
         let mut timing = Timing::start(bytes, queue_time());
-        let Handled { answer, may_overlap, weight, .. } =
+        let Handled { answer, overlap, weight, .. } =
             out.admit(stream, bytes, || traced(shell, peer, bytes, &mut timing)).await?;
         let may_wait = is_early || matches!(answer, MaybeReady::Later(_));
         out.outlives_peer = may_wait && expects_no_response(frames.bytes(&frame));
         // A batch that waits beyond the backlog's budget keeps its request's memory, which holds further requests back.
-        let is_copied = may_wait && !may_overlap && is_produce(frames.bytes(&frame));
+        let is_copied = may_wait && !overlap.is_allowed() && is_produce(frames.bytes(&frame));
         out.request = frames.done(frame).filter(|_| is_copied && shell.node.replicas.has_backlog_overflow());
+        let overlap = overlap.only_if(out.request.is_none());
         out.owed.push(answer, timing, weight);
-        while out.owed.is_full() || !(may_overlap || out.owed.is_empty()) {
-            out.send_oldest(stream).await?;
+        while out.owed.is_full() || !(overlap.is_allowed() || out.owed.is_empty()) {
+            out.send_oldest(stream, &overlap).await?;
         }
         if has_had_its_turn(timing.read_at) {
             step_back().await;

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::task::{Context, Poll};
 
-use ottla_api::{Answer, Close, ErrorCounts, WEIGHT_MAX, WEIGHT_USUAL};
+use ottla_api::{Answer, Close, ErrorCounts, Overlap, WEIGHT_MAX, WEIGHT_USUAL};
 use ottla_waiting::MaybeReady;
 
 use crate::metrics::{Answered, RequestTimes, Sending, Timing};
@@ -48,17 +48,34 @@ impl<'a> Responses<'a> {
     /// Waits for the oldest answer, and joins it with the replies behind it that are ready too. Never completes if the
     /// queue is empty. Dropping the future loses nothing.
     pub(crate) fn next(&mut self) -> impl Future<Output = Answer> {
-        poll_fn(|task| {
-            let Some(mut answer) = self.pop_ready(task, |_| true) else { return Poll::Pending };
-            if let Answer::Reply(reply) = &mut answer {
-                let is_plain = |next: &Answer| matches!(next, Answer::Reply(next) if next.splices.is_empty());
-                while let Some(Answer::Reply(next)) = self.pop_ready(task, is_plain) {
-                    reply.bytes.extend_from_slice(&next.bytes);
-                    reply.mute_ms = reply.mute_ms.max(next.mute_ms);
-                }
+        poll_fn(|task| self.poll_next(task))
+    }
+
+    /// Like [`Responses::next`], but returns `None` if the `overlap` of the newest request becomes allowed first.
+    pub(crate) fn next_before(&mut self, overlap: &Overlap) -> impl Future<Output = Option<Answer>> {
+        let awaits_append = matches!(overlap, Overlap::OnceAppended(_)) && !overlap.is_allowed();
+        poll_fn(move |task| {
+            // The earlier requests have all allowed an overlap, so this append need not wait for their commits.
+            if awaits_append && let Some((newest, ..)) = self.queue.back_mut() {
+                advance(newest, task);
             }
-            Poll::Ready(answer)
+            match self.poll_next(task) {
+                Poll::Pending if awaits_append && overlap.is_allowed() => Poll::Ready(None),
+                polled => polled.map(Some),
+            }
         })
+    }
+
+    fn poll_next(&mut self, task: &mut Context<'_>) -> Poll<Answer> {
+        let Some(mut answer) = self.pop_ready(task, |_| true) else { return Poll::Pending };
+        if let Answer::Reply(reply) = &mut answer {
+            let is_plain = |next: &Answer| matches!(next, Answer::Reply(next) if next.splices.is_empty());
+            while let Some(Answer::Reply(next)) = self.pop_ready(task, is_plain) {
+                reply.bytes.extend_from_slice(&next.bytes);
+                reply.mute_ms = reply.mute_ms.max(next.mute_ms);
+            }
+        }
+        Poll::Ready(answer)
     }
 
     /// Counts the requests behind the last result of [`Responses::next`].
@@ -71,11 +88,7 @@ impl<'a> Responses<'a> {
     /// Removes the oldest answer if it is available and wanted.
     fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer) -> bool) -> Option<Answer> {
         let (oldest, ..) = self.queue.front_mut()?;
-        if let MaybeReady::Later(pending) = oldest
-            && let Poll::Ready(answer) = pending.as_mut().poll(task)
-        {
-            *oldest = MaybeReady::Now(answer);
-        }
+        advance(oldest, task);
         let (answer, timing, weight) =
             self.queue.pop_front_if(|(oldest, ..)| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))?;
         self.weight -= weight;
@@ -93,9 +106,21 @@ impl<'a> Responses<'a> {
     }
 }
 
+/// Polls a pending answer, and keeps its result.
+fn advance(answer: &mut MaybeReady<Answer>, task: &mut Context<'_>) {
+    if let MaybeReady::Later(pending) = answer
+        && let Poll::Ready(ready) = pending.as_mut().poll(task)
+    {
+        *answer = MaybeReady::Now(ready);
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use std::future::pending;
     use std::pin::pin;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, Ordering};
     use std::task::Waker;
     use std::time::Duration;
 
@@ -132,6 +157,28 @@ mod tests {
         assert_eq!(ready(&mut responses), Some(vec![3, 4]));
         assert_eq!(ready(&mut responses), Some(Vec::new()));
         assert!(responses.is_empty());
+    }
+
+    #[test]
+    fn the_wait_for_an_append_ends_once_and_before_any_commit() {
+        let times = RequestTimes::default();
+        let started = Timing::start(&[], Duration::ZERO);
+        let mut responses = Responses::new(&times);
+        let (append, appended) = oneshot::channel::<bool>();
+        let flag = Arc::<AtomicBool>::default();
+        let overlap = Overlap::OnceAppended(Arc::clone(&flag));
+        let late = async move {
+            let is_appended = appended.await.unwrap();
+            flag.store(is_appended, Ordering::Relaxed);
+            pending::<Answer>().await
+        };
+        responses.push(MaybeReady::Later(Box::pin(pending::<Answer>())), started, 1);
+        responses.push(MaybeReady::Later(Box::pin(late)), started, 1);
+        let task = &mut Context::from_waker(Waker::noop());
+        assert!(pin!(responses.next_before(&overlap)).poll(task).is_pending());
+        append.send(true).unwrap();
+        assert!(matches!(pin!(responses.next_before(&overlap)).poll(task), Poll::Ready(None)));
+        assert!(pin!(responses.next_before(&overlap)).poll(task).is_pending(), "a full connection would spin");
     }
 
     #[test]

@@ -25,7 +25,7 @@ pub mod served;
 pub(crate) mod topics;
 pub mod zones;
 
-pub use self::answer::{Answer, Close, Handled, Reply, Splice, WEIGHT_MAX, WEIGHT_USUAL};
+pub use self::answer::{Answer, Close, Handled, Overlap, Reply, Splice, WEIGHT_MAX, WEIGHT_USUAL};
 pub(crate) use self::answer::{Answered, CLIENT_BYTES_MAX, now};
 pub use self::apis::Apis;
 pub(crate) use self::apis::Submit;

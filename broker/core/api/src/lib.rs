@@ -29,8 +29,8 @@ mod call;
 pub use call::audit::{self, Audit, NoAudit};
 pub use call::authorizer::{self, Authorizer, StandardAuthorizer};
 pub use call::{
-    Answer, Apis, Close, ErrorCounts, FixedLoggers, Handled, Hooks, Listener, ListenerRole, Loggers, Peer, Preflight,
-    Proof, Reply, Reports, Splice, Summary, WEIGHT_MAX, WEIGHT_USUAL, gssapi, served, trace_parent, zones,
+    Answer, Apis, Close, ErrorCounts, FixedLoggers, Handled, Hooks, Listener, ListenerRole, Loggers, Overlap, Peer,
+    Preflight, Proof, Reply, Reports, Splice, Summary, WEIGHT_MAX, WEIGHT_USUAL, gssapi, served, trace_parent, zones,
 };
 pub use dispatch::cost::{Cost, REPORTS, has_node_client_id};
 pub use handlers::produce::{expects_no_response, is_produce};

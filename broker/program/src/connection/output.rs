@@ -4,7 +4,7 @@ use std::future::pending;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use ottla_api::{Answer, Close, Cost, Handled, Reply};
+use ottla_api::{Answer, Close, Cost, Handled, Overlap, Reply};
 use ottla_waiting::MaybeReady;
 use tokio::io::Interest;
 use tokio::time::timeout;
@@ -128,20 +128,22 @@ impl<'a> Output<'a> {
     /// Waits for all responses, and sends them.
     pub(super) async fn flush(&mut self, stream: &mut Stream) -> Result<(), End> {
         while !self.owed.is_empty() {
-            self.send_oldest(stream).await?;
+            self.send_oldest(stream, &Overlap::Never).await?;
         }
         Ok(())
     }
 
-    pub(super) async fn send_oldest(&mut self, stream: &mut Stream) -> Result<(), End> {
+    /// Sends the oldest response, unless the `overlap` of the newest request becomes allowed first.
+    pub(super) async fn send_oldest(&mut self, stream: &mut Stream, overlap: &Overlap) -> Result<(), End> {
         let answer = async {
             match self.outlives_peer {
-                true => timeout(self.idle_max, self.owed.next()).await.ok(),
-                false => wait(stream, self.owed.next(), self.idle_max).await,
+                true => timeout(self.idle_max, self.owed.next_before(overlap)).await.ok(),
+                false => wait(stream, self.owed.next_before(overlap), self.idle_max).await,
             }
         };
         let answer = held_back(&mut self.client, stream, std::pin::pin!(answer)).await?;
-        self.deliver(stream, answer.ok_or(None)?).await
+        let Some(answer) = answer.ok_or(None)? else { return Ok(()) };
+        self.deliver(stream, answer).await
     }
 
     /// Sends the remaining responses if the connection ends for lack of memory. A producer would otherwise repeat their batches.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use ottla_api::{Answer, Handled, Listener, ListenerRole, Peer, WEIGHT_MAX, is_produce};
+use ottla_api::{Answer, Handled, Listener, ListenerRole, Overlap, Peer, WEIGHT_MAX, is_produce};
 use ottla_vocabulary::{Duration, Principal};
 use ottla_waiting::{MaybeReady, Runtime};
 use ottla_wire::metadata_request::MetadataRequestTopic;
@@ -45,8 +45,8 @@ pub struct Connection<T> {
     unread: VecDeque<(T, Vec<u8>)>,
     /// The requests that the broker is handling, with their weights.
     owed: VecDeque<(T, Sent, usize)>,
-    /// Whether the last of them lets a produce begin.
-    may_overlap: bool,
+    /// The last of them decides when a produce may begin.
+    overlap: Overlap,
     is_closed: bool,
 }
 
@@ -73,7 +73,7 @@ impl Cluster {
         let port = &mut self.network.lock().client_port;
         *port = port.wrapping_add(1);
         let (client_id, peer, unread, owed) = (client.id.clone(), client.peer(*port), VecDeque::new(), VecDeque::new());
-        Connection { place, client_id, peer, unread, owed, may_overlap: false, is_closed: false }
+        Connection { place, client_id, peer, unread, owed, overlap: Overlap::Never, is_closed: false }
     }
 
     /// Like [`Cluster::ask`], on a new connection of a client.
@@ -180,13 +180,13 @@ impl<T> Connection<T> {
         let Some(apis) = member.apis.as_ref().filter(|_| !self.is_closed && !member.is_frozen) else { return };
         while let Some((label, frame)) = self.unread.pop_front_if(|(_, frame)| {
             let weight: usize = self.owed.iter().map(|(.., weight)| weight).sum();
-            self.owed.is_empty() || (self.may_overlap && is_produce(frame) && weight < WEIGHT_MAX)
+            self.owed.is_empty() || (self.overlap.is_allowed() && is_produce(frame) && weight < WEIGHT_MAX)
         }) {
-            let Handled { answer, may_overlap, weight, .. } =
+            let Handled { answer, overlap, weight, .. } =
                 apis.handle_pipelined(Runtime::now(&member.runtime), &self.peer, &frame);
             let answer = member.runtime.start(answer.get());
             self.owed.push_back((label, Sent { place: self.place, process: Arc::downgrade(apis), answer }, weight));
-            self.may_overlap = may_overlap;
+            self.overlap = overlap;
         }
     }
 }

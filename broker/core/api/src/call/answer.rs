@@ -5,6 +5,7 @@
 //! is a [`Failure`], which becomes a [`Close`] once the API and version are known.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::{Descriptor, Span};
 use ottla_waiting::{Disk, MaybeReady, Work};
@@ -103,14 +104,40 @@ impl From<Encoded> for Answer {
 pub struct Handled {
     /// The answer. Dropping it cancels the request.
     pub answer: MaybeReady<Answer>,
-    /// True if the connection may start its next produce before this answer is sent. That requires a produce with all
-    /// batches appended, from a client that is not throttled.
-    pub may_overlap: bool,
+    /// Only a produce can overlap, if none of its batches is refused and its client is not throttled.
+    pub overlap: Overlap,
     /// Its share of [`WEIGHT_MAX`] while it overlaps.
     pub weight: usize,
     /// True for a follower's fetch, and for an AddPartitionsToTxn that only verifies. Kafka's metrics count these
     /// separately. The request only claims it, so it grants nothing.
     pub is_internal: bool,
+}
+
+/// The point from which a connection may start its next produce, although it still owes an answer.
+#[derive(Clone, Debug)]
+pub enum Overlap {
+    /// The answer must be sent first.
+    Never,
+    /// The next produce cannot overtake any batch.
+    Now,
+    /// Batches wait for a disk or a coordinator. The poll of the answer that finds all of them appended sets the flag.
+    OnceAppended(Arc<AtomicBool>),
+}
+
+impl Overlap {
+    /// Returns whether that point has been reached.
+    pub fn is_allowed(&self) -> bool {
+        match self {
+            Overlap::Never => false,
+            Overlap::Now => true,
+            Overlap::OnceAppended(flag) => flag.load(Ordering::Relaxed),
+        }
+    }
+
+    /// Forbids the overlap unless a further condition holds.
+    pub fn only_if(self, condition: bool) -> Overlap {
+        if condition { self } else { Overlap::Never }
+    }
 }
 
 /// The weight of the answers that a connection may owe, which bounds their memory. One unit is about one batch.
@@ -122,7 +149,7 @@ pub const WEIGHT_USUAL: usize = 1000;
 impl From<MaybeReady<Answer>> for Handled {
     /// Wraps an answer that must be sent before the next request is handled.
     fn from(answer: MaybeReady<Answer>) -> Handled {
-        Handled { answer, may_overlap: false, weight: WEIGHT_USUAL, is_internal: false }
+        Handled { answer, overlap: Overlap::Never, weight: WEIGHT_USUAL, is_internal: false }
     }
 }
 

@@ -27,11 +27,11 @@ pub(super) fn until_ruled(
 ) -> Handled {
     let inquiry = Arc::new(Inquiry::new(Arc::clone(policy)));
     let (context, begin) = (Context { inquiry: Some(&inquiry), ..*context }, body.begin());
-    let Handled { mut answer, may_overlap, weight, is_internal } = handle(apis, &context, Body::new(body.frame, begin));
+    let Handled { mut answer, overlap, weight, is_internal } = handle(apis, &context, Body::new(body.frame, begin));
     // A produce checks no rights after it has waited, so its records need not be copied.
     let may_defer = matches!(answer, MaybeReady::Later(_)) && context.head.api != ApiKey::Produce;
     if !may_defer && !inquiry.has_open_questions() {
-        return Handled { answer, may_overlap, weight, is_internal };
+        return Handled { answer, overlap, weight, is_internal };
     }
     let Some(frame) = apis.undecided.hold_request(body.frame) else {
         return MaybeReady::Now(Answer::Close(Close::Undecided)).into();

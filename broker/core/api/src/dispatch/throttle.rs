@@ -46,10 +46,9 @@ pub(super) fn charged<'a>(
         context.head = context.head.throttled(quota.charge(0.0, arrival));
         account(apis, &context)
     };
-    let Handled { answer, may_overlap, weight, is_internal } =
-        Account::within(Some(&account), || handle(&context, body));
+    let Handled { answer, overlap, weight, is_internal } = Account::within(Some(&account), || handle(&context, body));
     account.charge(arrival);
-    let MaybeReady::Later(mut answer) = answer else { return Handled { answer, may_overlap, weight, is_internal } };
+    let MaybeReady::Later(mut answer) = answer else { return Handled { answer, overlap, weight, is_internal } };
     let runtime = Arc::clone(apis.node.runtime());
     // Only running time is charged, not waiting time.
     let answer = MaybeReady::Later(Box::pin(poll_fn(move |task| {
@@ -58,7 +57,7 @@ pub(super) fn charged<'a>(
         account.charge(resumed);
         polled
     })));
-    Handled { answer, may_overlap, weight, is_internal }
+    Handled { answer, overlap, weight, is_internal }
 }
 
 /// Returns the account that charges time to the client's request quota, in percent of a second.

@@ -22,11 +22,11 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
-use self::pending::{Outcome, Outcomes, complete_later, produce_each};
+use self::pending::{Outcome, Outcomes, produce_each, produce_later};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
-    Answer, Apis, Close, Context, Encoded, ErrorCounts, Failure, Handled, Job, Operation, PartitionWork, Resource,
-    TopicWork, WEIGHT_USUAL, millis, now, topics,
+    Answer, Apis, Close, Context, Encoded, ErrorCounts, Failure, Handled, Job, Operation, Overlap, PartitionWork,
+    Resource, TopicWork, WEIGHT_USUAL, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -93,8 +93,8 @@ pub(crate) fn handle<'a>(
     let transactional_id = transactional_id.filter(|_| is_transactional);
     let write = |topics| append(apis, context, topics, transactional_id, &options, bytes);
     let routed = options.is_routed.then(|| Arc::clone(apis));
-    let (written, overlap) = match &apis.node.stand_ins {
-        None => write(topics),
+    let ((written, overlap), weight) = match &apis.node.stand_ins {
+        None => (write(topics), WEIGHT_USUAL),
         Some(stand_ins) => diskless::hold(stand_ins, context, topics, (transactional_id, &options), write),
     };
     let answer = move |context: &Context<'_>, mut written: Vec<TopicWork<'_, Outcome>>| {
@@ -118,10 +118,10 @@ pub(crate) fn handle<'a>(
             })
         }
     };
-    Ok(Handled { answer, may_overlap: overlap.is_some(), weight: overlap.unwrap_or(WEIGHT_USUAL), is_internal: false })
+    Ok(Handled { answer, overlap, weight, is_internal: false })
 }
 
-/// Appends the batches of a request. Also returns its weight, if the next request may overlap with it.
+/// Appends the batches of a request.
 fn append<'a>(
     apis: &Apis,
     context: &Context<'_>,
@@ -129,16 +129,15 @@ fn append<'a>(
     transactional_id: Option<&str>,
     options: &ProduceOptions,
     bytes: u64,
-) -> (Outcomes<'a>, Option<usize>) {
+) -> (Outcomes<'a>, Overlap) {
     let act = || match transactional_id {
         Some(id) => in_transaction(apis, id, topics, options.clone(), context.now),
         None => {
             produce_each(topics, |id, index, batch| apis.node.replicas.produce(id, index, batch, options, context.now))
         }
     };
-    let (outcomes, may_overlap) = if bytes <= WOKEN_ONCE_BYTES_MAX { wake_together(act) } else { act() };
-    let overlaps = may_overlap && options.acks != Acks::None && context.head.throttle_ms == 0;
-    (outcomes, overlaps.then_some(WEIGHT_USUAL))
+    let (outcomes, overlap) = if bytes <= WOKEN_ONCE_BYTES_MAX { wake_together(act) } else { act() };
+    (outcomes, overlap.only_if(options.acks != Acks::None && context.head.throttle_ms == 0))
 }
 
 /// Like [`produce_each`], for a request in which at least one batch is transactional.
@@ -148,7 +147,7 @@ fn in_transaction<'a>(
     topics: Vec<TopicWork<'a, Job<&[u8]>>>,
     options: ProduceOptions,
     now: Now,
-) -> (Outcomes<'a>, bool) {
+) -> (Outcomes<'a>, Overlap) {
     let mut batches = Vec::new();
     let topics = topics
         .into_iter()
@@ -159,11 +158,7 @@ fn in_transaction<'a>(
             let mut produced = produced.into_iter();
             produce_each(topics, |_, _, ()| produced.next().expect("every batch was produced"))
         }
-        // The next request could overtake the batches that wait for the coordinator.
-        held @ MaybeReady::Later(_) => {
-            let refusal = |_, _, job: Job<()>| job.err().map(|code| Err(NotWritten::from(code)));
-            (Err(complete_later(topics.into_iter().map(|topic| topic.map(refusal)).collect(), held)), false)
-        }
+        MaybeReady::Later(produced) => produce_later(topics, produced),
     }
 }
 

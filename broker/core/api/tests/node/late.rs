@@ -213,18 +213,25 @@ fn only_a_produce_whose_batches_are_appended_overlaps_with_the_next_request() {
     let world = &racks.world;
     // The fixture's own handlers throttle every request.
     let apis = ottla_api::Apis::new(std::sync::Arc::clone(&world.node), ottla_api::Hooks::default());
-    let overlaps = |name: &'static str, acks| {
+    let handle = |name: &'static str, acks| {
         let batch = batch(&["a"], None);
         let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) }].into();
         let topic_data = vec![TopicProduceData { name: name.into(), partition_data, ..Default::default() }].into();
         let request = ProduceRequest { acks, timeout_ms: 1000, topic_data, ..Default::default() };
         let frame = request_frame(&request, 9, 5, None).unwrap().into_bytes();
-        [&apis, &world.apis].map(|apis| apis.handle_pipelined(world.now, &world.peer, &frame[4..]).may_overlap)
+        [&apis, &world.apis].map(|apis| apis.handle_pipelined(world.now, &world.peer, &frame[4..]))
     };
+    let overlaps = |name: &'static str, acks: i16| handle(name, acks).map(|handled| handled.overlap.is_allowed());
     assert_eq!([overlaps("flights", -1), overlaps("flights", 1)], [[true, false]; 2]);
     assert_eq!([overlaps("flights", 0), overlaps("unknown", -1)], [[false; 2]; 2]);
     world.runtime.hang(Disk(1), Work::Serve, true);
-    assert_eq!(overlaps("flights", -1), [false; 2]);
+    let late = handle("flights", -1).map(|handled| (handled.overlap, world.runtime.start(handled.answer.get())));
+    for (hangs, expected) in [(true, [false; 2]), (false, [true, false])] {
+        world.runtime.hang(Disk(1), Work::Serve, hangs);
+        world.runtime.run();
+        assert_eq!(late.each_ref().map(|(overlap, _)| overlap.is_allowed()), expected);
+    }
+    assert!(late[0].1.take().is_none(), "no follower has the batch");
 }
 
 /// Asks for one timestamp in each partition of `orders`, with a timeout of two seconds.

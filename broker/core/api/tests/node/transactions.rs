@@ -63,10 +63,10 @@ fn a_produce_overlaps_with_the_next_once_its_partitions_are_in_the_transaction()
                 let version = producer.produce_version();
                 let frame = request_frame(&producer.produce_request(&batch), version, 5, None).unwrap().into_bytes();
                 let handled = apis.handle_pipelined(world.now, &world.peer, &frame[4..]);
-                assert_eq!(handled.may_overlap, overlaps, "{value}");
+                assert_eq!(handled.overlap.is_allowed(), overlaps, "{value}");
                 let answer = world.runtime.start(handled.answer.get());
                 world.pass(100);
-                assert!(answer.take().is_some());
+                assert!(answer.take().is_some() && handled.overlap.is_allowed());
                 producer.sequence += 1;
             }
             assert_eq!(producer.end(&mut world, true), OK);

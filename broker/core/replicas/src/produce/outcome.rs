@@ -4,7 +4,7 @@
 //! producer with keys sends a batch for every record or two.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_vocabulary::Instant;
 use ottla_waiting::{BoxFuture, Inbox, all, before};
@@ -20,7 +20,7 @@ pub struct Produced {
     /// True if the batch is already in the log. False if it was rejected, or if it is appended later.
     pub is_appended: bool,
     /// Set if the wait for the outcome appends the batch. It becomes true before the wait for the commit.
-    pub is_appended_later: Option<Arc<AtomicBool>>,
+    pub(super) is_appended_later: Option<Arc<AtomicBool>>,
     pub(super) stage: Stage,
 }
 
@@ -48,6 +48,13 @@ impl Produced {
     /// Returns whether the outcome is known.
     pub fn is_decided(&self) -> bool {
         matches!(self.stage, Stage::Decided(_))
+    }
+
+    /// Returns a test of whether all batches are in their logs. Its result changes only while their outcomes are polled.
+    pub fn watch_appends(batches: &[Produced]) -> impl Fn() -> bool + Send + Sync + use<> {
+        let missing = batches.iter().filter(|batch| !batch.is_appended);
+        let flags = Vec::from_iter(missing.map(|batch| batch.is_appended_later.clone().unwrap_or_default()));
+        move || flags.iter().all(|flag| flag.load(Ordering::Relaxed))
     }
 
     /// Returns the outcome without waiting.

@@ -22,8 +22,7 @@ impl StandIns {
     pub(super) async fn run_line(self: Arc<Self>, intake: Arc<Watched<Intake>>, connection: u32) {
         while let Some((stream, number, produce)) = intake.update(|intake| intake.pop(connection)) {
             let (produced, appending) = self.timed(self.append(&produce)).await;
-            let missing = produced.iter().filter(|batch| !batch.is_appended);
-            let flags = Vec::from_iter(missing.map(|batch| batch.is_appended_later.clone().unwrap_or_default()));
+            let are_appended = Produced::watch_appends(&produced);
             let urgent = produce.batches.first().filter(|_| produce.is_urgent);
             let urgent = urgent.and_then(|batch| self.replicas.get(batch.topic, batch.index).ok());
             let openings = Vec::from_iter(produce.batches.into_iter().map(|batch| batch.opening()));
@@ -37,7 +36,7 @@ impl StandIns {
             // A batch that waits for a busy disk holds up the line until its append. Its commit may take a window.
             let awaits_commit = poll_fn(|task| match finish.as_mut().poll(task) {
                 Poll::Ready(()) => Poll::Ready(false),
-                Poll::Pending if flags.iter().all(|flag| flag.load(Ordering::Relaxed)) => Poll::Ready(true),
+                Poll::Pending if are_appended() => Poll::Ready(true),
                 Poll::Pending => Poll::Pending,
             });
             if awaits_commit.await {

@@ -1,7 +1,7 @@
 //! Splits a produce: the stand-ins hold its diskless batches, and the others take the ordinary path.
 //!
 //! A leader holds the batches of a client that is not routed too, but only in a queue. On the ordinary path, at most eight
-//! requests overlap, and none that opens a transaction or finds a busy disk. librdkafka sends one for each partition.
+//! requests overlap, each only after its append. librdkafka sends one for each partition.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use ottla_waiting::{BoxFuture, MaybeReady};
 use ottla_wire::ErrorCode;
 
 use super::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
-use crate::call::{Apis, Context, Job, PartitionWork, TopicWork};
+use crate::call::{Apis, Context, Job, Overlap, PartitionWork, TopicWork, WEIGHT_USUAL};
 
 /// The weight of a waiting request without its batches, and the bytes of its client id that weigh as much as a batch.
 const REQUEST_WEIGHT: usize = 3;
@@ -23,17 +23,16 @@ const HELD_BYTES_OF_WEIGHT: usize = 4096;
 
 type Batches<'a> = Vec<TopicWork<'a, Job<&'a [u8]>>>;
 
-/// Returns the outcomes of a request, and its weight if the next request may overlap with it. `write` does the same for
-/// the batches that are not held.
+/// Returns the outcomes and overlap of a request, and its weight. `write` appends the batches that are not held.
 pub(super) fn hold<'a>(
     stand_ins: &Arc<StandIns>,
     context: &Context<'_>,
     mut topics: Batches<'a>,
     (transactional_id, options): (Option<&str>, &ProduceOptions),
-    write: impl FnOnce(Batches<'a>) -> (Outcomes<'a>, Option<usize>),
-) -> (Outcomes<'a>, Option<usize>) {
+    write: impl FnOnce(Batches<'a>) -> (Outcomes<'a>, Overlap),
+) -> ((Outcomes<'a>, Overlap), usize) {
     if !topics.iter().any(|topic| topic.partitions.iter().any(|one| stand_ins.concerns(topic.id, one.index))) {
-        return write(topics);
+        return (write(topics), WEIGHT_USUAL);
     }
     let fields = RequestFields {
         connection: crc32c_of_two(context.peer.address.to_string().as_bytes(), context.peer.listener.name.as_bytes()),
@@ -48,19 +47,21 @@ pub(super) fn hold<'a>(
     }));
     let Held { outcomes, may_overlap } = stand_ins.hold(context.view.image, &fields, &batches);
     if outcomes.iter().all(Option::is_none) {
-        return write(topics);
+        return (write(topics), WEIGHT_USUAL);
     }
     let bytes: usize = batches.iter().map(|(.., bytes)| bytes.len()).sum();
     let of_request = REQUEST_WEIGHT + context.client_id.map_or(0, str::len) / BYTES_OF_WEIGHT;
     let weight = of_request + batches.len() + bytes / HELD_BYTES_OF_WEIGHT;
     let may_overlap = may_overlap && context.head.throttle_ms == 0 && batches.len() <= OVERLAPPING_BATCHES_MAX;
     let held = remove_held(&mut topics, outcomes);
-    let (written, overlap) = if topics.is_empty() { (Ok(Vec::new()), Some(0)) } else { write(topics) };
+    let weight = if topics.is_empty() { weight } else { weight + WEIGHT_USUAL };
+    let (written, overlap) = if topics.is_empty() { (Ok(Vec::new()), Overlap::Now) } else { write(topics) };
     let written = match written {
         Ok(written) => MaybeReady::Now(flatten(written)),
         Err(written) => MaybeReady::Later(Box::pin(async { flatten(written.await) })),
     };
-    (Err(Box::pin(merge(held, written))), overlap.filter(|_| may_overlap).map(|others| others + weight))
+    let outcomes: Outcomes<'a> = Err(Box::pin(merge(held, written)));
+    ((outcomes, overlap.only_if(may_overlap)), weight)
 }
 
 /// Tells a routed client where to send the batches that have missed their leader.

@@ -1,13 +1,17 @@
 //! The outcomes of a produce, for which its connection may have to wait.
 
 use std::borrow::Cow;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_replicas::partition::{NotWritten, Written};
 use ottla_replicas::produce::Produced;
 use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady};
 
-use crate::call::{Job, TopicWork, WEIGHT_USUAL};
+use crate::call::{Job, Overlap, TopicWork, WEIGHT_USUAL};
 
 /// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
 pub(super) const OVERLAPPING_BATCHES_MAX: usize = WEIGHT_USUAL;
@@ -21,21 +25,17 @@ pub(super) type Outcomes<'a> = Result<Vec<TopicWork<'a, Outcome>>, BoxFuture<Vec
 /// The outcomes of a request that are known so far.
 type Known<'a> = Vec<TopicWork<'a, Option<Outcome>>>;
 
-/// Produces each batch that has no error yet. Also returns whether the batches let the next request overlap.
+/// Produces each batch that has no error yet.
 pub(super) fn produce_each<T>(
     topics: Vec<TopicWork<'_, Job<T>>>,
     mut produce: impl FnMut(TopicId, PartitionIndex, T) -> Produced,
-) -> (Outcomes<'_>, bool) {
-    // A topic without partitions counts as a batch that was not appended, because nothing has checked its name's length.
-    let batches: usize = topics.iter().map(|topic| topic.partitions.len().max(1)).sum();
-    let mut appended = 0;
+) -> (Outcomes<'_>, Overlap) {
     let mut undecided = Vec::new();
     let mut begin = |id, index, batch: Job<T>| {
         let produced = match batch {
             Ok(batch) => produce(id, index, batch),
             Err(code) => Produced::now(Err(code.into())),
         };
-        appended += usize::from(produced.is_appended);
         if produced.is_decided() {
             return Some(produced.conclude());
         }
@@ -43,18 +43,40 @@ pub(super) fn produce_each<T>(
         None
     };
     let known: Known<'_> = topics.into_iter().map(|topic| topic.map(&mut begin)).collect();
-    let outcomes = if undecided.is_empty() {
-        Ok(complete(known, Vec::new()))
-    } else {
-        Err(complete_later(known, MaybeReady::Now(undecided)))
-    };
-    (outcomes, appended == batches && batches <= OVERLAPPING_BATCHES_MAX)
+    let is_appended = undecided.iter().all(|batch| batch.is_appended);
+    let overlap = if is_appended { Overlap::Now } else { Overlap::OnceAppended(Arc::default()) };
+    let overlap = overlap.only_if(can_overlap(&known));
+    if undecided.is_empty() {
+        return (Ok(complete(known, Vec::new())), overlap);
+    }
+    (Err(complete_later(known, MaybeReady::Now(undecided), overlap.clone())), overlap)
+}
+
+/// Like [`produce_each`], if a future produces the batches.
+pub(super) fn produce_later(
+    topics: Vec<TopicWork<'_, Job<()>>>,
+    produced: BoxFuture<Vec<Produced>>,
+) -> (Outcomes<'_>, Overlap) {
+    let refusal = |_, _, job: Job<()>| job.err().map(|code| Err(NotWritten::from(code)));
+    let known: Known<'_> = topics.into_iter().map(|topic| topic.map(refusal)).collect();
+    let overlap = Overlap::OnceAppended(Arc::default()).only_if(can_overlap(&known));
+    (Err(complete_later(known, MaybeReady::Later(produced), overlap.clone())), overlap)
+}
+
+/// Returns whether a request has a small response, and no refused batch so far.
+fn can_overlap(known: &[TopicWork<'_, Option<Outcome>>]) -> bool {
+    let batches = || known.iter().flat_map(|topic| &topic.partitions);
+    // Nothing has checked the length of the name of a topic without partitions.
+    known.iter().all(|topic| !topic.partitions.is_empty())
+        && batches().count() <= OVERLAPPING_BATCHES_MAX
+        && !batches().any(|batch| matches!(batch.work, Some(Err(_))))
 }
 
 /// Waits for the missing outcomes, which are those of `undecided` in order.
-pub(super) fn complete_later(
+fn complete_later(
     known: Known<'_>,
     undecided: MaybeReady<Vec<Produced>>,
+    overlap: Overlap,
 ) -> BoxFuture<Vec<TopicWork<'static, Outcome>>> {
     let known = known.into_iter().map(|topic| TopicWork {
         name: Cow::Owned(topic.name.into_owned()),
@@ -63,7 +85,17 @@ pub(super) fn complete_later(
     });
     let known: Known<'static> = known.collect();
     Box::pin(async move {
-        let missing = Produced::outcomes(undecided.get().await).await;
+        let undecided = undecided.get().await;
+        let are_appended = Produced::watch_appends(&undecided);
+        let mut outcomes = pin!(Produced::outcomes(undecided));
+        let missing = poll_fn(|task| {
+            let polled = outcomes.as_mut().poll(task);
+            if let Overlap::OnceAppended(flag) = &overlap {
+                flag.store(are_appended(), Ordering::Relaxed);
+            }
+            polled
+        });
+        let missing = missing.await;
         complete(known, missing)
     })
 }
