@@ -33,7 +33,8 @@ const NODE_ID: &str = "{nodeId}";
 /// The placeholder for a node's pod in the fingerprinted text.
 const NODE_POD: &str = "{nodePodName}";
 /// Our own keys that a node reads from its file only at startup. They are not in the key table, so nothing sends them.
-const OWN_STARTUP_KEYS: [&str; 5] = [
+const OWN_STARTUP_KEYS: [&str; 6] = [
+    ottla_config::ottla::JOURNAL_BYTES,
     ottla_config::memory::LIMIT,
     ottla_config::schema_validation::MODE,
     ottla_config::schema_validation::TOPIC,

@@ -61,6 +61,7 @@ fn a_changed_limit_restarts_the_node() {
         ("/kafka/config", json!({"ottla.memory.limit.bytes": 512 << 20})),
         ("/kafka/config", json!({"ottla.memory.limit.bytes": 256 << 20})),
         ("/kafka/config/ottla.max.connection.creation.rate.per.ip", json!(50)),
+        ("/kafka/config/ottla.journal.bytes", json!(1 << 20)),
     ] {
         kafka = with(&kafka, path, value);
         assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), ["my-cluster-kafka-0"], "{path}");
