@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use ottla_config::Properties;
+use ottla_config::ottla::JOURNAL_BYTES;
 use ottla_crds::Status;
 use ottla_crds::kafka::Entities;
 use ottla_model::condition::PAUSED;
@@ -114,6 +115,11 @@ impl Adoption<'_> {
             format!("the cluster uses ZooKeeper; finish a migration to KRaft with Strimzi, or {MIRROR}")
         } else if let Err(why) = self.check_store(cluster) {
             why
+        } else if let Some(bytes) = cluster.config.get(JOURNAL_BYTES).filter(|bytes| bytes.trim() != "0") {
+            format!(
+                "{JOURNAL_BYTES} must be 0 during an adoption, because a broker that crashed could not return to Kafka \
+                 (got {bytes}); set it afterwards"
+            )
         } else if volumes.any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
             format!("a pool has ephemeral storage, which a new pod cannot take over; {MIRROR}")
         } else if let Err(why) = self.check_cert_manager(cluster) {

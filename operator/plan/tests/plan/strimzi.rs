@@ -249,6 +249,10 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     };
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/tieredStorage", json!({"type": "custom"})), "tiered topic");
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/listeners/0/tls", json!(true)), "would lose PLAIN-9092:PLAINTEXT");
+    refuses(
+        |it| it.kafka.spec.json_mut()["kafka"]["config"]["ottla.journal.bytes"] = json!(1 << 20),
+        "ottla.journal.bytes must be 0",
+    );
     refuses(|it| it.pools[1].spec.json_mut()["replicas"] = json!(3), "pod my-cluster-b-5");
     refuses(|it| it.pools[1].spec.json_mut()["storage"] = json!({"type": "ephemeral"}), "ephemeral storage");
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/image", json!("example.com/kafka")), "holds no Ottla broker");
