@@ -111,7 +111,11 @@ impl Member {
         Ok(())
     }
 
-    fn on_joined(&mut self, turn: &Turn<'_>, response: &JoinGroupResponse<'_>, reported: Partitions) -> i16 {
+    fn on_joined(&mut self, turn: &mut Turn<'_>, response: &JoinGroupResponse<'_>, reported: Partitions) -> i16 {
+        let is_rewound = response.error_code == 0 && response.generation_id < self.epoch;
+        if is_rewound && self.is_expired(turn.cluster.now().instant) {
+            turn.ownership.rewind(&self.id);
+        }
         if [0, ErrorCode::MemberIdRequired.code()].contains(&response.error_code) {
             (self.id, self.due) = (response.member_id.to_string(), turn.cluster.now().instant);
         }

@@ -115,6 +115,10 @@ impl Member {
         if now < self.session_end { self.owned.clone() } else { Partitions::new() }
     }
 
+    pub(super) fn is_expired(&self, now: Instant) -> bool {
+        self.session_end <= now
+    }
+
     pub(super) fn claim(&self, partition: i32) -> Claim {
         Claim { partition, member: self.id.clone(), instance: self.instance.clone(), epoch: self.epoch }
     }

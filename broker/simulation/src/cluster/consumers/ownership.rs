@@ -30,6 +30,8 @@ pub(super) struct Ownership {
     last: BTreeMap<i32, (Claim, Protocol)>,
     /// The claims of former owners, whose partitions another member has taken since.
     stale: Vec<Claim>,
+    /// The claims that members made before their epochs started over.
+    rewound: Vec<Claim>,
     /// The last offset used. Each commit has a higher offset than all before it.
     offsets: i64,
     /// The partitions and offsets that owners have tried to commit.
@@ -70,6 +72,21 @@ impl Ownership {
 
     pub(super) fn any_stale(&self, random: &mut Random) -> Option<Claim> {
         self.stale.get(random.index(self.stale.len().max(1))).cloned()
+    }
+
+    /// Records that a classic member has rejoined with a lower epoch after its session expired.
+    ///
+    /// As in Kafka, the epochs start over when an empty group changes its protocol, and a consumer group admits a classic
+    /// member under its old id.
+    pub(super) fn rewind(&mut self, member: &str) {
+        let claims = self.last.values().map(|(claim, _)| claim).chain(&self.stale);
+        self.rewound.extend(claims.filter(|claim| claim.member == member).cloned());
+    }
+
+    /// Returns whether a member has reached the epoch of its claim for the second time. No coordinator can tell such a
+    /// claim from a current one.
+    pub(super) fn is_reissued(&self, claim: &Claim, members: &[Member]) -> bool {
+        self.rewound.contains(claim) && members.iter().any(|member| member.claim(claim.partition) == *claim)
     }
 
     pub(super) fn next_offset(&mut self) -> i64 {
