@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::guides::FOLDERS;
 use crate::terminal::Terminal;
 
-const CLUSTER: &str = include_str!("../../../../deploy/examples/kafka-three-brokers.yaml");
+pub(crate) const CLUSTER: &str = include_str!("../../../../deploy/examples/kafka-three-brokers.yaml");
 /// Texts of the warnings about surroundings that a guide presumes.
 const PRESUMED: [&str; 2] = ["diskless topics need spec.kafka.tieredStorage", "there is no Kubernetes"];
 /// The annotations with hashes of the spec, which change even for a field without an effect.
@@ -92,7 +92,7 @@ fn guides_without_effect(base: &[Value]) -> Vec<String> {
     effects.into_keys().collect()
 }
 
-fn first_manifest(page: &str) -> Vec<Value> {
+pub(crate) fn first_manifest(page: &str) -> Vec<Value> {
     let blocks = pages::blocks().unwrap();
     let block = blocks.iter().find(|block| block.place.starts_with(page) && block.language == "yaml").unwrap();
     ottla_yaml::values(&block.text).unwrap()

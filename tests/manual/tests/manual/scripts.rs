@@ -6,9 +6,19 @@ use ottla_harness::{pages, process};
 use ottla_test_local::Local;
 use ottla_test_local::local::{signal, wait};
 
+use crate::plans::{CLUSTER, first_manifest};
 use crate::terminal::Terminal;
 
 const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy");
+/// A stand-in for kubectl that finds only one volume of a deleted cluster, and refuses changes.
+const KUBECTL: &str = r#"#!/bin/sh
+case " $* " in
+  *" get pv "*) echo '{"items": [{"metadata": {"name": "retained"}, "status": {"phase": "Released"}, "spec": {
+    "capacity": {"storage": "1Gi"}, "claimRef": {"namespace": "kafka", "name": "data-0-my-cluster-dual-role-0"}}}]}' ;;
+  *" get "*) ;;
+  *) exit 1 ;;
+esac
+"#;
 
 /// Returns the first `sh` block of a page that contains `text`.
 pub(crate) fn script(page: &str, text: &str) -> String {
@@ -92,4 +102,34 @@ fn a_file_and_a_folder_of_manifests_are_checked() {
     run(&terminal, &format!("mkdir topics; cp '{DEPLOY}/examples/topic.yaml' topics"));
     let printed = run(&terminal, &script("docs/run/manifests.md", "ottla check"));
     assert!(printed.contains("checked 3 resources: 0 errors"), "{printed}");
+}
+
+#[test]
+fn the_first_rebalance_is_proposed_and_ends_after_its_approval() {
+    let terminal = Terminal(Local::new(), &[".ottla"]);
+    let page = "docs/run/balancing.md";
+    let cluster = CLUSTER.replace("  entityOperator:", "  cruiseControl: {}\n  entityOperator:");
+    terminal.0.write("kafka.yaml", &cluster).unwrap();
+    let mut rebalance = first_manifest(page).remove(0);
+    terminal.0.write("rebalance.yaml", &rebalance.to_string()).unwrap();
+    run(&terminal, "ottla up --detach -f kafka.yaml -f rebalance.yaml");
+    let state = "ottla status | awk '$1 == \"my-rebalance\" { print $2 }'";
+    repeat(&terminal, state, |printed| printed.lines().any(|line| line == "ProposalReady"));
+
+    let approval = script(page, "kubectl annotate");
+    let (key, value) = approval.split_whitespace().find_map(|word| word.split_once('=')).unwrap();
+    rebalance["metadata"]["annotations"][key] = value.into();
+    terminal.0.write("rebalance.yaml", &rebalance.to_string()).unwrap();
+    repeat(&terminal, state, |printed| printed.lines().any(|line| line == "Ready"));
+}
+
+/// A whole recovery needs Kubernetes with nodes, and is among the end-to-end tests.
+#[test]
+fn a_dry_run_of_the_recovery_lists_the_retained_volume() {
+    let terminal = Terminal(Local::at("127.0.0.1"), &[]);
+    terminal.0.write("kubectl.sh", KUBECTL).unwrap();
+    let recover = script("docs/run/recovery.md", "ottla recover");
+    let printed = run(&terminal, &format!("install kubectl.sh kubectl\nPATH=$PWD:$PATH {} --dry-run", recover.trim()));
+    let row = ["data-0-my-cluster-dual-role-0", "retained", "1Gi", "Released"];
+    assert!(printed.lines().any(|line| line.split_whitespace().eq(row)), "{printed}");
 }
