@@ -13,7 +13,7 @@ const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy");
 /// A stand-in for kubectl that finds only one volume of a deleted cluster, and refuses changes.
 const KUBECTL: &str = r#"#!/bin/sh
 case " $* " in
-  *" get pv "*) echo '{"items": [{"metadata": {"name": "retained"}, "status": {"phase": "Released"}, "spec": {
+  *" get"*" pv "*) echo '{"items": [{"metadata": {"name": "retained"}, "status": {"phase": "Released"}, "spec": {
     "capacity": {"storage": "1Gi"}, "claimRef": {"namespace": "kafka", "name": "data-0-my-cluster-dual-role-0"}}}]}' ;;
   *" get "*) ;;
   *) exit 1 ;;
