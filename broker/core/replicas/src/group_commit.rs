@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 
 use ottla_commit_log::journal::Journal;
 use ottla_vocabulary::Duration;
-use ottla_waiting::{Disks, Lock, Woken, Work, ranks};
+use ottla_waiting::{Disks, Lock, Work, ranks, wake_together};
 
 use crate::directory::Directory;
 use crate::partition::{Partition, SyncStep};
@@ -97,7 +97,7 @@ impl GroupCommit {
             match partition.copy_to_journal(directory, &self.journal, &mut pages) {
                 SyncStep::Commit(copied) => copies.push((partition, copied)),
                 SyncStep::Flush => partition.queue_flush(disks),
-                SyncStep::End => drop(partition.end_sync(disks, true)),
+                SyncStep::End => partition.end_sync(disks, true),
             }
         }
         if copies.is_empty() {
@@ -114,11 +114,11 @@ impl GroupCommit {
         let leases = copies.iter().map(|(partition, copied)| (copied.lease, Arc::downgrade(partition)));
         self.state.with(|state| state.unflushed.extend(leases));
         // A request that waits for many of these partitions is woken once.
-        let mut woken = Woken::default();
-        for (partition, copied) in copies {
-            woken = woken.and(partition.on_journaled(copied)).and(partition.end_sync(disks, true));
-        }
-        drop(woken);
+        wake_together(|| {
+            for (partition, copied) in copies {
+                partition.on_journaled(disks, copied);
+            }
+        });
     }
 
     /// Starts to free all pages, if that is due. It runs between commits, so the partitions match the pages.

@@ -48,11 +48,11 @@ impl Partition {
     pub(crate) fn queue_flush(self: &Arc<Self>, disks: &Disks) {
         let this = Arc::clone(self);
         let later = disks.clone();
-        disks.queue(self.disk(), Work::Sync, move || drop(this.end_sync(&later, this.sync_all().is_ok())));
+        disks.queue(self.disk(), Work::Sync, move || this.end_sync(&later, this.sync_all().is_ok()));
     }
 
     /// Ends the sync that [`Partition::queue_sync`] began.
-    pub(crate) fn end_sync(self: &Arc<Self>, disks: &Disks, has_synced: bool) -> Woken {
+    pub(crate) fn end_sync(self: &Arc<Self>, disks: &Disks, has_synced: bool) {
         self.is_syncing.store(false, Ordering::SeqCst);
         // Records appended during a sync need another one. After an error, maintenance retries.
         let status = self.status();
@@ -60,7 +60,9 @@ impl Partition {
             self.queue_sync(disks);
         }
         let may_fetcher_wait = !status.role.is_leader && self.uses_journal();
-        if may_fetcher_wait { self.appended.update_and_wake(|()| ()).1 } else { Woken::default() }
+        if may_fetcher_wait {
+            drop(self.appended.update_and_wake(|()| ()).1);
+        }
     }
 
     /// Returns whether the partition's syncs go through a journal.
@@ -82,13 +84,15 @@ impl Partition {
         })
     }
 
-    /// Publishes the records that the journal has committed.
-    pub(crate) fn on_journaled(&self, copied: Journaled) -> Woken {
-        self.log.with(|slot| {
+    /// Publishes the records that the journal has committed, and ends the sync.
+    pub(crate) fn on_journaled(self: &Arc<Self>, disks: &Disks, copied: Journaled) {
+        let woken = self.log.with(|slot| {
             let Some(state) = slot else { return Woken::default() };
             state.log.on_journaled(copied);
             self.show(state).1
-        })
+        });
+        drop(woken);
+        self.end_sync(disks, true);
     }
 
     /// Syncs the log. Returns whether another sync is already due.
