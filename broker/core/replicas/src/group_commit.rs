@@ -2,7 +2,7 @@
 //!
 //! One job commits whatever is queued, without a timer, until nothing is left. Once the journal is half full, a task
 //! flushes the logs that have records in it, and frees their pages. Nothing waits for room: a partition that the journal
-//! does not take flushes its own log.
+//! does not take flushes its own log. So does one whose log stays locked, as in a roll, or all others would wait for it.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -63,6 +63,18 @@ impl<T> Lock<T> {
 
     /// Calls `act` with the value while holding the lock.
     pub fn with<R>(&self, act: impl FnOnce(&mut T) -> R) -> R {
+        let _held = self.enter();
+        act(&mut self.acquire())
+    }
+
+    /// Like [`Lock::with`], but returns `None` if the holder seems to be waiting for a disk.
+    pub fn with_unless_busy<R>(&self, act: impl FnOnce(&mut T) -> R) -> Option<R> {
+        let _held = self.enter();
+        let mut value = self.value.try_lock_for(PATIENCE)?;
+        Some(act(&mut value))
+    }
+
+    fn enter(&self) -> Held {
         if let Some(preempt) = PREEMPTION.get()
             && HELD.get() == 0
         {
@@ -73,8 +85,7 @@ impl<T> Lock<T> {
                 taken.iter_mut().for_each(|taken| taken.push(std::ptr::from_ref(self).addr()));
             });
         }
-        let _held = Held::begin(self.rank);
-        act(&mut self.acquire())
+        Held::begin(self.rank)
     }
 
     fn acquire(&self) -> MutexGuard<'_, T> {

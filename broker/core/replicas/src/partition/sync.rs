@@ -72,7 +72,7 @@ impl Partition {
 
     /// Copies the records that are not durable yet to the journal of a directory, if that is possible.
     pub(crate) fn copy_to_journal(&self, directory: &Directory, journal: &Journal, pages: &mut Pages) -> SyncStep {
-        self.log.with(|slot| {
+        let step = self.log.with_unless_busy(|slot| {
             // The log may have moved while it was queued.
             let is_usable = self.directory().place == directory.place && directory.failure().is_none();
             let Some(state) = slot.as_mut().filter(|_| is_usable) else { return SyncStep::Flush };
@@ -81,16 +81,18 @@ impl Partition {
             }
             // A flush also updates a status that is out of date.
             if state.rolled || self.status().must_sync { SyncStep::Flush } else { SyncStep::End }
-        })
+        });
+        step.unwrap_or(SyncStep::Flush)
     }
 
-    /// Publishes the records that the journal has committed, and ends the sync.
+    /// Publishes the records that the journal has committed, and ends the sync. A busy log is flushed instead.
     pub(crate) fn on_journaled(self: &Arc<Self>, disks: &Disks, copied: Journaled) {
-        let woken = self.log.with(|slot| {
+        let woken = self.log.with_unless_busy(|slot| {
             let Some(state) = slot else { return Woken::default() };
             state.log.on_journaled(copied);
             self.show(state).1
         });
+        let Some(woken) = woken else { return self.queue_flush(disks) };
         drop(woken);
         self.end_sync(disks, true);
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ottla_commit_log::NewBatch;
+use ottla_commit_log::{LogDirectory, MetaProperties, NewBatch};
 use ottla_config::{BrokerConfig, Properties};
 use ottla_records::{BatchBuilder, BatchOptions, batches};
 use ottla_vocabulary::TopicName;
@@ -22,6 +22,15 @@ fn open(folder: &Path) -> (Simulated, Disks, Arc<Partition>) {
     (runtime.clone(), Disks::new(Arc::new(runtime)), partition)
 }
 
+fn append_one(runtime: &Simulated, disks: &Disks, partition: &Arc<Partition>) {
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.push(runtime.now().wall, Some(b"key"), Some(b"value"), &[]);
+    let bytes = builder.finish().unwrap();
+    let batch = batches(&bytes).next().unwrap().unwrap();
+    let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
+    partition.append_own(disks, new, LeaderEpoch(0), Admission::Unchecked, runtime.now()).unwrap();
+}
+
 #[test]
 fn settings_that_change_before_a_log_is_open_apply_to_it() {
     let folder = tempfile::tempdir().unwrap();
@@ -39,19 +48,48 @@ fn settings_that_change_before_a_log_is_open_apply_to_it() {
 fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.push(runtime.now().wall, Some(b"key"), Some(b"value"), &[]);
-    let bytes = builder.finish().unwrap();
-    let append = || {
-        let batch = batches(&bytes).next().unwrap().unwrap();
-        let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        partition.append_own(&disks, new, LeaderEpoch(0), Admission::Unchecked, runtime.now()).unwrap();
-    };
+    let append = || append_one(&runtime, &disks, &partition);
     append();
     // Retention moves the start under the log's lock, and refreshes the standing only after it has removed the files.
     partition.with_log(|log| log.advance_log_start(Offset(1))).unwrap().unwrap();
     append();
     assert!(partition.is_committed(Offset(1), LeaderEpoch(0)));
+}
+
+#[test]
+fn a_locked_log_is_flushed_and_does_not_hold_up_the_journal() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let journal_folder = tempfile::tempdir().unwrap();
+    let mut files = LogDirectory::open(Arc::new(ottla_disk::Disk::new(64)), journal_folder.path()).unwrap();
+    files.write_meta(MetaProperties { cluster_id: "c".to_owned(), node_id: NodeId(1), directory_id: None }).unwrap();
+    files.create_journal(1 << 16).unwrap();
+    let journal = files.journal().unwrap();
+    let copy = || partition.copy_to_journal(&partition.directory(), &journal, &mut journal.begin());
+    append_one(&runtime, &disks, &partition);
+    assert!(matches!(copy(), SyncStep::Flush), "the lease is new");
+    partition.sync_all().unwrap();
+    append_one(&runtime, &disks, &partition);
+    let SyncStep::Commit(copied) = copy() else { panic!("the lease is durable") };
+
+    let barrier = std::sync::Barrier::new(2);
+    let step = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            partition.with_log(|_| {
+                barrier.wait();
+                barrier.wait();
+            })
+        });
+        barrier.wait();
+        let step = copy();
+        partition.on_journaled(&disks, copied);
+        barrier.wait();
+        step
+    });
+    assert!(matches!(step, SyncStep::Flush));
+    assert_eq!(partition.with_log(|log| log.durable_end()), Some(Offset(1)));
+    runtime.run();
+    assert_eq!(partition.with_log(|log| log.durable_end()), Some(Offset(2)));
 }
 
 #[test]
