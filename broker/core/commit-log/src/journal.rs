@@ -72,7 +72,13 @@ impl LogDirectory {
     /// # Errors
     /// On an I/O error.
     pub fn close_journal(&self) -> Result<(), FileError> {
-        let Some(journal) = &self.journal else { return Ok(()) };
+        let Some(journal) = &self.journal else {
+            return if self.has_empty_journal {
+                recover(&**self.files(), self.path(), false).map(drop)
+            } else {
+                Ok(())
+            };
+        };
         *journal.file.lock() = Err(FileError::new(FileOperation::Open, &journal.path, FileFault::NotFound));
         discard(&**self.files(), self.path())
     }

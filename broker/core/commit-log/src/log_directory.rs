@@ -37,6 +37,8 @@ pub struct LogDirectory {
     pub(crate) checkpoints: Arc<Checkpoints>,
     pub(crate) deletions: Deletions,
     pub(crate) journal: Option<Arc<Journal>>,
+    /// A full disk has kept the journal of an earlier process from being removed after its replay.
+    pub(crate) has_empty_journal: bool,
     pub(crate) lock: Box<dyn HeldLock>,
 }
 
@@ -87,7 +89,8 @@ impl LogDirectory {
         create_synced(&*files, path)?;
         let lock = files.lock(&path.join(LOCK))?;
         let meta = meta_properties::read_with_marks(&*files, path)?;
-        journal::recover(&*files, path, meta.as_ref().is_some_and(|(_, marks)| marks.has_journal))?;
+        let has_empty_journal =
+            journal::recover(&*files, path, meta.as_ref().is_some_and(|(_, marks)| marks.has_journal))?;
         let clean_stop = clean_shutdown::read(&*files, path)?;
         let mut past_incarnations = past_incarnations::read(&*files, path)?;
         past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
@@ -121,6 +124,7 @@ impl LogDirectory {
             checkpoints: Arc::new(checkpoints),
             deletions: Deletions::default(),
             journal: None,
+            has_empty_journal,
             lock,
         })
     }

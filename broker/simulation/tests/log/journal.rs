@@ -206,6 +206,21 @@ fn a_journal_wraps_and_a_clean_stop_removes_it() {
 }
 
 #[test]
+fn a_clean_stop_removes_a_mark_that_a_full_disk_has_kept() {
+    let crashed = SimulatedDisk::new(0);
+    let mut before = open(&crashed).unwrap();
+    before.write_meta(MetaProperties { cluster_id: "c".to_owned(), node_id: NodeId(1), directory_id: None }).unwrap();
+    before.create_journal(JOURNAL_PAGES * 4096).unwrap();
+    let disk = crashed.after_kill(0);
+    disk.set_capacity(Some(0));
+    let directory = open(&disk).unwrap();
+    assert!(is_marked(&disk));
+    disk.set_capacity(None);
+    directory.close_journal().unwrap();
+    assert!(!is_marked(&disk.after_power_loss(0)));
+}
+
+#[test]
 fn a_directory_that_has_lost_its_journal_does_not_open() {
     let disks = interrupted(0, Fault::PowerLoss).map(|(_, disk, _)| disk.after_kill(0));
     let disk = disks.skip(2).find(is_marked).unwrap();

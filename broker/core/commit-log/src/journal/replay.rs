@@ -14,18 +14,18 @@ use crate::layout::{JOURNAL, LOG, segment_path};
 use crate::past_incarnations;
 
 /// Replays and removes the journal of a directory, if it has one. A file without the mark in `meta.properties` is the
-/// leftover of an interrupted creation or removal.
-pub(crate) fn recover(files: &dyn Files, directory: &Path, is_marked: bool) -> Result<(), FileError> {
+/// leftover of an interrupted creation or removal. Returns whether an empty journal remains.
+pub(crate) fn recover(files: &dyn Files, directory: &Path, is_marked: bool) -> Result<bool, FileError> {
     if is_marked {
         replay(files, directory)?;
     } else if files.facts(&directory.join(JOURNAL))?.is_none() {
-        return Ok(());
+        return Ok(false);
     }
     empty(files, directory)?;
     match remove_empty(files, directory) {
         // A full disk keeps the mark, and must still open.
-        Err(error) if error.may_be_transient() && error.act != FileOperation::Sync => Ok(()),
-        removed => removed,
+        Err(error) if error.may_be_transient() && error.act != FileOperation::Sync => Ok(true),
+        removed => removed.map(|()| false),
     }
 }
 
