@@ -171,15 +171,19 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
         return refused(resource, &findings, now);
     }
     let asked = asked::read(resource, around.controller, &mut findings);
-    cert_manager::check_name(resource, &asked, observed.secret, around.controller, &mut findings);
     if !findings.refusals.is_empty() {
         return refused(resource, &findings, now);
     }
     let mut change = UserChange::default();
     let quotas = limits(&asked, observed, &mut findings);
-    let (certificate, issuance) = cert_manager::decide(resource, &asked, observed.requested, around, now);
+    let name_check = cert_manager::check_name(resource, &asked, observed, around.controller, &mut findings);
+    let (certificate, issuance) = match name_check {
+        Ok(()) => cert_manager::decide(resource, &asked, observed.requested, around, now),
+        Err(_) => (None, None),
+    };
     let decided = rules(resource, &asked, observed, around, &mut findings).and_then(|(create, delete)| {
         change = UserChange { create, delete, password: None, quotas };
+        name_check?;
         credentials(resource, &asked, issuance.as_ref(), observed, around, &mut findings, now)
     });
     let plan = match decided {

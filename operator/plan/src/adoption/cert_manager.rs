@@ -2,6 +2,7 @@
 //! more host name. Strimzi's nodes do not notice: they use copies, which Strimzi does not update during its pause.
 
 use ottla_crds::kafka::Entities;
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 
@@ -46,6 +47,8 @@ impl Adoption<'_> {
     /// Returns whether an object is one of Strimzi's Certificates, which may have neither labels nor an owner.
     pub(super) fn is_certificate_of_strimzi(&self, key: &ObjectKey) -> bool {
         let found = self.pass.world.get(key).filter(|_| key.kind == ObjectKind::Certificate);
+        // The Certificate of a KafkaUser names its Secret in the same way.
+        let found = found.filter(|body| !Meta::of(body).is_of_other_kind());
         found.is_some_and(|body| body["spec"]["secretName"] == names::issued_secret(&key.name))
     }
 

@@ -13,7 +13,8 @@ use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use super::asked::{Asked, Authentication};
-use super::{Inputs, is_made_for, secrets};
+use super::secret::PASSWORD;
+use super::{Decided, Inputs, ObservedUser, is_made_for, refusal, secrets};
 use crate::difference::is_up_to_date;
 use crate::model::UserController;
 use crate::plan::Action;
@@ -46,17 +47,17 @@ pub fn requested(resource: &KafkaUser, own: Option<&Object>, controller: &UserCo
 }
 
 /// Refuses a name that the Certificate of another user or of a node may need later. cert-manager would write that holder's
-/// key into this user's Secret. An established user only gets a warning, so that its clients keep working.
+/// key into this user's Secret. A user that already has the object only gets a warning, because the other holder is refused.
 pub(super) fn check_name(
     resource: &KafkaUser,
     asked: &Asked,
-    own: Option<&Object>,
+    observed: ObservedUser<'_>,
     controller: &UserController,
     findings: &mut Findings,
-) {
+) -> Decided<()> {
     let has_secret = matches!(asked.authentication, Authentication::Certificate(_) | Authentication::Password(_));
     if !has_secret || tenant_of(resource).is_some() {
-        return;
+        return Ok(());
     }
     let name = resource.name();
     let has_issuer = controller.issuer.is_some();
@@ -64,19 +65,33 @@ pub(super) fn check_name(
         |holder: &str| controller.certified_cluster.as_deref().is_some_and(|cluster| is_of_cluster(holder, cluster));
     let (secret, _) = secrets(resource, controller);
     let suffix = names::issued_secret("");
-    let rule = if secret.name.strip_suffix(suffix.as_str()).is_some_and(|holder| has_issuer || is_reserved(holder)) {
-        format!("must not end in {suffix}, because cert-manager may write another holder's key into {secret}")
-    } else if has_issuer && matches!(asked.authentication, Authentication::Certificate(_)) && is_reserved(name) {
-        "must not be that of a possible node or of the operator, whose Certificate would have the same name".to_owned()
-    } else {
-        return;
-    };
-    let message = format!("metadata.name {rule}; got {name:?}. Create the KafkaUser under another name");
-    if resource.status.secret.is_some() || own.is_some_and(|own| is_made_for(&own.body, resource)) {
+    let mut judge = |rule: &str, has_object: bool| {
+        let message = format!("metadata.name {rule}; got {name:?}. Create the KafkaUser under another name");
+        if !has_object {
+            return Err(refusal(Reason::InvalidResource, message));
+        }
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
-    } else {
-        findings.refuse_as(&Subject::User, Reason::InvalidResource, message);
+        Ok(())
+    };
+    if secret.name.strip_suffix(suffix.as_str()).is_some_and(|holder| has_issuer || is_reserved(holder)) {
+        let rule =
+            format!("must not end in {suffix}, because cert-manager may write another holder's key into {secret}");
+        return judge(&rule, observed.secret.is_some_and(|own| is_only_for(&own.body, resource)));
     }
+    if has_issuer && matches!(asked.authentication, Authentication::Certificate(_)) && is_reserved(name) {
+        // After a failed read, `decide` reports the failure and requests nothing.
+        let Ok([certificate, _]) = observed.requested else { return Ok(()) };
+        let rule = "must not be that of a possible node or of the operator, whose Certificate would have the same name";
+        return judge(rule, certificate.as_ref().is_some_and(|own| is_made_for(&own.body, resource)));
+    }
+    Ok(())
+}
+
+/// Returns whether a Secret has a user's credentials, and nothing from cert-manager.
+fn is_only_for(secret: &Value, resource: &KafkaUser) -> bool {
+    // The operator cannot mark a borrowed Secret that is immutable.
+    let is_borrowed = resource.status.secret.is_some() && secret["data"][PASSWORD].is_string();
+    (is_made_for(secret, resource) || is_borrowed) && Meta::of(secret).annotation(ISSUED_FOR).is_none()
 }
 
 /// Returns whether a cluster may request a Certificate of this name, also for a pool that does not exist yet.

@@ -111,9 +111,9 @@ impl Request<'_> {
             }
             return held;
         }
-        let (Some(secret), Some(authority)) = (stored(inquiry, &names::issued_secret(holder)), authority) else {
-            return held;
-        };
+        let Some(secret) = stored(inquiry, &names::issued_secret(holder)) else { return held };
+        check_target(holder, certificate.is_some(), inquiry, findings);
+        let Some(authority) = authority else { return held };
         let issued = secret.and_then(|secret| read(&secret, authority, wanted, now));
         let reasons: Vec<&str> =
             issued.as_ref().err().into_iter().chain(&issuance_failure).map(String::as_str).collect();
@@ -154,6 +154,28 @@ pub(super) fn remember(requests: &[Object], present: &Secret, inquiry: &Inquiry<
     let existing = earlier.filter(|name| inquiry.object(&ObjectKind::Certificate.named(*name)).is_some());
     let all: BTreeSet<&str> = requests.iter().map(|request| request.key.name.as_str()).chain(existing).collect();
     (!all.is_empty()).then(|| (names::REQUESTED_CERTIFICATES.to_owned(), Vec::from_iter(all).join(",")))
+}
+
+/// Refuses a new Certificate whose Secret belongs to a KafkaUser or another resource. cert-manager would add the holder's
+/// key to it, whoever owns it.
+fn check_target(holder: &str, is_requested: bool, inquiry: &Inquiry<'_>, findings: &mut Findings) {
+    let key = ObjectKind::Secret.named(names::issued_secret(holder));
+    let Some(body) = inquiry.world.get(&key) else { return };
+    // A Secret from which a user borrows its password may have no labels.
+    if !Meta::of(body).is_of_other_kind() && body["data"]["password"].is_null() {
+        return;
+    }
+    let message = format!(
+        "spec.clusterCa.certManager: {key} is for the private key of {holder}, but a KafkaUser or another resource uses it; \
+         rename that resource, and delete the Secret"
+    );
+    if is_requested {
+        // A refusal would not take the key back, and would stop the renewals of all nodes.
+        let message = format!("{message}. Its readers may have the key already, so change the CA too");
+        findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
+    } else {
+        findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, message);
+    }
 }
 
 fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp) -> Result<Identity, String> {

@@ -164,6 +164,39 @@ fn running(issuers: &[&Issuer]) -> (Namespace, Kafka) {
 }
 
 #[test]
+fn no_key_is_requested_into_the_secret_of_a_user() {
+    let issuer = Issuer::new();
+    for (holder, mut body) in [
+        ("my-cluster-kafka-0", json!({"metadata": {"labels": {"strimzi.io/kind": "KafkaUser"}}})),
+        (OPERATOR, json!({"metadata": {}, "data": {"password": "YWJj"}})),
+    ] {
+        let mut namespace = Namespace::default();
+        let mut kafka = with(&smallest(), "/clusterCa", settings());
+        publish(&mut namespace, &[&issuer]);
+        let key = secret(&format!("{holder}-cm"));
+        body["metadata"]["name"] = json!(key.name);
+        body["metadata"]["uid"] = json!("theirs");
+        namespace.world.insert(Object { key: key.clone(), body });
+        assert!(namespace.reconcile(&mut kafka, &mut []).actions.is_empty());
+        check_said(&kafka, &format!("{key} is for the private key of {holder}"));
+        namespace.world.remove(&key).unwrap();
+        namespace.reconcile(&mut kafka, &mut []);
+        assert!(namespace.world.get(&ObjectKind::Certificate.named(holder)).is_some());
+    }
+}
+
+#[test]
+fn a_key_that_is_already_in_the_secret_of_a_user_is_reported() {
+    let (mut namespace, mut kafka) = running(&[&Issuer::new()]);
+    let mut data = namespace.data("my-cluster-kafka-0-cm");
+    data.insert("password".to_owned(), b"abc".to_vec());
+    store(&mut namespace, "my-cluster-kafka-0-cm", data);
+    namespace.converge(&mut kafka, &mut []);
+    check_said(&kafka, "Its readers may have the key already");
+    assert_eq!(state(kafka.status.json()), "Ready");
+}
+
+#[test]
 fn a_ca_that_expires_soon_gets_a_warning_if_it_has_signed() {
     let (lasting, expiring) = (Issuer::with_days_left(31), Issuer::with_days_left(29));
     check_said(&running(&[&expiring, &lasting]).1, "Certificate my-cluster-kafka-0 becomes unusable when the CA");

@@ -120,3 +120,46 @@ fn an_established_user_with_such_a_name_is_only_warned() {
     expect_status(&mut cluster, &mut established, "metadata.name must not end in -cm");
     assert!(!established.status.json().to_string().contains("NotReady"));
 }
+
+#[test]
+fn an_established_user_neither_recreates_nor_shares_a_reserved_secret_and_still_loses_rights() {
+    const NAME: &str = "my-cluster-kafka-0-cm";
+    for is_shared in [false, true] {
+        let mut cluster = Cluster::default();
+        let acl = json!({"resource": {"type": "topic", "name": "orders"}, "operations": ["Read"]});
+        let authorization = json!({"type": "simple", "acls": [acl]});
+        let mut established =
+            user(NAME, json!({"authentication": {"type": "scram-sha-512"}, "authorization": authorization}));
+        cluster.settle(&mut established);
+        cluster.controller.certified_cluster = Some("my-cluster".to_owned());
+        let mut own = cluster.secrets.remove(NAME).unwrap();
+        if is_shared {
+            own.body["metadata"]["annotations"]["cert-manager.io/certificate-name"] = json!("my-cluster-kafka-0");
+            cluster.secrets.insert(NAME.to_owned(), own);
+        }
+        established.spec.json_mut()["authorization"]["acls"][0]["operations"] = json!(["Describe"]);
+        let plan = cluster.plan(&established);
+        assert!(plan.secret.is_none());
+        assert_eq!(plan.change.delete.len(), 1);
+        let status = plan.status.unwrap().to_string();
+        assert!(status.contains("NotReady") && status.contains("must not end in -cm"), "{status}");
+    }
+}
+
+#[test]
+fn an_established_user_keeps_a_certificate_with_a_reserved_name_but_creates_none() {
+    let mut cluster = Cluster::default();
+    let mut established = user("my-cluster-kafka-0", json!({"authentication": {"type": "tls"}}));
+    cluster.settle(&mut established);
+    cluster.controller.issuer = Some(json!({"name": "company"}));
+    assert!(cluster.settle(&mut established).certificate.is_some());
+    cluster.controller.certified_cluster = Some("my-cluster".to_owned());
+    for is_refused in [false, true] {
+        let plan = cluster.plan(&established);
+        assert!(plan.certificate.is_none() && plan.secret.is_none());
+        let status = plan.status.unwrap().to_string();
+        assert!(status.contains("must not be that of a possible node"), "{status}");
+        assert_eq!(status.contains("NotReady"), is_refused, "{status}");
+        cluster.requests.clear();
+    }
+}
