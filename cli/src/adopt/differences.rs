@@ -120,7 +120,8 @@ const DIFFERENCES: &[Difference] = &[
         |cluster| cluster.followers.iter().any(|kind| Kind::WORKERS.contains(kind)),
         "The default image has Kafka Connect 4.3. Workers run in group 1001, \
          and write only to /tmp and volumes. Their templatedVolumes need rbac.createPods, and resizing in place \
-         rbac.resizePods. Workers need a Role from you for connectors' Secrets. spec.build is built again.",
+         rbac.resizePods. Workers need a Role from you for connectors' Secrets. spec.build is built again. \
+         Errors and offsets that may quote a secret need ottla.io/show-plugin-text.",
     ),
     (
         "mirrors",

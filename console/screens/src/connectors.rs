@@ -8,6 +8,7 @@ mod control;
 mod edit;
 mod patch;
 mod secrets;
+mod stale;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -81,6 +82,7 @@ struct ConnectorPage {
     instances: Vec<Instance>,
     settings: Vec<Setting>,
     editable_keys: Vec<String>,
+    revision: u32,
     /// The resource that it comes from, such as "KafkaConnector orders-sink".
     resource: Option<String>,
     /// The reason why errors, settings and offsets are left out.
@@ -185,6 +187,7 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
     let status = read(&connect, name, &ConnectCall::Status).await?;
     let mut concealment = Refusal::of_right(allowed, Operation::DescribeConfigs, "the cluster");
     let resource = control::resource_of(call, group, name);
+    let revision = call.cluster.part::<stale::Edits>().revision();
     let mut secrets = None;
     let mut editable_keys: Vec<String> = Vec::new();
     if concealment.is_none() {
@@ -199,7 +202,7 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
         }
     }
     let instance = |one: &Value| {
-        let trace = secrets.as_ref().zip(one["trace"].as_str()).map(|(secrets, trace)| secrets.trace(trace));
+        let trace = secrets.as_ref().zip(one["trace"].as_str()).map(|(secrets, trace)| secrets.redaction.trace(trace));
         let (task, error) = (one["id"].as_u64().map(|id| id as u32), trace.as_deref().map(trace_summary));
         Instance { task, state: text(&one["state"]), worker: text(&one["worker_id"]), error, trace }
     };
@@ -208,6 +211,7 @@ async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
         instances: instances(&status).map(instance).collect(),
         settings: secrets.map(|secrets| secrets.settings).unwrap_or_default(),
         editable_keys,
+        revision,
         edit_refusal: concealment.clone().or_else(|| edit::refusal(call, allowed, resource.as_deref())),
         resource: resource.map(|one| format!("{} {}", one.kind.name(), one.name)),
         concealment,
@@ -221,9 +225,10 @@ async fn offsets(call: &Call, group: &str, name: &str) -> Result<Reply, Problem>
     let connect = connect(call, group, name)?;
     let config = read(&connect, name, &ConnectCall::Config).await?;
     let secrets = Secrets::of(&config, &password_keys(&connect, class_of(&config)).await?);
-    let listed = read(&connect, name, &ConnectCall::ListOffsets).await?;
-    // A connector may name a partition by its URL.
-    let fields = |value: &Value| secrets.scrubbed(&offset_text(value));
+    let mut reply = in_time(&connect, connect.api.call(name, &ConnectCall::ListOffsets)).await;
+    secrets.redaction.reply(&ConnectCall::ListOffsets, &mut reply);
+    let listed = reply.map_err(|error| Problem::of_service(format_args!("list the offsets of {name}"), &error))?;
+    let fields = |value: &Value| offset_text(&secrets.redaction.offsets(value));
     let rows = listed["offsets"].as_array().into_iter().flatten();
     let rows = rows.map(|one| OffsetRow { partition: fields(&one["partition"]), offset: fields(&one["offset"]) });
     let rows = rows.filter(|row| window.admits(&row.partition)).collect();
@@ -285,7 +290,7 @@ fn row(connect: &Connect, name: &str, status: &Value, secrets: Option<&Secrets>)
         summary: facts.summary(),
         tasks: facts.tasks.len(),
         running_tasks: facts.tasks.iter().filter(|state| *state == "RUNNING").count(),
-        error: secrets.zip(trace).map(|(secrets, trace)| trace_summary(&secrets.trace(trace))),
+        error: secrets.zip(trace).map(|(secrets, trace)| trace_summary(&secrets.redaction.trace(trace))),
     }
 }
 
@@ -339,6 +344,7 @@ mod tests {
         tokio::spawn(Server::default().serve(socket, Stop::default(), respond));
         let rows = read_rows(&Connect { name: "workers".to_owned(), api }, true).await.unwrap();
         let errors: Vec<_> = rows.iter().map(|(row, _)| row.error.as_deref()).collect();
-        assert_eq!(errors, [Some("cannot use [hidden]"), None, Some("cannot use hunter2")]);
+        let hidden = Some("[hidden], because it may quote a secret; see the worker's log");
+        assert_eq!(errors, [hidden, None, hidden]);
     }
 }

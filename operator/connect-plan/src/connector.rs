@@ -6,7 +6,7 @@
 //!
 //! Reading order: `call` is the vocabulary, `requests` reads the annotations, `pass` decides the calls, `restarts`
 //! decides automatic restarts, `deferred` the work that is put off, `sources` finds the Secrets of a connector,
-//! `redaction` hides their values, `diagnosis` explains its state,
+//! `redaction` withholds text that may quote them, `diagnosis` explains its state,
 //! `reachability` adds what the operator sees of a mirror's source, and `status` writes
 //! the statuses. `ottla-administration` sends the calls.
 
@@ -61,6 +61,8 @@ pub struct Context {
     pub sources: Sources,
     /// See [`Api::lacks_secret_provider`](crate::Api::lacks_secret_provider).
     pub lacks_secret_provider: bool,
+    /// See [`Api::shows_plugin_text`](crate::Api::shows_plugin_text).
+    pub shows_plugin_text: bool,
     /// The [revision](crate::Api::revision) of the workers. A refused configuration is sent again when it changes.
     pub workers_revision: String,
     /// True for a mirror whose spec cannot be applied yet. Its connectors are checked, restarted and halted, but none is

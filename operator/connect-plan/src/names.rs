@@ -12,6 +12,8 @@ use ottla_model::view::Meta;
 pub const FORCE_REBUILD: &str = "strimzi.io/force-rebuild";
 /// Annotation that users set on a resource: the Secret with the certificate of the REST API.
 pub const REST_TLS_SECRET: &str = "ottla.io/rest-tls-secret";
+/// Annotation that users set on a resource: copy the errors and offsets of plugins, although they may quote a secret.
+pub const SHOW_PLUGIN_TEXT: &str = "ottla.io/show-plugin-text";
 /// Annotation of the build's Job and the workers' ConfigMap: fingerprint of the inputs of the build.
 pub const BUILD_REVISION: &str = "strimzi.io/connect-build-revision";
 /// Annotation of the workers' ConfigMap: the image that was pushed for [`BUILD_REVISION`], with its digest.

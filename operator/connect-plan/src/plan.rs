@@ -83,6 +83,8 @@ pub struct Api {
     pub authorities: Option<String>,
     /// True if any worker was started without [`names::SECRET_PROVIDER`].
     pub lacks_secret_provider: bool,
+    /// True if the owner has set [`names::SHOW_PLUGIN_TEXT`].
+    pub shows_plugin_text: bool,
     /// The selector of the workers' pods.
     pub label_selector: String,
     /// The number of workers that there should be.
@@ -367,6 +369,7 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, inquiry: &Inquiry<'
     Some(Api {
         authorities,
         lacks_secret_provider: roll::pods(names, world).into_iter().any(|(_, pod)| lacks_provider(pod)),
+        shows_plugin_text: shared::is_true(resource.annotation(names::SHOW_PLUGIN_TEXT)),
         revision: marks.into_iter().flatten().collect(),
         url,
         label_selector: shared::selector_text(&names.selector()),

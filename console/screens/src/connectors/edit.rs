@@ -2,8 +2,6 @@
 //!
 //! A preview sends nothing that was typed to the workers, whose validation would log in with every half-typed password.
 
-use std::collections::BTreeSet;
-
 use ottla_advice::connectors::phrase;
 use ottla_console_cluster::journal::{Change, Subject, Undo};
 use ottla_console_cluster::kubernetes::{self, Kind, Resource};
@@ -13,9 +11,10 @@ use ottla_http::StatusCode;
 use serde_json::{Value, json};
 
 use super::control::resource_of;
-use super::patch::{ELSEWHERE, Patch};
+use super::patch::Patch;
 use super::secrets::{Secrets, is_hidden};
-use super::{class_of, connect, instances, offset_text, password_keys, read, rights, text};
+use super::stale::{Edits, stale_key};
+use super::{class_of, connect, password_keys, read, rights, text};
 use crate::through_resource;
 
 const RESTART: &str = "The workers restart it with the new settings, so some messages may be handled twice.";
@@ -54,10 +53,12 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
             "The console writes no secret into a KafkaConnector, where all its readers would see it.",
             "Put it into a Secret, and name that in the resource with a config provider.",
         );
-    } else if has_secret
-        && let Some((reason, remedy)) = Box::pin(exposure(&connect, name, patch, &running, &declared)).await?
-    {
-        preview = preview.refused(reason, remedy);
+    }
+    let edits = call.cluster.part::<Edits>();
+    let mut revisions = edits.turn(group, name).lock_owned().await;
+    if let Some(key) = stale_key(patch, &revisions, &Secrets::of(&running, &declared)) {
+        let reason = format!("Someone has changed {key} since you opened this form.");
+        preview = preview.refused(reason, "Reload the page, and check the present settings before you edit them.");
     }
     let change = resource.as_deref().map(|resource| change_of(resource, patch)).transpose()?;
     let preview = match &change {
@@ -76,6 +77,8 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     } else {
         Box::pin(send(&connect, name, patch)).await?;
     }
+    edits.record(&mut revisions, patch);
+    drop(revisions);
     // Reading the journal takes fewer rights than reading a configuration, so it gets neither values nor the command.
     let what = format!("Changed {object}.");
     let undo = Undo::Impossible { reason: "The console keeps no values of a connector's settings.".to_owned() };
@@ -96,37 +99,6 @@ async fn send(connect: &Connect, name: &str, patch: &Patch) -> Result<Value, Pro
         }
         reply => reply.map_err(rejection),
     }
-}
-
-/// Returns a reason and a remedy if a trace or an offset quotes a secret that the patch replaces, or still could. Only stored
-/// secrets can be recognized there.
-async fn exposure(
-    connect: &Connect,
-    name: &str,
-    patch: &Patch,
-    running: &Value,
-    declared: &BTreeSet<String>,
-) -> Result<Option<(&'static str, &'static str)>, Problem> {
-    let status = read(connect, name, &ConnectCall::Status).await?;
-    let listed = match read(connect, name, &ConnectCall::ListOffsets).await {
-        // Workers before Kafka 3.5 do not show offsets.
-        Err(problem) if problem.status == 404 => Value::Null,
-        listed => listed?,
-    };
-    let offsets = listed["offsets"].as_array().into_iter().flatten();
-    let offsets = offsets.flat_map(|one| [offset_text(&one["partition"]), offset_text(&one["offset"])]);
-    let shown: Vec<String> = instances(&status).map(|one| text(&one["trace"])).chain(offsets).collect();
-    let before = Secrets::of(running, declared);
-    let after = Secrets::of(&patch.kept(running), declared);
-    // Paused and failed tasks keep their settings, and may be restarted with them. Only stopping discards those.
-    if status["connector"]["state"] != "STOPPED" || instances(&status).nth(1).is_some() {
-        return Ok(Some((
-            "Its tasks still have the old secret, and a later error could quote it.",
-            "Choose Stop on the connector's page first, and Resume afterwards.",
-        )));
-    }
-    let is_quoted = shown.iter().any(|one| before.scrubbed(one) != after.scrubbed(one));
-    Ok(is_quoted.then_some(("An error or an offset quotes the old secret, which would then be shown.", ELSEWHERE)))
 }
 
 /// Returns the change of a KafkaConnector, and the part of its spec that the visitor has typed.

@@ -25,13 +25,22 @@ const CLIENTS: [&str; 3] = ["producer.override.", "consumer.override.", "admin.o
 /// The last words of keys that hold only a password. Plugins also declare URLs and JAAS lines as passwords.
 const PASSWORDS: [&str; 4] = [".password", ".client.secret", ".secret.access.key", ".api.key"];
 
-pub(super) const ELSEWHERE: &str = "Make this change with ottla connectors alter, or in the KafkaConnector.";
+const ELSEWHERE: &str = "Make this change with ottla connectors alter, or in the KafkaConnector.";
 
 /// The settings to change; `null` removes one.
 #[derive(Deserialize, TS)]
 #[ts(rename = "ConnectorPatch")]
 pub(super) struct Patch {
     #[ts(type = "Record<string, string | null>")]
+    pub(super) values: BTreeMap<String, Option<String>>,
+    #[ts(type = "{ revision: number, values: Record<string, string | null> } | null")]
+    pub(super) seen: Option<Seen>,
+}
+
+/// The page from which a patch was made. A patch without it is unconditional.
+#[derive(Deserialize)]
+pub(super) struct Seen {
+    pub(super) revision: u32,
     pub(super) values: BTreeMap<String, Option<String>>,
 }
 
@@ -52,7 +61,7 @@ impl Patch {
     }
 
     /// Returns the settings of a configuration that the patch leaves alone.
-    pub(super) fn kept(&self, config: &Value) -> Value {
+    fn kept(&self, config: &Value) -> Value {
         let mut kept = config.as_object().cloned().unwrap_or_default();
         kept.retain(|key, _| !self.values.contains_key(key));
         Value::Object(kept)

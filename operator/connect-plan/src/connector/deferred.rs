@@ -40,6 +40,8 @@ const REQUEST_MINUTES_MAX: i64 = 10;
 pub(super) struct Deferred {
     pub(super) refusal: Option<Refusal>,
     request: Option<Waiting>,
+    /// True if a configuration has had secrets. Traces and offsets outlive it, so their text waits for consent.
+    pub(super) has_had_secrets: bool,
 }
 
 /// A configuration that the workers have refused. Each validation may log in to a database.
@@ -65,6 +67,7 @@ impl Deferred {
         Deferred {
             refusal: entry.get("configuration").and_then(Refusal::read),
             request: entry.get("offsets").and_then(Waiting::read),
+            has_had_secrets: entry.get("pluginText").is_some(),
         }
     }
 
@@ -78,6 +81,9 @@ impl Deferred {
         }
         if let Some(Waiting { operation, since }) = &self.request {
             fields.insert("offsets".to_owned(), json!({"operation": operation, "sinceTimestamp": text_of(*since)}));
+        }
+        if self.has_had_secrets {
+            fields.insert("pluginText".to_owned(), json!("sensitive"));
         }
         if fields.is_empty() {
             return None;

@@ -16,7 +16,7 @@ use super::deferred::Refusal;
 use super::diagnosis::{self, REST_ERROR, Warning};
 use super::requests::{OF_RESTART, OF_TASK_RESTART, OffsetsRequest, Request, Requests};
 use super::restarts::{Memory, NextRestart, Secrets, decide_restart};
-use super::{Call, Context, ListedOffsets, RestError, redaction};
+use super::{Call, Context, ListedOffsets, Redaction, RestError, redaction};
 use crate::model::{Connector, State};
 use crate::names;
 
@@ -32,8 +32,6 @@ pub struct Pass {
     stage: usize,
     /// The configuration that the workers have. `None` if the connector does not exist.
     config: Option<Value>,
-    /// The configuration that has replaced it during this pass.
-    written: Option<Value>,
     is_class_unknown: bool,
     /// Whether a call has changed the connector, so that the status read before is out of date.
     is_changed: bool,
@@ -125,7 +123,6 @@ impl Pass {
             context: context.clone(),
             stage: 0,
             config: None,
-            written: None,
             is_class_unknown: false,
             is_changed: false,
             report,
@@ -155,8 +152,7 @@ impl Pass {
 
     /// Takes the reply to the call that [`Pass::next_call`] has returned. An empty body is `null`.
     pub fn on_reply(&mut self, call: &Call, mut reply: Result<Value, RestError>, now: Timestamp) {
-        let accepted = Vec::from_iter(self.config.iter().chain(&self.written));
-        redaction::redact(&mut reply, call, &accepted);
+        self.redact(call, &mut reply);
         let stage = STAGES[self.stage];
         self.stage += 1;
         match reply {
@@ -189,6 +185,28 @@ impl Pass {
         let problem = problem.filter(|problem| !problem.is_underway());
         self.report.warnings.extend(problem.clone().map(|Trouble { reason, message, .. }| Warning { reason, message }));
         Report { problem: problem.filter(|problem| problem.reason != REST_ERROR), ..self.report }
+    }
+
+    /// Removes a plugin's text from a reply. A mirror runs known code, so its text stays unless it has had secrets.
+    fn redact(&mut self, call: &Call, reply: &mut Result<Value, RestError>) {
+        let is_mirror = self.requests.is_of_mirror;
+        let has_had_secrets = &mut self.report.memory.deferred.has_had_secrets;
+        let config = match (call, &*reply) {
+            (Call::Config, Ok(config)) | (Call::Update(config), _) => Some(config),
+            (Call::Create(body), _) => body.get("config"),
+            _ => None,
+        };
+        *has_had_secrets |= config.is_some_and(|config| redaction::has_secrets(config, is_mirror));
+        if !self.context.shows_plugin_text && (*has_had_secrets || !is_mirror) {
+            Redaction::of(&json!(self.wanted.config)).reply(call, reply);
+        }
+    }
+
+    /// Returns whether listed offsets must stay out of the ConfigMap. Masked ones could not be written back.
+    fn withholds(&self, listed: &Value) -> bool {
+        let is_trusted = self.context.shows_plugin_text || self.requests.is_of_mirror;
+        let is_sensitive = self.report.memory.deferred.has_had_secrets && !is_trusted;
+        is_sensitive && Redaction::of(&json!(self.wanted.config)).offsets(listed) != *listed
     }
 
     fn decide(&mut self, stage: Stage, now: Timestamp) -> Option<Call> {
@@ -281,7 +299,9 @@ impl Pass {
     /// Returns the fingerprint of everything that the validation of the configuration is known to depend on.
     fn revision(&self) -> String {
         let secrets = self.report.memory.secrets.as_ref().map(|secrets| &secrets.revision);
-        fingerprint::of_value(&json!([self.wanted.config, secrets, self.context.workers_revision]))
+        let inputs = fingerprint::of_value(&json!([self.wanted.config, secrets, self.context.workers_revision]));
+        // The stored message must follow the owner's consent.
+        if self.context.shows_plugin_text { format!("{inputs}-shown") } else { inputs }
     }
 
     fn decide_offsets(&mut self, now: Timestamp) -> Option<Call> {
@@ -336,6 +356,15 @@ impl Pass {
     }
 
     fn on_success(&mut self, stage: Stage, call: &Call, body: Value, now: Timestamp) {
+        if *call == Call::ListOffsets && self.withholds(&body) {
+            let message = format!(
+                "the offsets have text that may be a config provider's value; read them with ottla connectors offsets, or \
+                 annotate the KafkaConnect with {}=true",
+                names::SHOW_PLUGIN_TEXT
+            );
+            self.report.warnings.push(Warning { reason: OffsetsRequest::List.reason(), message });
+            return;
+        }
         self.is_changed |= call.is_write();
         let report = &mut self.report;
         match stage {
@@ -343,7 +372,6 @@ impl Pass {
             Stage::Status | Stage::StatusAgain => report.status = Some(body),
             // Workers apply a configuration asynchronously, so the status may still describe the previous one.
             Stage::Configure => {
-                self.written = Some(json!(self.wanted.config));
                 report.problem = Some(diagnosis::configured(self.config.is_none()));
                 report.memory.deferred.refusal = None;
             }

@@ -1,8 +1,7 @@
-//! Withholds the text of errors that may quote a config provider's value, because more people can read a status than a
-//! Secret.
+//! Withholds the free text of plugins, which may quote a secret, because more people can read a status than a Secret.
 //!
 //! Searching the text for the value would not do. Only the workers know a variable or a file, a task may still use the
-//! value from before a rotation, and a plugin may quote a part of it.
+//! value from before a rotation, and a plugin may quote a part of it, or read a secret on its own.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +14,10 @@ use crate::{credentials, names};
 
 /// Kafka's text in place of a password.
 const HIDDEN: &str = "[hidden]";
-const WHY: &str = "because it may quote a config provider's value";
+const WHY: &str = "because it may quote a secret";
 const CAUSED_BY: &str = "Caused by: ";
 /// The phrases by which a pass or a user recognizes the cause of a worker's error.
-const CAUSES: [&str; 16] = [
+const CAUSES: &[&str] = &[
     "cannot resolve",
     "Connector configuration is invalid",
     "Failed to find any class that implements Connector",
@@ -35,26 +34,95 @@ const CAUSES: [&str; 16] = [
     "Not authorized",
     "Tolerance exceeded",
     "Unknown magic byte",
+    "Must configure one of topics or topics.regex",
+    "could not be found",
+    "Request timed out",
+    "Worker is still starting up",
+    "Cannot complete request",
+    "rebalance",
+    "Connectors must be in the STOPPED state before their offsets can be modified",
+    "are still stopping",
+    "Partitions / offsets need to be provided",
+    "the partition and the offset must be objects",
+    "doesn't support external modification of offsets",
+    "Failed to alter consumer group offsets",
+    "Failed to reset consumer group offsets",
+    "haven't stopped completely",
+    "must contain the keys 'kafka_topic' and 'kafka_partition'",
+    "contain the key 'kafka_offset'",
+    "Failed to parse",
+    "Unrecognized field",
 ];
+/// The fields in which a mirror's offsets name clusters, topics and groups.
+const MIRROR_FIELDS: [&str; 5] = ["cluster", "topic", "group", "sourceClusterAlias", "targetClusterAlias"];
+const MIRROR_CLASSES: [&str; 3] = ["MirrorSourceConnector", "MirrorCheckpointConnector", "MirrorHeartbeatConnector"];
+/// The packages of the classes that the operator gives a mirror.
+const KNOWN_PACKAGES: [&str; 3] = ["org.apache.kafka.", "io.strimzi.", "io.opentelemetry."];
 
-/// The filter for the errors of a connector whose configuration refers to a config provider.
+/// The filter for the errors and offsets of a connector.
 #[derive(Debug)]
 pub struct Redaction {
     keys: BTreeSet<String>,
+    values: BTreeSet<String>,
     phrases: Vec<String>,
+    is_mirror: bool,
 }
 
 impl Redaction {
-    /// Returns the filter, unless none of a connector's configurations refers to a provider.
-    pub fn of(configs: &[&Value]) -> Option<Redaction> {
-        let config = configs.iter().copied().find(|config| has_reference(config))?;
+    /// Returns the filter for readers who can see this configuration. A value that is hidden from them must be null.
+    pub fn of(config: &Value) -> Redaction {
         let class = class_of(config);
         let of_version = ["", "Connector"].map(|end| format!("{class}{end} not found that matches the version range"));
-        let fixed = CAUSES.into_iter().chain(LOGIN_PHRASES).chain(UNREACHABLE);
-        Some(Redaction {
-            keys: settings_of(config).map(|(key, _)| key.to_owned()).collect(),
+        let fixed = CAUSES.iter().copied().chain(LOGIN_PHRASES).chain(UNREACHABLE);
+        Redaction {
+            keys: config.as_object().into_iter().flatten().map(|(key, _)| key.clone()).collect(),
+            values: settings_of(config).map(|(_, value)| value.to_owned()).collect(),
             phrases: fixed.map(str::to_owned).chain(of_version).collect(),
-        })
+            is_mirror: MIRROR_CLASSES.contains(&class.trim_start_matches("org.apache.kafka.connect.mirror.")),
+        }
+    }
+
+    /// Redacts the errors in the reply to a call.
+    pub fn reply(&self, call: &Call, reply: &mut Result<Value, RestError>) {
+        // A worker refuses the other calls in its own words.
+        let reaches_plugin = matches!(
+            call,
+            Call::Create(_) | Call::Update(_) | Call::ListOffsets | Call::AlterOffsets(_) | Call::ResetOffsets
+        );
+        match reply {
+            Ok(Value::Object(status)) if *call == Call::Status => {
+                let instances = status.values_mut().flat_map(|field| match field {
+                    Value::Array(tasks) => tasks.as_mut_slice(),
+                    connector => std::slice::from_mut(connector),
+                });
+                for instance in instances {
+                    if let Some(Value::String(trace)) = instance.get_mut("trace") {
+                        *trace = self.trace(trace);
+                    }
+                }
+            }
+            Err(RestError::Refused { message, .. }) if reaches_plugin => {
+                // Workers do not log every refusal.
+                *message = format!("{}, {WHY}; the same request with ottla connectors shows it", self.causes(message));
+            }
+            _ => {}
+        }
+    }
+
+    /// Hides all text in offsets, except names in Kafka and the values that the configuration shows.
+    pub fn offsets(&self, listed: &Value) -> Value {
+        let field = |(key, value): (&String, &Value)| {
+            let is_in_kafka = key == "kafka_topic" || (self.is_mirror && MIRROR_FIELDS.contains(&key.as_str()));
+            // A plugin may use a path or a URL as a key.
+            let name = if is_name(key, "._-") { key.as_str() } else { HIDDEN };
+            (name.to_owned(), if is_in_kafka { value.clone() } else { self.offsets(value) })
+        };
+        match listed {
+            Value::Object(fields) => Value::Object(fields.iter().map(field).collect()),
+            Value::Array(items) => Value::Array(items.iter().map(|item| self.offsets(item)).collect()),
+            Value::String(text) if !self.values.contains(text) => Value::from(HIDDEN),
+            other => other.clone(),
+        }
     }
 
     /// Reduces a stack trace to its classes, its frames and the known causes in its messages.
@@ -82,49 +150,35 @@ impl Redaction {
         let blamed: BTreeSet<&String> = starts.filter_map(|text| self.keys.get(text.split_once(": ")?.0)).collect();
         let lower = message.to_lowercase();
         let phrases = self.phrases.iter().filter(|phrase| lower.contains(&phrase.to_lowercase()));
-        let kept: Vec<&str> = blamed.into_iter().chain(phrases).map(String::as_str).chain([HIDDEN]).collect();
+        let missing = message.split("Missing required configuration \"").skip(1);
+        let missing = missing.filter_map(|rest| Some(rest.split_once("\" which has no default value")?.0));
+        let known = blamed.into_iter().chain(phrases).map(String::as_str);
+        let kept: Vec<&str> = missing.filter(|key| is_name(key, "._-")).chain(known).chain([HIDDEN]).collect();
         kept.join(": ")
     }
 }
 
-/// Redacts the reply to a call. `accepted` lists the configurations that the workers have had during the pass.
-pub(super) fn redact(reply: &mut Result<Value, RestError>, call: &Call, accepted: &[&Value]) {
-    let sent = match call {
-        Call::Create(body) => body.get("config"),
-        Call::Update(config) => Some(config),
-        _ => None,
-    };
-    // A validation resolves only the configuration that was sent.
-    let resolved = if sent.is_some() { sent.as_slice() } else { accepted };
-    let Some(redaction) = Redaction::of(resolved) else { return };
-    match reply {
-        Ok(Value::Object(status)) if *call == Call::Status => {
-            let instances = status.values_mut().flat_map(|field| match field {
-                Value::Array(tasks) => tasks.as_mut_slice(),
-                connector => std::slice::from_mut(connector),
-            });
-            for instance in instances {
-                if let Some(Value::String(trace)) = instance.get_mut("trace") {
-                    *trace = redaction.trace(trace);
-                }
-            }
-        }
-        Err(RestError::Refused { message, .. }) => {
-            // Workers do not log every refusal.
-            *message = format!("{}, {WHY}; see the worker's log, or ask its REST API", redaction.causes(message));
-        }
-        _ => {}
-    }
-}
-
-fn has_reference(config: &Value) -> bool {
-    let class = class_of(config);
-    let is_mirror = class.starts_with("org.apache.kafka.connect.mirror.");
+/// Returns whether a configuration refers to a provider, or gives a mirror another way to learn a secret.
+pub(super) fn has_secrets(config: &Value, is_mirror: bool) -> bool {
     settings_of(config).any(|(key, value)| {
         // As in Kafka, a placeholder reaches from the first opening to the next brace, and has a colon.
         let mut placeholders = value.split_inclusive('}').filter_map(|part| part.get(part.find("${")?..));
         placeholders.any(|one| one.contains(':') && !(is_mirror && is_of_connection(key, one)))
+            || (is_mirror && (is_plugin(key, value) || is_spelled_out(key, value)))
     })
+}
+
+fn is_plugin(key: &str, value: &str) -> bool {
+    let is_step = (key.starts_with("transforms.") || key.starts_with("predicates.")) && key.ends_with(".type");
+    let names_class =
+        is_step || [".class", ".classes", ".converter", ".reporters"].iter().any(|end| key.ends_with(*end));
+    let is_known = |class: &str| KNOWN_PACKAGES.iter().any(|start| class.starts_with(*start));
+    names_class && !value.split_terminator(',').map(str::trim).all(is_known)
+}
+
+fn is_spelled_out(key: &str, value: &str) -> bool {
+    let setting = format!("{key}={value}").to_lowercase();
+    !value.contains("${") && ["password=", "secret=", "token="].iter().any(|word| setting.contains(*word))
 }
 
 /// Returns whether the operator wrote a placeholder for a mirror's connection. Only Kafka's clients read these settings,

@@ -37,6 +37,7 @@ pub(super) struct Requests {
     pub(super) offsets: Option<Request<OffsetsRequest>>,
     /// The entry for the connector's offsets in a ConfigMap.
     pub(super) offsets_key: String,
+    pub(super) is_of_mirror: bool,
     pub(super) warnings: Vec<Warning>,
 }
 
@@ -100,6 +101,7 @@ impl Requests {
             offsets: offsets.map(|what| request(&resource.metadata, what, &[OFFSETS, MIRROR_CONNECTOR])),
             // `>` is not allowed in the keys of a ConfigMap.
             offsets_key: format!("{}.json", connector.replace("->", "--")),
+            is_of_mirror: true,
             warnings: Vec::new(),
         }
     }

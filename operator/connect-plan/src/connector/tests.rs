@@ -23,6 +23,7 @@ struct Worker {
     config: Option<Value>,
     state: String,
     is_task_failed: bool,
+    offsets: Vec<Value>,
     /// Whether the task fails whenever it starts.
     is_database_down: bool,
     /// Errors, by the description of the call.
@@ -50,7 +51,7 @@ impl Worker {
             Call::Config => return Ok(self.config.clone().unwrap()),
             Call::Status => return Ok(self.status()),
             Call::Topics => return Ok(json!({"orders": {"topics": ["b", "a"]}})),
-            Call::ListOffsets => return Ok(json!({"offsets": []})),
+            Call::ListOffsets => return Ok(json!({"offsets": self.offsets})),
             Call::Update(config) => self.config = Some(config.clone()),
             Call::Pause => self.state = "PAUSED".to_owned(),
             Call::Resume => self.state = "RUNNING".to_owned(),
@@ -208,6 +209,7 @@ fn a_connector_never_runs_with_a_configuration_that_was_not_meant_to_run() {
 #[test]
 fn a_refused_configuration_prevents_resuming_but_not_stopping() {
     let mut bench = Bench::settled(&json!({}));
+    bench.context.shows_plugin_text = true;
     let message = "invalid:\nno topic\nYou can also find the above list of errors at the endpoint";
     bench.worker.errors.insert("update the configuration", refused(400, message));
     for state in ["stopped", "running"] {
@@ -278,6 +280,7 @@ fn an_annotation_goes_away_only_after_its_call_has_succeeded() {
     ] {
         let mut bench = Bench::settled(&json!({"state": "stopped"}));
         bench.annotate(key, value);
+        bench.context.shows_plugin_text = value == "reset";
         bench.worker.errors.insert(call, refused(500, "not now"));
         bench.pass();
         assert_has(&bench.conditions(), &format!("could not {call}: not now"));
@@ -340,6 +343,7 @@ fn restarts_back_off_while_the_database_is_gone_and_are_forgotten_later() {
         (json!({"enabled": false}), 10, &[], false),
     ] {
         let mut bench = Bench::settled(&json!({"autoRestart": auto_restart}));
+        bench.context.shows_plugin_text = true;
         bench.worker.is_database_down = true;
         let mut restarts = bench.run_until(minutes_down);
         let failure = "TaskFailed task 0 has failed: ConnectException: no connection; caused by IOException: refused.";

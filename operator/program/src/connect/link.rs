@@ -27,6 +27,8 @@ pub(super) struct Link {
     pub(super) authorities: Option<String>,
     /// See [`connector::Context::lacks_secret_provider`].
     pub(super) lacks_secret_provider: bool,
+    /// See [`connector::Context::shows_plugin_text`].
+    pub(super) shows_plugin_text: bool,
     /// The number of ready workers. Plugins can change only when it does.
     pub(super) ready: usize,
     /// The connectors of a mirror. `None` if they are to be left alone.
@@ -89,6 +91,7 @@ impl Link {
             api: reachable.map(|api| kept.unwrap_or_else(|| RestApi::trusting(&api.url, authorities.as_deref()))),
             authorities,
             lacks_secret_provider: plan.api.as_ref().is_some_and(|api| api.lacks_secret_provider),
+            shows_plugin_text: plan.api.as_ref().is_some_and(|api| api.shows_plugin_text),
             ready: reachable.map_or(0, |api| api.ready),
             wanted: plan.connectors.clone().or_else(|| plan.held.clone()),
             is_held: plan.held.is_some(),
@@ -115,6 +118,7 @@ impl Link {
             secrets_delay: SECRETS_DELAY,
             sources,
             lacks_secret_provider: self.lacks_secret_provider,
+            shows_plugin_text: self.shows_plugin_text,
             workers_revision,
             is_held,
         }

@@ -45,6 +45,9 @@ fn a_connector_follows_its_resource_and_a_failed_task_is_reported_and_restarted(
 
     let trace = "java.sql.SQLException: the database is gone\n\tat Sink.put(Sink.java:1)";
     worker.state().connectors.get_mut("x").unwrap().trace = Some(trace.to_owned());
+    let failed = namespace.says(target, "NotReady", "java.sql.SQLException: [hidden]");
+    assert!(!failed.to_string().contains("the database is gone"), "{failed:#}");
+    namespace.run(&["annotate", "kafkaconnect/c", "ottla.io/show-plugin-text=true"]);
     namespace.says(target, "NotReady", "the database is gone");
     namespace.patch(target, &json!({"spec": {"autoRestart": {"enabled": true}}}));
     assert_eq!(namespace.says(target, "Ready", "")["status"]["autoRestart"]["count"], 1);

@@ -42,9 +42,6 @@ const REFUSED: &[(&str, &str, &str)] = &[
     ("plain", r#"{"password": "canary@other/"}"#, NO_LITERAL),
     ("plain", r#"{"batch.size": "1&host=other"}"#, "must be a whole number"),
     ("plain", r#"{"errors.tolerance": "${env:PIN}"}"#, "must be all or none"),
-    ("failed", r#"{"password": "canary-2"}"#, "a later error could quote it"),
-    ("stopping", r#"{"password": "canary-2"}"#, "a later error could quote it"),
-    ("quoted", r#"{"password": "canary-2"}"#, "quotes the old secret"),
     ("provided", r#"{"batch.size": "-1"}"#, "reason may quote a secret"),
     ("managed", r#"{"password": "canary-2"}"#, "writes no secret into a KafkaConnector"),
     ("plain", "{}", "must have a setting"),
@@ -64,7 +61,7 @@ const WRITTEN: &[(&str, &str, &str)] = &[
     ),
     ("failed", r#"{"refresh.topics.interval.seconds": "5"}"#, r#"PATCH {"refresh.topics.interval.seconds":"5"}"#),
     ("plain", r#"{"errors.tolerance": "all", "tasks.max": null}"#, r#""errors.tolerance":"all""#),
-    ("plain", r#"{"password": "canary/2+"}"#, r#""password":"canary/2+""#),
+    ("failed", r#"{"password": "canary/2+"}"#, r#""password":"canary/2+""#),
     ("managed", r#"{"batch.size": "5"}"#, r#"--patch '{"spec":{"config":{"batch.size":"5"}}}'"#),
     ("managed", r#"{"tasks.max": "2"}"#, r#"--patch '{"spec":{"tasksMax":2}}'"#),
 ];
@@ -87,9 +84,7 @@ fn answer_as_worker(request: &Request, recorder: &Recorder) -> Response {
         }
         "/connector-plugins/Sink/config" => json!([{"name": "pin", "type": "PASSWORD"}]),
         "/connectors/failed/status" => json!({"connector": {"state": "FAILED", "trace": "cannot use canary-1"}}),
-        "/connectors/stopping/status" => json!({"connector": {"state": "STOPPED"}, "tasks": [{"state": "RUNNING"}]}),
         path if path.ends_with("/status") => json!({"connector": {"state": "STOPPED"}}),
-        "/connectors/quoted/offsets" => json!({"offsets": [{"partition": {"login": "canary-3"}}]}),
         "/connectors/provided/config" => json!({"connector.class": "Sink", "password": "${env:PIN}"}),
         path if path.ends_with("/config") => json!({
             "connector.class": "Sink",
@@ -136,6 +131,25 @@ async fn edit(cluster: &Arc<Cluster>, recorder: &Recorder, name: &str, values: &
     (answer, recorder.written.lock().drain(..).collect())
 }
 
+/// Applies each edit twice at once, from the same page.
+async fn check_stale_edits(cluster: &Arc<Cluster>, recorder: &Recorder) {
+    let revision = cluster.part::<super::Edits>().revision();
+    for (name, key, shown, writes) in [
+        ("plain", "batch.size", Some("9"), 0),
+        ("plain", "batch.size", None, 1),
+        ("plain", "password", None, 1),
+        ("managed", "batch.size", None, 1),
+    ] {
+        let input = json!({"values": {key: "7"}, "seen": {"revision": revision, "values": {key: shown}}});
+        let call = post(cluster, &format!("connectors/etl/{name}/config"), &json!({"step": "apply", "input": input}));
+        let replies = futures::future::join_all([(); 2].map(|()| Box::pin(crate::route(&call)))).await;
+        let problems = replies.into_iter().filter_map(Result::err);
+        let stale = problems.filter(|problem| problem.to_string().contains("since you opened this form")).count();
+        let written = std::mem::take(&mut *recorder.written.lock());
+        assert_eq!((written.len(), stale), (writes, 2 - writes), "{name} {key}");
+    }
+}
+
 #[tokio::test]
 async fn an_edit_needs_consent_and_neither_reveals_nor_redirects_a_secret() {
     let folder = tempfile::tempdir().unwrap();
@@ -168,6 +182,7 @@ async fn an_edit_needs_consent_and_neither_reveals_nor_redirects_a_secret() {
         let (answer, written) = edit(&cluster, &recorder, name, values).await;
         assert!(written.contains(expected), "{name} {values}: {answer} {written}");
     }
+    Box::pin(check_stale_edits(&cluster, &recorder)).await;
     let stop = post(&cluster, "connectors/etl/managed", &json!({"step": "apply", "input": "stop"}));
     assert!(Box::pin(crate::route(&stop)).await.is_ok());
     let written = recorder.written.lock().pop().unwrap();

@@ -9,7 +9,7 @@ export type ConnectorPage = { connector: ConnectorRow,
 /**
  * The connector itself, and then its tasks.
  */
-instances: Array<Instance>, settings: Array<Setting>, editableKeys: Array<string>,
+instances: Array<Instance>, settings: Array<Setting>, editableKeys: Array<string>, revision: number,
 /**
  * The resource that it comes from, such as "KafkaConnector orders-sink".
  */
@@ -22,7 +22,7 @@ concealment: Refusal | null, editRefusal: Refusal | null, refusal: Refusal | nul
 /**
  * The settings to change; `null` removes one.
  */
-export type ConnectorPatch = { values: Record<string, string | null>, };
+export type ConnectorPatch = { values: Record<string, string | null>, seen: { revision: number, values: Record<string, string | null> } | null, };
 
 export type ConnectorRow = {
 /**

@@ -9,6 +9,7 @@ export function Edit({ page, onClose }: { page: ConnectorPage; onClose: () => vo
   const { connector, settings, editableKeys } = page;
   // A hidden value is null in `stored`, and a removed one in `changes`.
   const [stored] = useState(() => new Map(settings.map(({ key, value }) => [key, value])));
+  const [seen] = useState(() => ({ revision: page.revision, values: Object.fromEntries(stored) }));
   const [changes, setChanges] = useState<ReadonlyMap<string, string | null>>(new Map());
   const [added, setAdded] = useState<readonly { id: number; key: string; value: string }[]>([]);
   const change = (key: string, value: string | null | undefined) => {
@@ -20,13 +21,13 @@ export function Edit({ page, onClose }: { page: ConnectorPage; onClose: () => vo
   const fill = (id: number, part: { key: string } | { value: string }) =>
     setAdded(added.map((one) => (one.id === id ? { ...one, ...part } : one)));
   const values = [...changes, ...added.filter(({ key }) => key).map(({ key, value }) => [key, value] as const)];
-  const input: ConnectorPatch | null = values.length ? { values: Object.fromEntries(values) } : null;
+  const input: ConnectorPatch | null = values.length ? { values: Object.fromEntries(values), seen } : null;
   const path = ["connectors", connector.connect, connector.name, "config"];
   return (
     <ActionDialog wide label="Change settings" {...{ path, input, onClose }}>
       <Text soft>
         Here you can tune tasks, sizes, intervals, retries and error tolerance
-        {!page.resource && ", and replace the password of a stopped connector"}. Change anything else{" "}
+        {!page.resource && ", and replace a password"}. Change anything else{" "}
         {page.resource ? (
           `in the ${page.resource}`
         ) : (

@@ -35,6 +35,8 @@ fn workers_get_the_placeholder_and_their_traces_lose_the_value() {
         "${strimzidir:/opt/kafka/external-configuration/db:password}",
         "${strimzifile:/opt/kafka/external-configuration/db/all:password}",
         "${env:PASSWORD}",
+        "refused",
+        "",
         "${dir:/mnt/projected:password}",
         "${listed:other/db:password}",
     ] {
@@ -50,7 +52,7 @@ fn workers_get_the_placeholder_and_their_traces_lose_the_value() {
 }
 
 #[test]
-fn a_refusal_keeps_its_text_only_without_a_reference() {
+fn a_refusal_keeps_its_text_only_with_consent() {
     let message = "Invalid value hunter2 for configuration url: too short";
     let withheld = "url: Invalid value: [hidden]";
     for (placeholder, expected) in [
@@ -59,9 +61,11 @@ fn a_refusal_keeps_its_text_only_without_a_reference() {
         ("${listed:db:password}", withheld),
         ("${unlisted:db:password}", withheld),
         ("${a:${strimzisecrets:db:password}", withheld),
-        ("${topic}:1", message),
+        ("hunter2", withheld),
+        (PASSWORD, message),
     ] {
         let mut bench = bench(placeholder);
+        bench.context.shows_plugin_text = expected == message;
         bench.worker.errors.insert("create the connector", refused(400, message));
         let status = bench.pass().status.to_string();
         assert_has(&status, expected);
@@ -82,10 +86,14 @@ fn a_trace_does_not_show_the_value_from_before_a_rotation() {
 
 #[test]
 fn a_trace_keeps_only_classes_frames_and_known_causes() {
-    let redaction = Redaction::of(&[&json!({"topics": "${env:PIN}"})]).unwrap();
-    let note = "[hidden], because it may quote a config provider's value; see the worker's log";
+    let redaction = Redaction::of(&json!({"topics": "${env:PIN}"}));
+    let note = "[hidden], because it may quote a secret; see the worker's log";
     for (trace, expected) in [
         ("hunter2: no", "NOTE"),
+        (
+            "Missing required configuration \"a.b\" which has no default value.",
+            "a.b: Missing required configuration: NOTE",
+        ),
         ("topics: cannot resolve hunter2", "topics: cannot resolve: NOTE"),
         (
             "a.BException: hunter2\n\tat hunter2\n\tat a.B.<init>(B.java:1)\nCaused by: c.DError: x\nLogin failed: hunter2",
@@ -102,7 +110,52 @@ fn the_login_that_the_operator_gives_a_mirror_does_not_hide_its_errors() {
     let copied = "${strimzidir:/opt/kafka/credentials:password}";
     for (class, value, is_hidden) in [(mirror, copied, false), (mirror, "${env:PIN}", true), ("a.Sink", copied, true)] {
         let config = json!({"connector.class": class, "source.cluster.sasl.jaas.config": value});
-        assert_eq!(Redaction::of(&[&config]).is_some(), is_hidden, "{config}");
+        assert_eq!(redaction::has_secrets(&config, class == mirror), is_hidden, "{config}");
+    }
+}
+
+#[test]
+fn a_mirror_hides_a_trace_that_outlives_its_secret() {
+    for (key, value, is_shown) in [
+        ("topics", "orders", true),
+        ("topics", "${env:PIN}", false),
+        ("ssl.key.password", "refused", false),
+        ("transforms.a.type", "a.Decrypt", false),
+    ] {
+        let mut connectors = [mirror_connector("org.apache.kafka.connect.mirror.MirrorSourceConnector")];
+        connectors[0].config.insert(key.to_owned(), value.to_owned());
+        let mut worker = Worker { is_database_down: true, ..Worker::default() };
+        let mut mirror = WorkerResource::new(Kind::KafkaMirrorMaker2, "streams", "m", json!({}));
+        let now = Timestamp(0);
+        for _ in 0..3 {
+            let reports = [worker.drive(begin_mirror(&mirror, &connectors, &Context::default()).remove(0), now)];
+            let outcome = conclude_mirror(&mirror, &reports, &reports, None, now);
+            mirror.status = merge_mirror_status(&json!({}), &outcome.status, &mirror.status, now);
+            assert_eq!(mirror.status.to_string().contains("refused"), is_shown, "{key}={value}");
+            connectors[0].config.remove(key);
+        }
+    }
+}
+
+#[test]
+fn offsets_that_may_quote_a_former_provider_are_listed_only_with_consent() {
+    for (placeholder, partition, is_listed) in [
+        (PASSWORD, json!({"url": "hunter2"}), false),
+        (PASSWORD, json!({"db?password=hunter2": 1}), false),
+        (PASSWORD, json!({"server": "shop"}), true),
+        (PASSWORD, json!({"kafka_topic": "lines", "kafka_partition": 0}), true),
+        ("", json!({"table": "lines"}), true),
+    ] {
+        let mut bench = bench(placeholder);
+        bench.run_until(1);
+        bench.change(&json!({"config": {"prefix": "shop"}, "listOffsets": {"toConfigMap": {"name": "m"}}}));
+        bench.run_until(2);
+        bench.worker.offsets = vec![json!({"partition": partition, "offset": {"position": 1}})];
+        bench.annotate("connector-offsets", "list");
+        assert_eq!(bench.pass().offsets.is_some(), is_listed, "{partition}");
+        assert_eq!(bench.conditions().contains("show-plugin-text=true"), !is_listed);
+        bench.context.shows_plugin_text = true;
+        assert_eq!(bench.pass().offsets.is_some(), !is_listed, "{partition}");
     }
 }
 
@@ -117,7 +170,7 @@ fn a_revoked_secret_leaves_neither_its_hash_nor_its_value_in_the_status() {
     assert!(status["secrets"].is_null(), "{status}");
     let text = status.to_string();
     assert_has(&text, "names Secret db, but it is not granted");
-    assert_has(&text, "may quote a config provider's value");
+    assert_has(&text, "may quote a secret");
     assert!(!text.contains("refused") && !text.contains("does not exist"), "{text}");
 }
 
@@ -138,7 +191,7 @@ fn an_error_that_may_quote_an_unread_secret_keeps_only_its_cause() {
     for (code, message, expected, is_deferred) in [
         (400, "Connector configuration is invalid: got hunter2", "is invalid: [hidden]", true),
         (500, "Login failed with hunter2", "login failed: [hidden]", true),
-        (500, "hunter2", "[hidden], because it may quote a config provider's value", false),
+        (500, "hunter2", "[hidden], because it may quote a secret", false),
     ] {
         let mut bench = bench(PASSWORD);
         bench.context.objects.clear();
