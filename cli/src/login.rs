@@ -3,10 +3,12 @@
 //! The file may be an application's, so keys such as `acks` are ignored. An unsupported security setting is an error,
 //! because the user may be relying on it.
 
+use std::collections::BTreeMap;
 use std::os::unix::fs::FileTypeExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use ottla_client::Settings;
 use ottla_config::Properties;
 use ottla_endpoint::Endpoint;
@@ -29,6 +31,12 @@ const HARMLESS: [&str; 7] = [
 /// An empty value of this key tells Java not to verify host names.
 const IDENTIFICATION: &str = "ssl.endpoint.identification.algorithm";
 
+/// The content of each file that was read, or the message of its error.
+type Cache<T> = Mutex<BTreeMap<PathBuf, Result<T, String>>>;
+
+static CONFIGS: Cache<Properties> = Mutex::new(BTreeMap::new());
+static STORES: Cache<String> = Mutex::new(BTreeMap::new());
+
 /// Returns the bootstrap addresses in the properties of `source`, if any, and their connection settings.
 ///
 /// # Errors
@@ -47,7 +55,8 @@ pub(crate) fn read(mut properties: Properties, source: &str) -> Result<(Vec<Stri
 /// # Errors
 /// If the file cannot be read, or `-X` contradicts it.
 pub(crate) fn load(file: Option<&Path>, overrides: &[Override]) -> Result<Properties> {
-    let mut properties = file.map(ottla_http::program::load).transpose()?.unwrap_or_default();
+    let loaded = file.map(|path| read_once(&CONFIGS, path, || ottla_http::program::load(path)));
+    let mut properties = loaded.transpose()?.unwrap_or_default();
     overrides::apply(overrides, &mut properties)?;
     Ok(properties)
 }
@@ -64,12 +73,20 @@ pub(crate) fn read_pipes(properties: &mut Properties) -> Result<()> {
         if let Some(path) =
             properties.get(location).map(|path| Path::new(path.trim())).filter(is_pipe).filter(|_| is_pem)
         {
-            let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
+            let read_text = || ottla_text::read(path).with_context(|| format!("read {}", path.display()));
+            let text = read_once(&STORES, path, read_text)?;
             properties.remove(location);
             properties.set(inline, text);
         }
     }
     Ok(())
+}
+
+/// Repeats the first result for a path. A command may need its settings several times, and a pipe gives them only once.
+fn read_once<T: Clone>(cache: &Cache<T>, path: &Path, read_file: impl FnOnce() -> Result<T>) -> Result<T> {
+    let mut results = cache.lock().unwrap_or_else(PoisonError::into_inner);
+    let result = results.entry(path.to_owned()).or_insert_with(|| read_file().map_err(|error| format!("{error:#}")));
+    result.clone().map_err(|message| anyhow!(message))
 }
 
 fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {

@@ -12,6 +12,7 @@ use ottla_client::{Admin, ClientError};
 use ottla_config::Properties;
 
 use crate::clusters::{self, Target};
+use crate::login;
 use crate::print::print_error;
 use crate::session::Session;
 
@@ -24,9 +25,9 @@ pub(super) const PAUSE: Duration = Duration::from_millis(250);
 pub(super) struct Cluster {
     state: PathBuf,
     target: Target,
-    /// The client's properties. They are empty if reading them would use them up.
+    /// The client's properties. They are empty if they are invalid, which the command itself reports.
     pub(super) properties: Properties,
-    /// False if the settings are invalid, or come from a pipe that only the command itself may read.
+    /// False if the settings are invalid, or name a pipe other than a PEM store, which only the command itself may read.
     pub(super) may_probe: bool,
 }
 
@@ -34,8 +35,8 @@ impl Cluster {
     /// Reads the options of a command that has a [`Target`].
     pub(super) fn new(state: PathBuf, options: &ArgMatches) -> Result<Cluster> {
         let target = Target::from_arg_matches(options)?;
-        let is_repeatable = options.get_one::<PathBuf>("command_config").is_none_or(|path| path.is_file());
-        let properties = if is_repeatable { target.client_properties(&state).ok() } else { None };
+        let given = target.client_properties(&state);
+        let properties = given.and_then(|mut all| login::read_pipes(&mut all).map(|()| all)).ok();
         let is_pipe = |value: &str| Path::new(value.trim()).metadata().is_ok_and(|found| found.file_type().is_fifo());
         let may_probe = properties.as_ref().is_some_and(|all| !all.iter().any(|(_, value)| is_pipe(value)));
         Ok(Cluster { state, target, properties: properties.unwrap_or_default(), may_probe })

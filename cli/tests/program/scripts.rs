@@ -197,6 +197,8 @@ fn a_line_that_would_do_more_or_less_than_it_says_is_refused() {
         ("configs --alter --user a --add-config 'SCRAM-SHA-512=[iterations=1,password=p]'", "from 4096"),
         ("console-producer --topic a-b --property parse.key=true <<<bare", "line 1: No key separator"),
         ("console-consumer --topic a-b --formatter com.example.Own", "no JVM"),
+        ("console-producer --topic a-b --producer.config <(echo acks=7) <<<tea", "acks must be"),
+        (r"console-consumer --topic a-b --end --consumer.config <(echo 'a=\uZZZZ')", "parse /dev/fd/"),
     ] {
         shell.fails(&format!("./kafka-{line}"), words);
     }
@@ -234,6 +236,8 @@ fn a_member_without_automatic_commits_leaves_the_offsets_alone() {
     let read = "./kafka-console-consumer --topic a --group g --from-beginning --max-messages 1";
     for (options, expected) in [
         ("--consumer.config c", "1\n"),
+        ("--consumer.config <(cat c)", "1\n"),
+        ("--consumer.config /dev/stdin < <(cat c)", "1\n"),
         ("--consumer-property enable.auto.commit=false", "1\n"),
         ("--consumer.config c --consumer-property enable.auto.commit=true", "1\n"),
         ("", "2\n"),
