@@ -310,11 +310,12 @@ async fn share<W: Write>(
         Protocol::Classic => GroupProtocol::Classic,
         Protocol::Consumer => GroupProtocol::Consumer,
     };
+    let mut resets = script::resets(addresses, &consumer);
     let settings = script::with_properties(GroupSettings { consumer, protocol, ..GroupSettings::default() });
     let mut member = GroupConsumer::subscribe(addresses, settings, group, topics.subscription()?);
     let interrupted = || if arguments.end { Err(anyhow!("interrupted before the end of {topics}")) } else { Ok(()) };
     let outcome = tokio::select! {
-        outcome = print_all(&mut member, goal, arguments, printer) => outcome,
+        outcome = print_all(&mut member, &mut resets, goal, arguments, printer) => outcome,
         _ = tokio::signal::ctrl_c() => interrupted(),
         _ = terminated.recv() => interrupted(),
         () = reader_leaves() => Ok(()),
@@ -332,16 +333,16 @@ async fn share<W: Write>(
 
 async fn print_all<W: Write>(
     member: &mut GroupConsumer,
+    resets: &mut script::Resets,
     mut goal: Option<Goal>,
     arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
-    let mut starts = script::starts();
     while 0 < printer.left {
         let next = async {
             match &mut goal {
-                Some(goal) => goal.next(member, &mut starts).await,
-                None => script::next_records(member, &mut starts).await.map(Some),
+                Some(goal) => goal.next(member, resets).await,
+                None => resets.next_records(member).await.map(Some),
             }
         };
         let Some(records) = in_time(arguments, next).await?.flatten() else { break };
@@ -359,9 +360,9 @@ struct Goal {
 
 impl Goal {
     /// Waits for the member's next records. Returns `None` once it has read its partitions up to their ends.
-    async fn next(&mut self, member: &mut GroupConsumer, starts: &mut Offsets) -> Result<Option<Vec<Record>>> {
+    async fn next(&mut self, member: &mut GroupConsumer, resets: &mut script::Resets) -> Result<Option<Vec<Record>>> {
         while !self.is_reached(member).await? {
-            if let Ok(records) = tokio::time::timeout(END_CHECK_INTERVAL, script::next_records(member, starts)).await {
+            if let Ok(records) = tokio::time::timeout(END_CHECK_INTERVAL, resets.next_records(member)).await {
                 return records.map(Some);
             }
         }

@@ -1,12 +1,14 @@
 //! `kafka-console-consumer`: runs `ottla consume` with Kafka's defaults, and prints records as Kafka's formatter does.
 
+mod resets;
+
 use std::io::Write;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use clap::FromArgMatches;
-use ottla_client::{Admin, ClientError, Edge, GroupConsumer, GroupSettings, OffsetQuery, Offsets, Record};
+use ottla_client::{ConsumerSettings, Edge, GroupSettings, OffsetQuery, Offsets, Record};
 use ottla_config::Properties;
 
 use super::properties::{flag, has_any, note_unused, of_client, of_lines, take};
@@ -15,6 +17,7 @@ use super::{Next, inspect};
 use crate::clusters;
 use crate::consume::Sources;
 use crate::print::print_error;
+pub(crate) use resets::Resets;
 
 /// The properties of a consumer that `-X` does not take.
 const KEYS: &str = "group.id group.protocol isolation.level auto.offset.reset enable.auto.commit max.poll.records \
@@ -25,11 +28,11 @@ const KEYS: &str = "group.id group.protocol isolation.level auto.offset.reset en
 static DEFAULTS: OnceLock<Defaults> = OnceLock::new();
 
 struct Defaults {
-    /// The start of a group without offsets.
+    /// The start of a group without valid offsets.
     reset: Option<Edge>,
     commits: bool,
     /// The starts in the topics that existed at first, if others may follow. Later topics are read from their beginning.
-    starts: Offsets,
+    starts: Option<Offsets>,
     formatter: Option<Formatter>,
 }
 
@@ -62,45 +65,25 @@ enum Encoding {
 /// Returns the settings of a group's member, with Kafka's properties if this process runs as the script.
 pub(crate) fn with_properties(mut settings: GroupSettings) -> GroupSettings {
     if let Some(defaults) = DEFAULTS.get() {
-        settings.consumer.reset = defaults.reset;
+        // Without a policy, the client leaves the choice to `Resets`.
+        settings.consumer.reset = defaults.reset.filter(|_| defaults.starts.is_none());
         settings.auto_commit = defaults.commits;
     }
     settings
 }
 
-/// Returns the offsets before which a group's member prints nothing.
-pub(crate) fn starts() -> Offsets {
-    DEFAULTS.get().map(|defaults| defaults.starts.clone()).unwrap_or_default()
+/// Returns the resets for a member that was started [`with_properties`].
+pub(crate) fn resets(addresses: &[String], settings: &ConsumerSettings) -> Resets {
+    Resets::new(addresses, settings, starts().cloned())
 }
 
-/// Waits for a member's next records. Its partitions skip ahead to their `pending` [`starts`], which are then removed.
-pub(crate) async fn next_records(member: &mut GroupConsumer, pending: &mut Offsets) -> Result<Vec<Record>> {
-    let mut records = match member.next().await {
-        // Only a member that does not commit gets this error. It loses its positions.
-        Err(ClientError::Rebalancing) => {
-            *pending = starts();
-            return Ok(Vec::new());
-        }
-        records => records?,
-    };
-    if pending.is_empty() {
-        return Ok(records);
-    }
-    let mut own: Offsets = member.assignment().iter().filter_map(|name| pending.remove_entry(name)).collect();
-    if let Some(start) = records.first().and_then(|first| own.get(&(first.topic.to_string(), first.partition))) {
-        records.retain(|record| *start <= record.offset);
-    }
-    let positions = member.positions();
-    own.retain(|name, start| positions.get(name).is_none_or(|position| *position < *start));
-    if !own.is_empty() {
-        member.seek(&own);
-    }
-    Ok(records)
+fn starts() -> Option<&'static Offsets> {
+    DEFAULTS.get()?.starts.as_ref()
 }
 
 /// Returns the offsets at which to begin, without the records that preceded the script's wait for other topics.
 pub(crate) fn with_starts(mut offsets: Offsets) -> Offsets {
-    for (name, start) in DEFAULTS.get().into_iter().flat_map(|defaults| &defaults.starts) {
+    for (name, start) in starts().into_iter().flatten() {
         offsets.entry(name.clone()).and_modify(|offset| *offset = *start);
     }
     offsets
@@ -140,7 +123,7 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     if !has_group && cluster.properties.contains("group.id") {
         print_error("note: group.id in a file has no effect; add --group to join the group and move its offsets");
     }
-    let mut reset = match property("auto.offset.reset").as_deref() {
+    let reset = match property("auto.offset.reset").as_deref() {
         _ if has(&["from_beginning", "end"]) => Some(Edge::Beginning),
         Some("earliest") => Some(Edge::Beginning),
         Some("latest") | None => Some(Edge::End),
@@ -155,19 +138,13 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let wait_max = options.get_one::<u64>("timeout_ms").copied().map_or(Duration::MAX, Duration::from_millis);
     let topics = Sources::from_arg_matches(&options)?;
     let awaited = (!has(&["end", "until"])).then_some(&topics);
-    let group = group.as_ref().or(options.get_one::<String>("group")).map(String::as_str);
-    let found = clusters::runtime()?.block_on(Box::pin(await_topics(&cluster, awaited, group, wait_max)))?;
-    let mut starts = Offsets::new();
-    if let Found::Later(ends) = &found
-        && (reset.is_some() || !has_group)
-    {
-        if !has_start && reset != Some(Edge::Beginning) {
-            starts.clone_from(ends);
-        }
-        // All records of a topic that was created meanwhile are new.
-        reset = Some(Edge::Beginning);
-    }
-    if !has_group && !has_start && reset != Some(Edge::Beginning) {
+    let found = clusters::runtime()?.block_on(Box::pin(await_topics(&cluster, awaited, has_group, wait_max)))?;
+    let starts_at_end = !has_start && reset.map_or(!has_group, |edge| edge == Edge::End);
+    let starts = match &found {
+        Found::Later(ends) if starts_at_end => Some(ends.clone()),
+        _ => None,
+    };
+    if !has_group && starts_at_end && starts.is_none() {
         words.insert(1, "--new".to_owned());
     }
     DEFAULTS.get_or_init(|| Defaults { reset, commits, starts, formatter });
@@ -207,7 +184,7 @@ enum Found {
 async fn await_topics(
     cluster: &Cluster,
     topics: Option<&Sources>,
-    group: Option<&str>,
+    has_group: bool,
     wait_max: Duration,
 ) -> Result<Found> {
     if !cluster.may_probe {
@@ -224,7 +201,7 @@ async fn await_topics(
             missing.push(topic);
         }
     }
-    let follows_pattern = group.is_some() && topics.has_patterns();
+    let follows_pattern = has_group && topics.has_patterns();
     if missing.is_empty() && !follows_pattern {
         return Ok(Found::AtOnce);
     }
@@ -234,8 +211,8 @@ async fn await_topics(
         ends.extend(admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?);
     }
     // A member reads the present topics while it waits for the others.
-    if let Some(group) = group.filter(|_| !present.is_empty()) {
-        return Ok(Found::Later(without_committed(&mut admin, group, ends).await?));
+    if has_group && !present.is_empty() {
+        return Ok(Found::Later(ends));
     }
     for topic in missing {
         print_error(&format!("there is no topic {topic} yet; waiting for it"));
@@ -247,14 +224,6 @@ async fn await_topics(
         }
     }
     Ok(Found::Later(ends))
-}
-
-/// Removes the partitions in which a group continues at its own offset.
-async fn without_committed(admin: &mut Admin, group: &str, mut ends: Offsets) -> Result<Offsets> {
-    let firsts = admin.offsets(ends.keys(), OffsetQuery::Edge(Edge::Beginning)).await?;
-    let committed = admin.group_offsets(group).await?;
-    ends.retain(|name, _| committed.get(name).is_none_or(|offset| Some(offset) < firsts.get(name)));
-    Ok(ends)
 }
 
 impl Formatter {

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use ottla_client::{Admin, Offsets, Settings};
 use ottla_harness::process::Process;
 use ottla_harness::{OttlaBroker, pages, ports};
 use ottla_test_clients::tool::Tools;
 use ottla_test_cluster::until;
+use ottla_vocabulary::Offset;
 
 use crate::shell::Shell;
 
@@ -227,6 +229,28 @@ fn a_group_reads_a_later_topic_from_its_beginning_and_then_continues() {
     shell.run("seq 2 | ottla produce later --key k");
     assert!(until("the consumer to end", || reader.ended()).unwrap().success(), "{}", reader.output());
     assert_eq!(shell.run(&format!("cat records; {line} --timeout-ms 60000")), "1\n2\n");
+}
+
+#[test]
+fn a_group_that_awaits_topics_follows_its_policy_when_its_offset_is_out_of_range() {
+    let (shell, _broker) = start();
+    shell.run("ottla topics create a -p 1 && seq 3 | ottla produce a");
+    for (group, options, expected) in [
+        ("pattern", "--include 'a.*'", "new\n"),
+        ("missing", "--topic a --topic b", "new\n"),
+        ("earliest", "--include 'a.*' --consumer-property auto.offset.reset=earliest", "1\n"),
+    ] {
+        // The commands would move an offset beyond the end into the range.
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let mut admin = Admin::connect(std::slice::from_ref(&shell.bootstrap), Settings::default()).await.unwrap();
+            let offsets = Offsets::from([(("a".to_owned(), 0), Offset(1_000_000))]);
+            admin.set_offsets_of_group(group, false, &offsets).await.unwrap();
+        });
+        let read = format!("./kafka-console-consumer {options} --group {group} --max-messages 1 --timeout-ms 60000");
+        let line = format!("{read} & while kill -0 $!; do echo new | ottla produce a; done; wait $!");
+        assert_eq!(shell.run(&line), expected, "{group}");
+    }
 }
 
 #[test]
