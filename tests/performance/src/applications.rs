@@ -147,7 +147,9 @@ fn measure(running: &mut Option<Rig>, side: Side, load: &Load, arguments: &Argum
     };
     let seconds = if arguments.brief { 1 } else { seconds };
     if side == Side::Kafka {
-        steady::warm(&processes, extent, || Ok(number(&rig.apply(load, rate, 2)?, "records")? as usize))?;
+        // Three JVMs on few cores compile for many minutes, and the number of steps is bounded.
+        let step_seconds = (extent.sizes.warm_up_seconds / 60).max(2);
+        steady::warm(&processes, extent, || Ok(number(&rig.apply(load, rate, step_seconds)?, "records")? as usize))?;
     } else {
         rig.apply(load, rate, 1)?;
     }
