@@ -187,7 +187,7 @@ impl Pass {
         Report { problem: problem.filter(|problem| problem.reason != REST_ERROR), ..self.report }
     }
 
-    /// Removes a plugin's text from a reply. A mirror runs known code, so its text stays unless it has had secrets.
+    /// Removes a plugin's text from a reply, if the plugin has ever been given a secret.
     fn redact(&mut self, call: &Call, reply: &mut Result<Value, RestError>) {
         let is_mirror = self.requests.is_of_mirror;
         let has_had_secrets = &mut self.report.memory.deferred.has_had_secrets;
@@ -197,16 +197,10 @@ impl Pass {
             _ => None,
         };
         *has_had_secrets |= config.is_some_and(|config| redaction::has_secrets(config, is_mirror));
-        if !self.context.shows_plugin_text && (*has_had_secrets || !is_mirror) {
+        *has_had_secrets |= self.context.sources.has_ambient_secrets;
+        if *has_had_secrets && !self.context.shows_plugin_text {
             Redaction::of(&json!(self.wanted.config)).reply(call, reply);
         }
-    }
-
-    /// Returns whether listed offsets must stay out of the ConfigMap. Masked ones could not be written back.
-    fn withholds(&self, listed: &Value) -> bool {
-        let is_trusted = self.context.shows_plugin_text || self.requests.is_of_mirror;
-        let is_sensitive = self.report.memory.deferred.has_had_secrets && !is_trusted;
-        is_sensitive && Redaction::of(&json!(self.wanted.config)).offsets(listed) != *listed
     }
 
     fn decide(&mut self, stage: Stage, now: Timestamp) -> Option<Call> {
@@ -356,9 +350,10 @@ impl Pass {
     }
 
     fn on_success(&mut self, stage: Stage, call: &Call, body: Value, now: Timestamp) {
-        if *call == Call::ListOffsets && self.withholds(&body) {
+        // Masked offsets could not be written back.
+        if *call == Call::ListOffsets && !self.context.shows_plugin_text && redaction::has_login(&body.to_string()) {
             let message = format!(
-                "the offsets have text that may be a config provider's value; read them with ottla connectors offsets, or \
+                "the offsets have a password; read them with ottla connectors offsets, or \
                  annotate the KafkaConnect with {}=true",
                 names::SHOW_PLUGIN_TEXT
             );

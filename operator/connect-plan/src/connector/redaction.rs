@@ -158,13 +158,14 @@ impl Redaction {
     }
 }
 
-/// Returns whether a configuration refers to a provider, or gives a mirror another way to learn a secret.
+/// Returns whether a configuration refers to a provider, spells a secret out, or gives a mirror foreign code.
 pub(super) fn has_secrets(config: &Value, is_mirror: bool) -> bool {
     settings_of(config).any(|(key, value)| {
         // As in Kafka, a placeholder reaches from the first opening to the next brace, and has a colon.
         let mut placeholders = value.split_inclusive('}').filter_map(|part| part.get(part.find("${")?..));
         placeholders.any(|one| one.contains(':') && !(is_mirror && is_of_connection(key, one)))
-            || (is_mirror && (is_plugin(key, value) || is_spelled_out(key, value)))
+            || is_spelled_out(key, value)
+            || (is_mirror && is_plugin(key, value))
     })
 }
 
@@ -178,7 +179,17 @@ fn is_plugin(key: &str, value: &str) -> bool {
 
 fn is_spelled_out(key: &str, value: &str) -> bool {
     let setting = format!("{key}={value}").to_lowercase();
-    !value.contains("${") && ["password=", "secret=", "token="].iter().any(|word| setting.contains(*word))
+    !value.contains("${") && (has_login(&setting) || key.contains("secret") || setting.contains("token="))
+}
+
+/// Returns whether a text has a password in the way of URLs and connection strings, by which sources name their partitions.
+pub(super) fn has_login(text: &str) -> bool {
+    let text = text.to_lowercase();
+    let mut authorities = text.split("://").skip(1).filter_map(|rest| rest.split(['/', '"']).next());
+    authorities.any(|authority| authority.rsplit_once('@').is_some_and(|(user, _)| user.contains(':')))
+        || ["password=", "pwd=", "secret=", "apikey=", "api_key=", "access_token="]
+            .iter()
+            .any(|word| text.contains(word))
 }
 
 /// Returns whether the operator wrote a placeholder for a mirror's connection. Only Kafka's clients read these settings,

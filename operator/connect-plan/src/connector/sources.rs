@@ -32,6 +32,8 @@ pub struct Sources {
     providers: BTreeMap<String, ObjectKind>,
     /// Sorted so that nested paths come first.
     mounts: Vec<Mount>,
+    /// True if the workers have a secret in a file or a variable, where any plugin can read it without a placeholder.
+    pub(super) has_ambient_secrets: bool,
 }
 
 /// A directory or file in a worker's container.
@@ -75,7 +77,12 @@ impl Sources {
         mounts.retain(|mount| !mount.path.is_empty());
         mounts.sort_by(|one, other| other.path.cmp(&one.path));
         let providers = configs.iter().flatten().filter_map(provider).collect();
-        Sources { namespace: connect.namespace().to_owned(), providers, mounts }
+        // This also finds projected volumes, and those of the Secrets Store CSI Driver.
+        let has_ambient_secrets = ["/externalConfiguration", "/template/pod/volumes", "/template/connectContainer/env"]
+            .iter()
+            .filter_map(|path| connect.spec.pointer(path))
+            .any(|part| part.to_string().contains("\"secret"));
+        Sources { namespace: connect.namespace().to_owned(), providers, mounts, has_ambient_secrets }
     }
 
     /// Returns the sources of the KafkaConnectors of a KafkaConnect, which also have [`names::SECRET_PROVIDER`].
@@ -93,7 +100,8 @@ impl Sources {
     pub fn in_directories(directories: &BTreeMap<String, ObjectKey>) -> Sources {
         let mount =
             |(path, object): (&String, &ObjectKey)| Mount { path: path.clone(), object: object.clone(), entry: None };
-        Sources { mounts: directories.iter().rev().map(mount).collect(), ..Sources::default() }
+        let has_ambient_secrets = directories.values().any(|object| object.kind == ObjectKind::Secret);
+        Sources { mounts: directories.iter().rev().map(mount).collect(), has_ambient_secrets, ..Sources::default() }
     }
 
     /// Returns the aliases of the providers that need the Kubernetes API.

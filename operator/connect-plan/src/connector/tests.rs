@@ -209,7 +209,6 @@ fn a_connector_never_runs_with_a_configuration_that_was_not_meant_to_run() {
 #[test]
 fn a_refused_configuration_prevents_resuming_but_not_stopping() {
     let mut bench = Bench::settled(&json!({}));
-    bench.context.shows_plugin_text = true;
     let message = "invalid:\nno topic\nYou can also find the above list of errors at the endpoint";
     bench.worker.errors.insert("update the configuration", refused(400, message));
     for state in ["stopped", "running"] {
@@ -280,7 +279,6 @@ fn an_annotation_goes_away_only_after_its_call_has_succeeded() {
     ] {
         let mut bench = Bench::settled(&json!({"state": "stopped"}));
         bench.annotate(key, value);
-        bench.context.shows_plugin_text = value == "reset";
         bench.worker.errors.insert(call, refused(500, "not now"));
         bench.pass();
         assert_has(&bench.conditions(), &format!("could not {call}: not now"));
@@ -343,7 +341,6 @@ fn restarts_back_off_while_the_database_is_gone_and_are_forgotten_later() {
         (json!({"enabled": false}), 10, &[], false),
     ] {
         let mut bench = Bench::settled(&json!({"autoRestart": auto_restart}));
-        bench.context.shows_plugin_text = true;
         bench.worker.is_database_down = true;
         let mut restarts = bench.run_until(minutes_down);
         let failure = "TaskFailed task 0 has failed: ConnectException: no connection; caused by IOException: refused.";

@@ -43,6 +43,8 @@ fn a_connector_follows_its_resource_and_a_failed_task_is_reported_and_restarted(
     let selector = scale["status"]["selector"].as_str().unwrap();
     assert_eq!(namespace.run(&["get", "pods", "--selector", selector, "--output=name"]), "pod/c-connect-0\n");
 
+    namespace.patch(target, &json!({"spec": {"config": {"password": "${env:PASSWORD}"}}}));
+    namespace.says(target, "Ready", "");
     let trace = "java.sql.SQLException: the database is gone\n\tat Sink.put(Sink.java:1)";
     worker.state().connectors.get_mut("x").unwrap().trace = Some(trace.to_owned());
     let failed = namespace.says(target, "NotReady", "java.sql.SQLException: [hidden]");

@@ -129,8 +129,6 @@ fn connectors_follow_their_resources() {
     let [input, first, second] = ["input", "missing/first", "second"].map(|name| data.path().join(name));
     std::fs::write(&input, "one\ntwo\n").unwrap();
     let mut workers = connect("a-kafka-bootstrap:9092");
-    // The offsets of the source name its file, which comes from a Secret.
-    workers["metadata"]["annotations"]["ottla.io/show-plugin-text"] = json!("true");
     workers["spec"]["config"]["config.providers"] = json!("secrets");
     workers["spec"]["config"]["config.providers.secrets.class"] =
         json!("io.strimzi.kafka.KubernetesSecretConfigProvider");

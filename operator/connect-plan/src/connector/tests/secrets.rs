@@ -138,15 +138,36 @@ fn a_mirror_hides_a_trace_that_outlives_its_secret() {
 }
 
 #[test]
-fn offsets_that_may_quote_a_former_provider_are_listed_only_with_consent() {
-    for (placeholder, partition, is_listed) in [
-        (PASSWORD, json!({"url": "hunter2"}), false),
-        (PASSWORD, json!({"db?password=hunter2": 1}), false),
-        (PASSWORD, json!({"server": "shop"}), true),
-        (PASSWORD, json!({"kafka_topic": "lines", "kafka_partition": 0}), true),
-        ("", json!({"table": "lines"}), true),
+fn a_trace_is_whole_unless_the_plugin_has_had_a_secret() {
+    let variable = json!([{"name": "PIN", "valueFrom": {"secretKeyRef": {"name": "db", "key": "pin"}}}]);
+    for (url, workers, is_shown) in [
+        ("${topic}:1", json!({}), true),
+        ("db", json!({"template": {"pod": {"imagePullSecrets": [{"name": "secret"}]}}}), true),
+        ("db", json!({"template": {"connectContainer": {"env": variable}}}), false),
+        ("${env:URL}", json!({}), false),
+        ("mongodb://app:refused@db", json!({}), false),
     ] {
-        let mut bench = bench(placeholder);
+        let mut bench = Bench::new(&json!({"config": {"url": url}}));
+        bench.context.sources =
+            Sources::of_connectors(&WorkerResource::new(Kind::KafkaConnect, "streams", "c", workers));
+        bench.worker.is_database_down = true;
+        bench.run_until(1);
+        bench.context.sources = Sources::default();
+        bench.change(&json!({"config": {"url": "other"}}));
+        bench.run_until(3);
+        assert_has(&bench.conditions(), if is_shown { "IOException: refused" } else { "IOException: [hidden]" });
+    }
+}
+
+#[test]
+fn offsets_with_a_password_are_listed_only_with_consent() {
+    for (partition, is_listed) in [
+        (json!({"ns": "mongodb://app:hunter2@db/shop"}), false),
+        (json!({"db?Password=hunter2": 1}), false),
+        (json!({"url": "https://shop:443", "user": "a@b", "next": "?page_token=7"}), true),
+        (json!({"kafka_topic": "lines", "kafka_partition": 0}), true),
+    ] {
+        let mut bench = bench(PASSWORD);
         bench.run_until(1);
         bench.change(&json!({"config": {"prefix": "shop"}, "listOffsets": {"toConfigMap": {"name": "m"}}}));
         bench.run_until(2);
