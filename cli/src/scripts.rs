@@ -69,7 +69,8 @@ fn run(name: &str, mut words: Vec<String>) -> Result<Next> {
     if name == "features" {
         respell_features(&mut words)?;
     }
-    let script = Script { name, line: [vec![name.to_owned()], words.clone()].concat() };
+    let timeout = if name == "consumer-groups" { groups::take_timeout(&mut words)? } else { None };
+    let script = Script { name, line: [vec![name.to_owned()], words.clone()].concat(), timeout };
     let has = |action: &str| words.iter().any(|word| word == action);
     let without = |action: &str| words.iter().filter(|word| *word != action).cloned().collect::<Vec<String>>();
     match name {
@@ -86,7 +87,7 @@ fn run(name: &str, mut words: Vec<String>) -> Result<Next> {
         "metadata-quorum" => script.run(&words, cluster::quorum),
         "broker-api-versions" => {
             let line = [vec!["topics".to_owned(), "list".to_owned()], words.clone()].concat();
-            Script { name, line }.run(&words, cluster::versions)
+            Script { name, line, timeout }.run(&words, cluster::versions)
         }
         "console-producer" => producer::prepare(words),
         "console-consumer" => consumer::prepare(words),
@@ -141,6 +142,8 @@ struct Script<'a> {
     name: &'a str,
     /// The same call as a command of `ottla`.
     line: Vec<String>,
+    /// The time to wait for a broker and for each response, if the line gives one.
+    timeout: Option<Duration>,
 }
 
 impl Script<'_> {
@@ -159,7 +162,8 @@ impl Script<'_> {
         };
         let options = Options::from_arg_matches(&matches)?;
         let folder = state::folder(&state::with_option(Command::new("ottla")).get_matches_from(["ottla"]));
-        let cluster = Cluster::new(folder, &matches)?;
+        let mut cluster = Cluster::new(folder, &matches)?;
+        cluster.timeout = self.timeout;
         let wait_max = self.wait_max(&cluster)?;
         clusters::runtime()?.block_on(async {
             let mut session = cluster.open(wait_max).await?;
@@ -169,15 +173,17 @@ impl Script<'_> {
     }
 
     fn delegate(self) -> Result<Next> {
-        let (cluster, _) = inspect(&self.line)?;
+        let (mut cluster, _) = inspect(&self.line)?;
+        cluster.timeout = self.timeout;
         cluster.await_broker(self.wait_max(&cluster)?)?;
         Ok(Next::Run(self.line))
     }
 
     fn wait_max(&self, cluster: &Cluster) -> Result<Duration> {
-        match self.name {
+        match (self.name, self.timeout) {
+            (_, Some(timeout)) => Ok(timeout),
             // Health checks rely on its quick failure.
-            "broker-api-versions" => Ok(Duration::ZERO),
+            ("broker-api-versions", _) => Ok(Duration::ZERO),
             _ => session::wait_max(&cluster.properties, "default.api.timeout.ms"),
         }
     }

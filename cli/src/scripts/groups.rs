@@ -1,19 +1,26 @@
 //! `kafka-consumer-groups`. Its tables have Kafka's columns in Kafka's order, because scripts pick them by number.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args};
-use ottla_client::admin::groups::Group;
+use ottla_client::admin::groups::{Group, ListedGroup};
 use ottla_client::{ErrorCode, address};
 use ottla_wire::{FindCoordinatorRequest, FindCoordinatorResponse};
 use serde_json::{Value, json};
 
 use super::joined;
+use super::properties::take;
 use crate::groups::{lag_rows, reset};
 use crate::output::{Table, aligned, cell};
 use crate::print::{one_line, print_error, print_line};
 use crate::session::Session;
 
-/// Lists, describes and deletes consumer groups. See also `--reset-offsets --help`.
+/// The types of consumer groups, as Kafka prints them.
+const TYPES: [&str; 2] = ["Classic", "Consumer"];
+
+/// Lists, describes and deletes consumer groups. `--timeout MS` limits each wait. See also `--reset-offsets --help`.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("action").required(true)), group(ArgGroup::new("which")))]
 pub(super) struct Options {
@@ -44,6 +51,10 @@ pub(super) struct Options {
     /// Show the state. With --list, a value such as `stable,empty` selects groups.
     #[arg(long, num_args = 0..=1, default_missing_value = "", conflicts_with = "delete")]
     state: Option<String>,
+    /// With --list: show the type. A value such as `classic,consumer` selects groups.
+    #[arg(long = "type", value_name = "TYPE", num_args = 0..=1, default_missing_value = "", value_parser = types)]
+    #[arg(conflicts_with_all = ["describe", "delete"])]
+    kind: Option<String>,
 }
 
 /// Moves the offsets of a group that has no members.
@@ -56,17 +67,23 @@ pub(super) struct ResetOptions {
     export: bool,
 }
 
+/// Removes `--timeout`, which every action takes, and returns its value.
+pub(super) fn take_timeout(words: &mut Vec<String>) -> Result<Option<Duration>> {
+    let Some(text) = take(words, &["--timeout"])?.pop() else { return Ok(None) };
+    let number = text.parse::<u32>().ok();
+    let millis =
+        number.with_context(|| format!("--timeout must be from 0 to {} milliseconds (got {text:?})", u32::MAX))?;
+    Ok(Some(Duration::from_millis(u64::from(millis))))
+}
+
 /// Runs every action but `--reset-offsets`.
 pub(super) async fn run(session: &mut Session, options: Options) -> Result<()> {
     let mut ids = options.group.clone();
     if ids.is_empty() {
         let mut listed = session.admin.groups().await?;
         listed.retain(|_, group| !["share", "streams"].contains(&group.kind.as_str()));
-        if let Some(states) = options.state.as_deref().filter(|_| options.list) {
-            listed.retain(|_, group| {
-                states.is_empty() || states.split(',').any(|state| state.trim().eq_ignore_ascii_case(&group.state))
-            });
-            print_line(&Table::new("group state", listed.iter().map(|(id, group)| json!([id, group.state]))).text());
+        if options.list && (options.state.is_some() || options.kind.is_some()) {
+            print_list(listed, &options);
             return Ok(());
         }
         ids.extend(listed.into_keys());
@@ -105,6 +122,34 @@ pub(super) async fn reset_offsets(session: &mut Session, options: ResetOptions) 
         print_error("this is a preview; add --execute to reset the offsets");
     }
     Ok(())
+}
+
+fn types(list: &str) -> Result<String, &'static str> {
+    let is_valid = list.is_empty() || list.split(',').all(|name| type_name(name).is_some());
+    if is_valid { Ok(list.to_owned()) } else { Err("must be classic, consumer, or both with a comma between them") }
+}
+
+fn type_name(text: &str) -> Option<&'static str> {
+    TYPES.into_iter().find(|name| name.eq_ignore_ascii_case(text.trim()))
+}
+
+/// Prints the groups that `--type` and `--state` select, with a column for each option that is given.
+fn print_list(mut groups: BTreeMap<String, ListedGroup>, options: &Options) {
+    let selects = |list: Option<&str>, value: &str| {
+        list.is_none_or(|list| list.is_empty() || list.split(',').any(|one| one.trim().eq_ignore_ascii_case(value)))
+    };
+    // Brokers before 3.8 report no type, and have only classic groups.
+    let kind = |group: &ListedGroup| type_name(&group.kind).unwrap_or("Classic");
+    groups.retain(|_, group| {
+        selects(options.kind.as_deref(), kind(group)) && selects(options.state.as_deref(), &group.state)
+    });
+    let table = if options.kind.is_some() {
+        let columns = if options.state.is_some() { "group type state" } else { "group type" };
+        Table::new(columns, groups.iter().map(|(id, group)| json!([id, kind(group), group.state])))
+    } else {
+        Table::new("group state", groups.iter().map(|(id, group)| json!([id, group.state])))
+    };
+    print_line(&table.text());
 }
 
 async fn describe(session: &mut Session, id: &str, group: &Group, options: &Options) -> Result<()> {

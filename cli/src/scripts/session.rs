@@ -29,6 +29,8 @@ pub(super) struct Cluster {
     pub(super) properties: Properties,
     /// False if the settings are invalid, or name a pipe other than a PEM store, which only the command itself may read.
     pub(super) may_probe: bool,
+    /// The time that replaces `request.timeout.ms`.
+    pub(super) timeout: Option<Duration>,
 }
 
 impl Cluster {
@@ -39,12 +41,13 @@ impl Cluster {
         let properties = given.and_then(|mut all| login::read_pipes(&mut all).map(|()| all)).ok();
         let is_pipe = |value: &str| Path::new(value.trim()).metadata().is_ok_and(|found| found.file_type().is_fifo());
         let may_probe = properties.as_ref().is_some_and(|all| !all.iter().any(|(_, value)| is_pipe(value)));
-        Ok(Cluster { state, target, properties: properties.unwrap_or_default(), may_probe })
+        Ok(Cluster { state, target, properties: properties.unwrap_or_default(), may_probe, timeout: None })
     }
 
     /// Connects, and tries again until `wait_max` has passed.
     pub(super) async fn open(&self, wait_max: Duration) -> Result<Session> {
-        let (addresses, settings) = self.target.connection(&self.state, "")?;
+        let (addresses, mut settings) = self.target.connection(&self.state, "")?;
+        settings.timeout = self.timeout.unwrap_or(settings.timeout);
         let start = Instant::now();
         let mut is_first = true;
         loop {

@@ -1,11 +1,13 @@
 //! `kafka-topics` and `kafka-get-offsets`.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args};
 use ottla_client::admin::configs::{Config, Origin, ResourceType};
 use ottla_client::{Admin, ClientError, Edge, ErrorCode, NewTopic, NodeId, OffsetQuery, Partition, Timestamp, Topic};
+use ottla_vocabulary::Uuid;
 use regex_lite::Regex;
 
 use super::joined;
@@ -37,6 +39,9 @@ pub(super) struct Options {
     /// A name, or a regular expression.
     #[arg(long)]
     topic: Option<String>,
+    /// The id of the topic to describe. It overrides --topic unless it is zero.
+    #[arg(long, allow_hyphen_values = true, conflicts_with_all = ["list", "create", "alter", "delete"])]
+    topic_id: Option<Uuid>,
     /// The number of partitions.
     #[arg(long, conflicts_with_all = ["list", "describe", "delete"])]
     partitions: Option<i32>,
@@ -85,12 +90,22 @@ pub(super) struct OffsetOptions {
     /// Only these partitions, separated by commas.
     #[arg(long, value_delimiter = ',')]
     partitions: Vec<i32>,
+    /// Topics or patterns with their partitions, such as `a:1,b:0-3,c,d:5-,:-3`. A range excludes its end.
+    #[arg(long, value_delimiter = ',', value_parser = selection, conflicts_with_all = ["topic", "partitions"])]
+    topic_partitions: Vec<Selection>,
     /// `latest` or -1, `earliest` or -2, or a timestamp in milliseconds.
     #[arg(long, default_value = "latest", allow_negative_numbers = true, value_parser = query)]
     time: OffsetQuery,
     /// Omit internal topics.
     #[arg(long)]
     exclude_internal_topics: bool,
+}
+
+/// An item of `--topic-partitions`.
+#[derive(Clone, Debug)]
+struct Selection {
+    topic: Option<String>,
+    numbers: Range<i32>,
 }
 
 /// Runs `kafka-topics`. Kafka's script prints a refusal to standard output, where init steps look for "already exists".
@@ -106,10 +121,17 @@ pub(super) async fn run(session: &mut Session, options: Options) -> Result<()> {
 
 /// Runs `kafka-get-offsets`.
 pub(super) async fn offsets(session: &mut Session, options: OffsetOptions) -> Result<()> {
-    let topics = matching(&mut session.admin, options.topic.as_deref(), options.exclude_internal_topics).await?;
-    let mut names: Vec<(String, i32)> = partitions(&topics).map(|(name, _)| name).collect();
+    let mut selections = options.topic_partitions;
+    if selections.is_empty() {
+        selections.push(Selection { topic: options.topic, numbers: 0..i32::MAX });
+    }
+    let mut names: Vec<(String, i32)> = Vec::new();
+    for Selection { topic, numbers } in selections {
+        let topics = matching(&mut session.admin, topic.as_deref(), options.exclude_internal_topics).await?;
+        names.extend(partitions(&topics).map(|(name, _)| name).filter(|(_, number)| numbers.contains(number)));
+    }
     names.retain(|(_, number)| options.partitions.is_empty() || options.partitions.contains(number));
-    ensure!(!names.is_empty(), "no partition matches --topic and --partitions");
+    ensure!(!names.is_empty(), "no partition matches --topic and --partitions, or --topic-partitions");
     for ((topic, number), offset) in session.admin.offsets(&names, options.time).await? {
         if 0 <= offset.0 {
             print_line(&format!("{topic}:{number}:{}", offset.0));
@@ -135,7 +157,13 @@ async fn act(session: &mut Session, options: &Options) -> Result<()> {
         await_partitions(&mut session.admin, name, 1).await;
         return Ok(());
     }
-    let topics = matching(&mut session.admin, options.topic.as_deref(), options.exclude_internal).await?;
+    let id = options.topic_id.filter(|id| !id.is_zero());
+    let wanted = options.topic.as_deref().filter(|_| id.is_none());
+    let mut topics = matching(&mut session.admin, wanted, options.exclude_internal).await?;
+    if let Some(id) = id {
+        topics.retain(|topic| topic.id.0 == id);
+        ensure!(options.if_exists || !topics.is_empty(), "TopicId '{id}' does not exist as expected");
+    }
     let may_be_empty = options.list || options.if_exists || options.topic.is_none();
     ensure!(may_be_empty || !topics.is_empty(), "Topic '{name}' does not exist as expected");
     let mut connection = session.connection();
@@ -221,6 +249,22 @@ async fn describe(
         }
     }
     Ok(())
+}
+
+fn selection(text: &str) -> Result<Selection, &'static str> {
+    let (topic, range) = text.split_once(':').unwrap_or((text, ""));
+    let bound = |digits: &str, open: i32| match digits.parse::<i32>() {
+        Ok(number @ 0..) => Ok(number),
+        _ if digits.is_empty() => Ok(open),
+        _ => Err("the partitions after the colon must be a number, or a range such as 0-3, 5- or -3"),
+    };
+    let numbers = match range.split_once('-') {
+        Some((start, end)) => bound(start, 0)?..bound(end, i32::MAX)?,
+        // An empty item, as after a trailing comma, selects nothing.
+        None if text.is_empty() => Range::default(),
+        None => bound(range, 0)?..bound(range, i32::MAX)?.saturating_add(1),
+    };
+    Ok(Selection { topic: (!topic.is_empty()).then(|| topic.to_owned()), numbers })
 }
 
 fn query(text: &str) -> Result<OffsetQuery, &'static str> {

@@ -86,6 +86,13 @@ fn steps_that_start_before_the_broker_wait_for_it() {
     shell.fails("ottla topics", "cannot connect");
     shell.fails("./kafka-broker-api-versions", "cannot connect");
     shell.fails("echo default.api.timeout.ms=1 >c; ./kafka-topics --list --command-config c", "cannot connect");
+    for action in ["--list", "--delete-offsets --group g --topic a"] {
+        let patient = "--command-config <(echo default.api.timeout.ms=3600000)";
+        shell.fails(
+            &format!("timeout 60 ./kafka-consumer-groups {action} {patient} --timeout 200"),
+            "kafka-consumer-groups: cannot connect",
+        );
+    }
     let spawn = |name: &str, line: &str| {
         Process::start(name, &mut shell.command(&format!("exec {line}")), &shell.folder.path().join(name)).unwrap()
     };
@@ -157,6 +164,31 @@ fn assigned_replicas_are_created_and_described_across_pages() {
 }
 
 #[test]
+fn ranges_ids_and_types_select_partitions_topics_and_groups() {
+    let (shell, _broker) = start();
+    shell.run("./kafka-topics --create --topic a --partitions 3 && ./kafka-topics --create --topic b --partitions 1");
+    for (list, expected) in [
+        ("a:1,b", "a:1:0\nb:0:0\n"),
+        ("a:1-2,", "a:1:0\n"),
+        ("a:1-,a:2", "a:1:0\na:2:0\n"),
+        (":-1", "a:0:0\nb:0:0\n"),
+        ("b.*:", "b:0:0\n"),
+    ] {
+        let line = format!("./kafka-get-offsets --exclude-internal-topics --topic-partitions '{list}'");
+        assert_eq!(shell.run(&line), expected, "{list}");
+    }
+    let described = shell.run("./kafka-topics --describe --topic b");
+    let id = described.split_whitespace().nth(3).unwrap();
+    assert_eq!(shell.run(&format!("./kafka-topics --describe --topic a --topic-id {id}")), described);
+    shell.run("echo tea | ottla produce b && ottla consume b --group g --group-protocol classic -n 1");
+    for (types, expected) in
+        [("", "GROUP TYPE g Classic\n"), ("consumer,CLASSIC", "GROUP TYPE g Classic\n"), ("consumer", "GROUP TYPE\n")]
+    {
+        assert_eq!(shell.run(&format!("./kafka-consumer-groups --list --type {types} | xargs")), expected, "{types}");
+    }
+}
+
+#[test]
 fn a_script_uses_only_the_context_that_its_line_names() {
     let (shell, _broker) = start();
     let bare = "unset OTTLA_BOOTSTRAP_SERVER;";
@@ -192,6 +224,15 @@ fn a_line_that_would_do_more_or_less_than_it_says_is_refused() {
         ("topics --delete --topic a.b", "does not exist"),
         ("topics --delete", "--topic"),
         ("consumer-groups --delete", "--group"),
+        ("consumer-groups --list --type clasic", "must be classic"),
+        ("consumer-groups --list --timeout 5s", "milliseconds"),
+        ("topics --delete --topic a-b --topic-id vPeOCWypqUOSepEvx0cbog", "cannot be used with"),
+        (
+            "topics --describe --topic a-b --topic-id vPeOCWypqUOSepEvx0cbog",
+            "TopicId 'vPeOCWypqUOSepEvx0cbog' does not",
+        ),
+        ("get-offsets --topic-partitions a-b:1--2", "a range such as"),
+        ("get-offsets --topic-partitions a-b --partitions 0", "cannot be used with"),
         ("acls --remove --topic a-b", "--force"),
         ("acls --add --deny-principal User:a --cluster --operation Alter --idempotent", "--idempotent"),
         ("acls --add --deny-principal User:a,User:b --topic a-b", "repeat the option"),
