@@ -88,6 +88,9 @@ enum Run {
         /// Run clusters whose topics mix and change their features.
         #[arg(long, conflicts_with_all = ["clusters", "balancing", "diskless"])]
         mixed: bool,
+        /// Run such clusters with all writes synced through journals, and with power losses of all nodes.
+        #[arg(long, conflicts_with_all = ["clusters", "balancing", "diskless", "mixed"])]
+        journal: bool,
     },
     /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
@@ -303,11 +306,12 @@ fn track(run: impl FnOnce() -> Result<Finding>) -> Result<()> {
 fn perform(run: &Run) -> Result<Finding> {
     Ok(match run {
         Run::Simulation { minutes, seeds, from, mixed: true, .. } => simulated::mixed(*minutes, *seeds, *from)?,
-        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless, .. } => {
+        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless, journal, .. } => {
             let world = match (clusters, balancing, diskless) {
                 (true, _, _) => ("simulation --clusters", Some("--cluster")),
                 (_, true, _) => ("simulation --balancing", Some("--balancing")),
                 (_, _, true) => ("simulation --diskless", Some("--diskless")),
+                _ if *journal => ("simulation --journal", Some("--journal")),
                 _ => ("simulation", None),
             };
             simulated::simulation(*minutes, *seeds, *from, world)?

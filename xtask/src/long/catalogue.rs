@@ -77,6 +77,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("simulation --balancing", 35, "clusters kept all promises", SIMULATOR),
     entry("simulation --clusters", 35, "clusters kept all promises", SIMULATOR),
     entry("simulation --diskless", 35, "clusters kept all promises", SIMULATOR),
+    entry("simulation --journal", 35, "clusters kept all promises", SIMULATOR),
     entry("simulation --mixed", 90, "clusters kept all promises", SIMULATOR),
     entry("stores", 15, "passed", BROKERS),
     entry("strimzi", 60, "records arrived once", ALL),
