@@ -160,6 +160,12 @@ impl Log {
         self.sealed_bytes + self.segments.last().map_or(0, |segment| u64::from(segment.size()))
     }
 
+    /// Returns the size without the segments before the log start. A power loss can bring offloaded ones back.
+    pub fn bytes_from_start(&self) -> u64 {
+        let earlier = &self.segments[..self.segment_of(self.log_start)];
+        self.bytes() - earlier.iter().map(|segment| u64::from(segment.size())).sum::<u64>()
+    }
+
     /// Returns the number and the size of the closed segments that end after an offset.
     pub fn sealed_after(&self, offset: Offset) -> (u64, u64) {
         let later = self.segments.windows(2).rev().take_while(|pair| offset < pair[1].base());

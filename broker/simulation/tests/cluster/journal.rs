@@ -23,6 +23,11 @@ fn mixed_features_lose_nothing_when_all_nodes_lose_power() {
 }
 
 #[test]
+fn offloaded_segments_that_return_after_a_power_loss_do_not_shorten_the_retention() {
+    assert_eq!(run_journaled(2460, None).err().map(|violation| violation.0), None);
+}
+
+#[test]
 fn a_skipped_replay_is_found() {
     let found = (0..50).find(|seed| run_journaled(*seed, Some(Mutant::JournalsNotReplayed)).is_err());
     let seed = found.expect("a seed finds it");

@@ -57,10 +57,15 @@ fn recovered(disk: &SimulatedDisk) -> [i64; 3] {
         assert_eq!(log.epoch_of(Offset(offset)), Some(LeaderEpoch(offset as i32 / 5)), "{:?}", [start, local, end]);
         assert!(log.producers().get(ProducerId(offset)).is_some(), "{offset} of {:?}", [start, local, end]);
     }
+    let mut readable = 0;
     for offset in (local..end).map(Offset) {
         let span = log.read(offset, ReadLimits { upper_bound: Offset(end), bytes_max: 1, at_least_one: true });
         let bytes = span.unwrap().unwrap().read().unwrap();
         assert_eq!(batches(&bytes).next().unwrap().unwrap().header().base_offset, offset);
+        readable += bytes.len() as u64;
+    }
+    if log.has_offloaded() {
+        assert_eq!(log.bytes_from_start(), readable, "retention must not count offloaded segments twice");
     }
     [start, local, end]
 }

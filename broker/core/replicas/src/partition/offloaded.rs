@@ -159,9 +159,10 @@ impl Partition {
             let arrived = Timestamp(log.first_written().0.saturating_add(ahead_ms));
             catalog.all_pieces(&offloaded).fold(arrived, |latest, piece| latest.max(piece.segment.latest))
         });
-        log.advance_log_start(match retention.is_exceeded(latest, log.bytes(), wall) {
+        let local_bytes = log.bytes_from_start();
+        log.advance_log_start(match retention.is_exceeded(latest, local_bytes, wall) {
             true => offloaded.end,
-            false => catalog.decide_start(&offloaded, log.bytes(), retention, wall, is_complete),
+            false => catalog.decide_start(&offloaded, local_bytes, retention, wall, is_complete),
         })
     }
 
