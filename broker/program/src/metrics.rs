@@ -3,6 +3,7 @@
 //! The node measures itself (`ottla_node::metrics`); the shell counts connections and times requests. JVM metrics have no
 //! equivalent and are not faked.
 
+mod audit;
 mod cleaner;
 mod controller;
 mod groups;
@@ -188,6 +189,7 @@ impl Open {
         partitions::render(page, node, measures);
         tiered::render(page, node, measures);
         zones::render(page, &self.shell.apis.zone_traffic, node.replicas.diskless_metrics());
+        audit::render(page, &node.view().audit);
         cleaner::render(page, &measures.cleaner);
         moves::render(page, &node.replicas.move_metrics());
         transactions::render(page, node, measures);

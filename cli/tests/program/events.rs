@@ -99,6 +99,7 @@ fn unserved_version(cluster: &Cluster) {
 
 fn failover(cluster: &mut Cluster) {
     await_line(cluster, &["created a topic topic=a"]);
+    await_line(cluster, &[r#"audit action="create" kind="topic" name="a" principal="User:ANONYMOUS" host="127."#]);
     cluster.wait_until_in_sync("a").unwrap();
     let leader = cluster.partitions("a").unwrap()[0].leader;
     let other = cluster.brokers().into_keys().find(|id| *id != leader).unwrap();

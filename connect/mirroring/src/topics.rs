@@ -14,6 +14,8 @@ const COMPACTION_KEYS: [&str; 2] = ["delete.retention.ms", "min.compaction.lag.m
 /// The key of diskless topics. It is never copied: the target may lack racks or a store, refuses it during an import, and
 /// gives it another storage format if it implements KIP-1150.
 const DISKLESS: &str = "diskless.enable";
+/// Apache Kafka refuses a topic with this key.
+const PROTECTION: &str = "ottla.deletion.protection";
 
 /// The keys that turn on schema validation. The target would refuse records whose ids or subjects its registry lacks, so they
 /// are copied only with identical offsets: an import is not validated.
@@ -50,7 +52,7 @@ fn decide_key<'a>(
 ) -> Option<Option<&'a str>> {
     let is_guarded = !settings.forces_target_defaults && affects_retention(key);
     match origin {
-        _ if key == IMPORT || key == DISKLESS || settings.excluded_configs.matches(key) => None,
+        _ if [IMPORT, DISKLESS, PROTECTION].contains(&key) || settings.excluded_configs.matches(key) => None,
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Dynamic => Some(Some(value)),

@@ -22,8 +22,14 @@ const CONFIGURED: [ResourceType; 3] = [ResourceType::Broker, ResourceType::Group
 /// The items in one request, well below the controller's limit of 10,000 records.
 const ITEMS_MAX: usize = 500;
 /// The brokers' own topics. Apache Kafka does not flag its catalog of tiered segments as internal.
-const INTERNAL: [&str; 5] =
-    [journal::TOPIC, "__cluster_metadata", "__remote_log_metadata", "__share_group_state", "__transaction_state"];
+const INTERNAL: [&str; 6] = [
+    journal::TOPIC,
+    ottla_audit::TOPIC,
+    "__cluster_metadata",
+    "__remote_log_metadata",
+    "__share_group_state",
+    "__transaction_state",
+];
 
 /// Returns the topics that a backup covers, with empty logs.
 pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {

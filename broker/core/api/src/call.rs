@@ -15,6 +15,7 @@ mod peer;
 mod referrals;
 mod response;
 mod summary;
+mod trail;
 mod work;
 
 pub mod audit;
@@ -43,4 +44,5 @@ pub use self::peer::{Listener, ListenerRole, Peer, Proof};
 pub(crate) use self::referrals::{Referral, Referrals};
 pub(crate) use self::response::{Encoded, Failure, Head, error_fields};
 pub use self::summary::{Summary, trace_parent};
+pub(crate) use self::trail::Target;
 pub(crate) use self::work::{Job, PartitionWork, TopicWork};

@@ -11,7 +11,7 @@ use ottla_metadata::Image;
 use ottla_metadata::decide::leadership::UNCLEAN_ELECTION;
 use ottla_metadata::decide::{RECORDS_MAX, Record};
 use ottla_metadata::image::LeaderRecovery;
-use ottla_metadata::log::{BATCH_BYTES_MAX, encode_batch};
+use ottla_metadata::log::{BATCH_BYTES_MAX, encode_batch_by};
 use ottla_quorum::Event;
 use ottla_replicated::Machine;
 use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, PartitionIndex, TopicId};
@@ -88,7 +88,14 @@ impl Controller {
     /// Encodes records as one batch. Returns `None` if it is too large for the log, or a record cannot be encoded.
     fn encode(&self, records: &[Record], now: Now) -> Option<Vec<u8>> {
         let finalized = self.leading.as_ref()?.state.image().features.metadata_version();
-        let batch = encode_batch(records, finalized, self.log.end_offset(), self.quorum.epoch(), now.wall);
+        let batch = encode_batch_by(
+            self.author.as_ref(),
+            records,
+            finalized,
+            self.log.end_offset(),
+            self.quorum.epoch(),
+            now.wall,
+        );
         let batch = batch.inspect_err(|error| tracing::error!("cannot append a decision: {error}")).ok()?;
         let bytes_max = self.log.batch_bytes_max().min(BATCH_BYTES_MAX);
         (batch.len() <= bytes_max).then_some(batch)

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_audit::Author;
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_metadata::decide::Refusal;
@@ -21,14 +22,19 @@ const TIMEOUT_MS: i32 = 30_000;
 impl ControllerThread {
     /// Asks the active controller once to create topics. Failures are only logged, because callers look at the image.
     pub async fn create_topics(self: &Arc<Self>, topics: Vec<CreatableTopic<'static>>) {
+        self.create_topics_for(None, topics).await;
+    }
+
+    /// Like [`ControllerThread::create_topics`]. Only this node's own controller learns the author; another one names this node.
+    pub async fn create_topics_for(self: &Arc<Self>, author: Option<Author>, topics: Vec<CreatableTopic<'static>>) {
         let request =
             CreateTopicsRequest { topics: topics.clone().into(), timeout_ms: TIMEOUT_MS, validate_only: false };
         let decide = move |controller: &mut Controller, config: &BrokerConfig, _: &_, now| {
-            create(controller, config, &topics, now)
+            controller.with_author(author, |controller| create(controller, config, &topics, now))
         };
         let read = |answer: &PeerAnswer| {
             let response: CreateTopicsResponse<'_> = answer.read()?;
-            log_failures(response.topics.iter());
+            log_creation_failures(response.topics.iter());
             Ok(Ok(()))
         };
         if let Err(code) = self.call_active(request, decide, read).await {
@@ -55,12 +61,12 @@ fn create(controller: &mut Controller, config: &BrokerConfig, topics: &[Creatabl
     };
     let errors = decision.reply.iter().flatten().map(|topic| (topic.error_code, topic.error_message.as_deref()));
     controller.count_memory_refusal(errors);
-    log_failures(decision.reply.into_iter().flatten());
+    log_creation_failures(decision.reply.into_iter().flatten());
     (Ok(()), controller.append(&decision.records, now))
 }
 
 /// Logs the first failure, of perhaps thousands. TOPIC_ALREADY_EXISTS is expected when two clients ask at the same time.
-fn log_failures<'a>(topics: impl Iterator<Item = CreatableTopicResult<'a>>) {
+pub fn log_creation_failures<'a>(topics: impl Iterator<Item = CreatableTopicResult<'a>>) {
     let mut failed = topics.filter(|topic| ![0, ErrorCode::TopicAlreadyExists.code()].contains(&topic.error_code));
     if let Some(topic) = failed.next() {
         let why = topic.error_message.as_deref().unwrap_or_default();

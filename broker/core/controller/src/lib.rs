@@ -13,9 +13,10 @@
 //! requests), `outbox`, `fetch` and `fetch_snapshot` (outgoing requests), `voters`, `membership` and `static_quorum`
 //! (the voter set), `history` (leaders that lack committed records), `thread`, `metadata_log`, `evidence` and `snapshot`
 //! (files). The rest of the node uses `open`, `replay` (committed records) and `client` (requests to the active controller),
-//! through which `register` and `join` announce this controller.
+//! through which `register` and `join` announce this controller. `audit` serves the audit trail.
 
 mod append;
+mod audit;
 mod brokers;
 mod changes;
 mod client;
@@ -45,6 +46,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ottla_audit::Author;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::place::Random;
 use ottla_metadata::decide::{self, Record};
@@ -57,8 +59,10 @@ use ottla_vocabulary::{Instant, NodeId, Now, Offset, Timestamp};
 use ottla_waiting::{Entropy, WallClock};
 use ottla_wire::ErrorCode;
 
+pub use self::audit::Changes;
 pub use self::brokers::Replied;
 pub use self::client::OWN_TIMEOUT;
+pub use self::create_topics::log_creation_failures;
 use self::heartbeat_connections::HeartbeatConnections;
 use self::history::OutdatedLeader;
 pub use self::membership::VoterChange;
@@ -135,6 +139,8 @@ pub struct Controller {
     /// The number of unclean leader elections, for metrics.
     unclean_elections: u64,
     change_log: changes::ChangeLog,
+    /// The sender of the request that is being decided, if that is a client's.
+    author: Option<Author>,
     counts: LogCounts,
     elections: Elections,
     meters: Arc<ControllerMeters>,
@@ -224,6 +230,7 @@ impl Controller {
             timed_out_heartbeats: 0,
             unclean_elections: 0,
             change_log: changes::ChangeLog::default(),
+            author: None,
             counts: LogCounts::default(),
             elections: Elections::default(),
             meters: Arc::new(ControllerMeters { snapshot_nanos: now.instant.nanos.into(), ..Default::default() }),
@@ -333,7 +340,8 @@ impl Controller {
     /// Registers a new local snapshot.
     pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) {
         self.voters.forget_before(id.end);
-        if let Err(error) = self.log.on_snapshot(id, now) {
+        let retained = self.snapshots_retained();
+        if let Err(error) = self.log.on_snapshot(id, retained, now) {
             tracing::error!("cannot delete the files that a metadata snapshot replaces: {error}");
         }
     }

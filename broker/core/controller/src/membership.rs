@@ -181,6 +181,7 @@ impl Controller {
             return;
         };
         if self.append_bytes(&batch, now) {
+            self.audit_voters(voters, now);
             let named: Vec<i32> = voters.iter().map(|voter| voter.key.id.0).collect();
             tracing::info!(voters = ?named, "changed the voter set");
             if is_first {

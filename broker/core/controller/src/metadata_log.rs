@@ -31,9 +31,6 @@ pub(crate) const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
 /// The size of one read during replay.
 const READ_BYTES: u32 = 1 << 20;
 
-/// How many snapshots are kept.
-const SNAPSHOTS_RETAINED: usize = 2;
-
 /// Returns the metadata topic's only partition.
 pub fn metadata_partition() -> TopicPartition {
     let name = TopicName::new(METADATA_TOPIC).expect("the name keeps Kafka's rules");
@@ -135,6 +132,15 @@ impl MetadataLog {
 
     pub(crate) fn latest_snapshot_id(&self) -> Option<SnapshotId> {
         self.snapshots.last().copied()
+    }
+
+    /// Returns the snapshot from which a replay reaches `position`, or else the first offset after it. Returns `None` if
+    /// the replay must begin at offset 0.
+    pub(crate) fn snapshot_before(&self, position: Offset) -> Option<SnapshotId> {
+        let start = self.start_offset();
+        let mut usable = self.snapshots.iter().copied().filter(|id| start <= id.end);
+        let latest = usable.clone().rfind(|id| id.end <= position);
+        latest.or_else(|| usable.next().filter(|_| Offset::ZERO < start))
     }
 
     /// Reads a snapshot. Returns `None` if it does not exist.
@@ -296,15 +302,15 @@ impl MetadataLog {
         self.bytes_since_snapshot
     }
 
-    /// Registers a new snapshot. Keeps the latest two, and deletes the segments that the older of them covers.
-    pub(crate) fn on_snapshot(&mut self, id: SnapshotId, now: Now) -> Result<(), FileError> {
+    /// Registers a new snapshot. Keeps the latest `retained`, and deletes the segments that the oldest of them covers.
+    pub(crate) fn on_snapshot(&mut self, id: SnapshotId, retained: usize, now: Now) -> Result<(), FileError> {
         self.bytes_since_snapshot = 0;
         self.snapshots.push(id);
-        while SNAPSHOTS_RETAINED < self.snapshots.len() {
+        while retained < self.snapshots.len() {
             let oldest = self.snapshots.remove(0);
             self.files.remove(&self.folder.join(oldest.file_name()))?;
         }
-        if self.snapshots.len() == SNAPSHOTS_RETAINED {
+        if self.snapshots.len() == retained {
             self.log.advance_log_start(self.snapshots[0].end)?;
             self.log.retain(false, now)?;
             self.log.remove_deleted_files(now)?;

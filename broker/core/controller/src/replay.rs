@@ -6,8 +6,10 @@ use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Span;
 use ottla_metadata::Metadata;
+use ottla_peers::Trail;
 use ottla_vocabulary::Offset;
 
+use crate::audit::replay_logged;
 use crate::metadata_log::{METADATA_TOPIC, replay_span};
 use crate::thread::Term;
 use crate::{ControllerThread, MetadataLogError};
@@ -30,6 +32,8 @@ impl ControllerThread {
     /// # Errors
     /// When the log or a snapshot cannot be read.
     pub fn replay_committed(self: &Arc<Self>, metadata: &mut Metadata) -> Result<(), MetadataLogError> {
+        // Every controller logs a change, because the active one may end before the commit. A start repeats no lines.
+        let logs = self.view.config().roles.controller && metadata.image().end != Offset::ZERO && Trail::is_logged();
         // A new process has replayed nothing, and one that was paused may need records that are now only in a snapshot.
         let log_start = self.act(|controller, _, _| controller.log_start());
         if metadata.image().end == Offset::ZERO || log_start.is_some_and(|start| metadata.image().end < start) {
@@ -38,13 +42,17 @@ impl ControllerThread {
         let folder = Path::new(METADATA_TOPIC);
         while let Some(read) = self.read_metadata(metadata.image().end) {
             let Some(span) = read else { return Err(MetadataLogError::Unreadable(folder.to_owned())) };
-            replay_span(metadata, &span.read()?, folder, &mut |_, _| {})?;
+            if logs {
+                replay_logged(metadata, &span.read()?)?;
+            } else {
+                replay_span(metadata, &span.read()?, folder, &mut |_, _| {})?;
+            }
         }
         Ok(())
     }
 
     /// Reads committed records from an offset. Returns `None` if there are none, and `Some(None)` if the read fails.
-    fn read_metadata(self: &Arc<Self>, from: Offset) -> Option<Option<Span>> {
+    pub(crate) fn read_metadata(self: &Arc<Self>, from: Offset) -> Option<Option<Span>> {
         let read = self.act(|controller, _, _| {
             let is_committed = from < controller.high_watermark();
             is_committed.then(|| controller.read_committed(from, FETCH_BYTES))

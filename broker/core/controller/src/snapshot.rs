@@ -2,7 +2,7 @@
 //! can be deleted.
 //!
 //! A snapshot is written from the published image without holding a lock, in the format defined by `metadata`. Two are
-//! kept, because a replica may be fetching the older one while the newer one is written.
+//! kept, because a replica may be fetching the older one while the newer one is written. The audit trail needs more.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -7,8 +7,11 @@
 //! are no timers here: the caller asks [`Sessions`] for the next deadline.
 //!
 //! Reading order: [`image`] (the cluster at one offset), [`replay`], [`delta`] (what changed), [`decide`] (one decision
-//! per file), [`sessions`] (state outside the log), [`versions`] and [`log`] (encoding), [`snapshot`], [`bootstrap`].
+//! per file), [`sessions`] (state outside the log), [`versions`] and [`log`] (encoding), [`snapshot`], [`bootstrap`],
+//! `author` and [`audit`] (the audit trail).
 
+pub mod audit;
+mod author;
 pub mod bootstrap;
 pub mod decide;
 pub mod delta;

@@ -2,12 +2,14 @@
 //!
 //! Control records of the quorum are reported to the caller, which also does all I/O.
 
+use ottla_audit::Author;
 use ottla_records::{BatchBuilder, BatchError, BatchOptions, BatchView, BuildError, ControlRecordType, Decompressor};
 use ottla_replicated::Machine;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_wire::voters_record::{Endpoint, KRaftVersionFeature, Voter};
 use ottla_wire::{KRaftVersionRecord, LeaderChangeMessage, Message, MetadataRecord, VotersRecord, WireError};
 
+use crate::author::encode_author;
 use crate::image::MetadataVersion;
 use crate::replay::{Metadata, ReplayError};
 use crate::versions::record_version;
@@ -71,10 +73,28 @@ pub fn encode_batch(
     epoch: LeaderEpoch,
     now: Timestamp,
 ) -> Result<Vec<u8>, EncodeError> {
+    encode_batch_by(None, records, finalized, base, epoch, now)
+}
+
+/// Like [`encode_batch`]. An author takes one more offset, after the records.
+///
+/// # Errors
+/// As [`encode_batch`].
+pub fn encode_batch_by(
+    author: Option<&Author>,
+    records: &[MetadataRecord<'_>],
+    finalized: MetadataVersion,
+    base: Offset,
+    epoch: LeaderEpoch,
+    now: Timestamp,
+) -> Result<Vec<u8>, EncodeError> {
     let mut builder = BatchBuilder::new(options(base, epoch, false));
     for record in records {
         let value = record.to_bytes(record_version(record, finalized)).map_err(EncodeError::Record)?;
         builder.push(now, None, Some(&value), &[]);
+    }
+    if let Some(author) = author {
+        builder.push(now, None, Some(&encode_author(author)), &[]);
     }
     Ok(builder.finish()?)
 }

@@ -213,6 +213,7 @@ impl Node {
         let enters = broker.life.until(Offset::ZERO, has_entered);
         match before(broker.disks.sleep(timeout), enters).await {
             Some(true) => {
+                broker.start_audit();
                 if let Some(free_space) = config.shared_quotas.free_space {
                     self.runtime().spawn(Box::pin(Arc::clone(self).watch_free_space(free_space)));
                 }
@@ -261,12 +262,13 @@ impl Node {
         self.replicas.close(epoch, metadata.is_ok()).await.and(metadata)
     }
 
-    /// Lets the produces that wait for the object store finish. Call it before the listeners close, because their followers
+    /// Lets queued audit events and the produces that wait for the object store finish. Call it before the listeners close, because their followers
     /// must still fetch, and their clients hear the result.
     pub async fn prepare_stop(&self) {
         if let Some(stand_ins) = &self.stand_ins {
             stand_ins.settle().await;
         }
+        self.broker.settle_audit().await;
     }
 
     /// Makes a stop in progress skip the controlled shutdown, because the other nodes are stopping too.

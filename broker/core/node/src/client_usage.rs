@@ -63,6 +63,9 @@ impl ClientUsage {
                 Kind::Connection => 6,
                 Kind::Mutation => 3,
             };
+            // The audit trail takes one of these quarters.
+            let audit = config.ottla.audit;
+            let percent = if audit.has_topic() || audit.records_access { percent * 2 / 3 } else { percent };
             let meters =
                 Meters::new(kind, windows).within((config.memory_budget(Part::Meters) / 100 * percent) as usize);
             CountedMeters(Lock::new(ranks::TABLE, (meters, memory.charge(0))))

@@ -9,8 +9,9 @@
 //!
 //! - Assembly: [`Node`], [`boot`], `directories`, [`format()`].
 //! - Membership and metadata: [`broker`], `follow`, `reconfigure`, `offline`.
-//! - Accounting: [`client_usage`], `free_space`, [`telemetry`], `lag`, [`metrics`].
+//! - Accounting: [`client_usage`], `free_space`, [`telemetry`], `lag`, `audit`, [`metrics`].
 
+mod audit;
 pub mod boot;
 pub mod broker;
 pub mod client_usage;

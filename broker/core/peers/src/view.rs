@@ -10,6 +10,7 @@ use ottla_vocabulary::{BrokerEpoch, Duration, Instant, NodeId, Offset, Uuid};
 use ottla_waiting::{Lock, Usage, Watched, ranks};
 
 use crate::network::Address;
+use crate::trail::Trail;
 
 /// The identity of a node, which is fixed when it opens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct ClusterView {
     pub identity: Identity,
     /// Distinguishes this process from earlier ones of the same node.
     pub incarnation: Uuid,
+    /// Takes audit events.
+    pub audit: Arc<Trail>,
     config: ArcSwap<BrokerConfig>,
     image: ArcSwap<Image>,
     /// Set while the broker is registered. Its mark is the end offset of the image.
@@ -125,6 +128,7 @@ impl ClusterView {
         ClusterView {
             identity,
             incarnation,
+            audit: Arc::new(Trail::new(&config, incarnation, &usages[Part::Meters as usize])),
             config: ArcSwap::from_pointee(config),
             image: ArcSwap::default(),
             epoch,

@@ -79,6 +79,10 @@ pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -
     let overrides = image.configs.properties(&Resource::topic(name.as_str()));
     // Invalid values are ignored. They were reported when they were set, or come from another version.
     let (mut topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
+    if name.as_str() == ottla_audit::TOPIC {
+        topic.retention_ms = config.ottla.audit.retention_ms;
+        topic.retention_bytes = config.ottla.audit.retention_bytes;
+    }
     // Coordinators load their logs from the disk.
     topic.tiering.is_enabled &= !name.is_internal();
     // Controllers refuse this combination, but do not see a broker's file.

@@ -18,6 +18,7 @@ pub fn pages() -> Vec<(&'static str, String)> {
             "topic.md",
             one_table(TOPIC, catalogue::TOPIC, true)
                 + &table(SCHEMAS, catalogue::SCHEMA_VALIDATION, false)
+                + &table(PROTECTION, catalogue::PROTECTION, false)
                 + &table(IMPORTS, catalogue::IMPORT, false)
                 + &table(DISKLESS, catalogue::DISKLESS, false),
         ),
@@ -32,6 +33,12 @@ const TOPIC: &str = "# Topic configuration
 
 The keys that a topic can override. A key that it does not set comes from the first broker key in the last column that is set,
 or else from their defaults.
+";
+
+const PROTECTION: &str = "
+## Protection from deletion
+
+Apache Kafka does not have [this key](../audit.md#protection-from-deletion).
 ";
 
 const IMPORTS: &str = "

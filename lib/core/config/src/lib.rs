@@ -30,6 +30,7 @@
 //! ```
 
 pub mod address_zones;
+pub mod audit;
 pub mod bounds;
 pub mod broker;
 pub mod catalogue;

@@ -4,6 +4,7 @@ use std::num::{NonZeroU32, NonZeroU64};
 
 use ottla_vocabulary::Principal;
 
+use crate::audit::{self, AuditConfig};
 use crate::client_zones::{self, ClientZones};
 use crate::diskless::{self, DisklessConfig};
 use crate::emptied::{self, Emptied};
@@ -44,6 +45,8 @@ pub struct OttlaConfig {
     pub move_rate_min: Option<NonZeroU64>,
     /// `ottla.emptied.log.dirs`: the brokers and log directories that new replicas avoid.
     pub emptied: Emptied,
+    /// `ottla.audit.*`: the audit trail.
+    pub audit: AuditConfig,
     /// `ottla.lag.*`: the metrics of topics and consumer lag; `None` if they are off.
     pub lag: Option<LagConfig>,
     /// `ottla.diskless.*`: how the records of diskless topics go through the object store.
@@ -110,6 +113,25 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
          Its copy of the metadata log and the partitions that the controllers do not know are renamed to `*-stray`. Remove the key \
          afterwards.",
     ),
+    (
+        audit::ACCESS,
+        "true, false",
+        "false",
+        "Whether the [audit trail](../audit.md) also records allowed reads and writes.",
+    ),
+    (
+        audit::ENABLE,
+        "true, false",
+        "false",
+        "Whether the brokers keep the [audit trail](../audit.md) in the topic `__ottla_audit`.",
+    ),
+    (
+        audit::RETENTION_BYTES,
+        "-1, or 1 or more",
+        "-1",
+        "The size above which old audit events are deleted; -1 for no limit.",
+    ),
+    (audit::RETENTION_MS, "-1, or 1 or more", "7776000000", "The age at which audit events are deleted; -1 for never."),
     (
         client_zones::ADDRESS_LISTENERS,
         "listener names, separated by commas",
@@ -333,6 +355,7 @@ impl OttlaConfig {
         }
         config.journal_bytes = journal_bytes(file, &mut refuse);
         config.schemas = SchemaConfig::read(properties, &mut refuse);
+        config.audit = AuditConfig::read(file, &mut refuse);
         config.traces = TraceConfig::read(properties, &mut refuse);
         let levels = properties.get(LOG_LEVELS).unwrap_or_default();
         config.log_levels = levels.parse().inspect_err(|_| refuse(LOG_LEVELS, levels)).unwrap_or_default();

@@ -17,11 +17,15 @@ use crate::rules::Pass;
 const OLDEST: Series = (0, 1);
 
 /// The keys that older brokers accept and ignore, each with the first series that acts on it.
-const NEWER_KEYS: [(&str, Series); 23] = [
+const NEWER_KEYS: [(&str, Series); 27] = [
     (ottla_config::broker::shared_quotas::CLASS, (1, 0)),
     ("num.recovery.threads.per.data.dir", (1, 0)),
     ("num.replica.fetchers", (1, 0)),
     (ottla_config::ottla::ACCEPT_METADATA_LOSS, (1, 0)),
+    (ottla_config::audit::ACCESS, (1, 0)),
+    (ottla_config::audit::ENABLE, (1, 0)),
+    (ottla_config::audit::RETENTION_BYTES, (1, 0)),
+    (ottla_config::audit::RETENTION_MS, (1, 0)),
     (ottla_config::client_zones::ADDRESS_LISTENERS, (1, 0)),
     (ottla_config::client_zones::ADDRESS_ZONES, (1, 0)),
     (ottla_config::client_zones::LISTENER_ZONES, (1, 0)),

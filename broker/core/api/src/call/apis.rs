@@ -65,6 +65,7 @@ impl BrokerState {
             config: &self.config,
             authorizer: apis.hooks.authorizer.as_ref(),
             audit: apis.hooks.audit.as_ref(),
+            trail: &apis.node.view().audit,
             usage: &apis.node.usage,
             throttle_ms_min: apis.hooks.throttle_ms_min,
             loggers: apis.hooks.loggers.as_ref(),

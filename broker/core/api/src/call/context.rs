@@ -7,6 +7,7 @@ use ottla_authorization::policy::{Action, Ruling};
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
 use ottla_node::client_usage::{ClientUsage, Quota};
+use ottla_peers::Trail;
 use ottla_quotas::Kind;
 use ottla_vocabulary::{Duration, NodeId, Now};
 
@@ -28,6 +29,8 @@ pub(crate) struct View<'a> {
     pub(crate) authorizer: &'a dyn Authorizer,
     /// Receives the result of every authorization check.
     pub(crate) audit: &'a dyn Audit,
+    /// Takes the events of the audit trail.
+    pub(crate) trail: &'a Arc<Trail>,
     /// The quota usage of each client.
     pub(crate) usage: &'a ClientUsage,
     /// The minimum throttle time of every response.
@@ -175,6 +178,9 @@ impl<'a> Context<'a> {
         let is_for_nodes = operation == Operation::ClusterAction && purpose != Purpose::Description;
         if is_for_nodes && verdict.is_allowed() && verdict != Verdict::SuperUser && !self.is_between_nodes() {
             verdict = Verdict::NotBetweenNodes;
+        }
+        if self.view.config.ottla.audit.records_access && purpose == Purpose::Access && verdict.is_allowed() {
+            self.record_access(operation, resource);
         }
         self.note(purpose, operation, resource, verdict)
     }

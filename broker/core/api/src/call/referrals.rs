@@ -88,7 +88,7 @@ impl Apis {
         topics: Vec<TopicWork<'_, Job<R::Question>>>,
         referral: &R,
         run_here: impl Fn(TopicId, PartitionIndex, R::Question) -> MaybeReady<Job<U>>,
-        answer: AnswerOf<Job<U>>,
+        answer: impl AnswerOf<Job<U>>,
     ) -> Answered {
         let (mut referrals, mut count) = (Referrals::new(self, context), 0);
         let mut run = |id, index, job: Job<R::Question>| {

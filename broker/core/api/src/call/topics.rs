@@ -177,9 +177,10 @@ impl DistinctPartitions {
 /// The client id with which Kafka's own tools may write to internal topics.
 const ADMIN_CLIENT: &str = "__admin_client";
 
-/// Checks that the client may write to the topic. Internal topics are reserved for coordinators.
+/// Checks that the client may write to the topic. Internal topics are reserved for coordinators, and the audit topic for its leader.
 pub(crate) fn is_writable(context: &Context<'_>, topic: &Topic) -> Result<(), ErrorCode> {
-    if topic.name.is_internal() && context.client_id != Some(ADMIN_CLIENT) {
+    let is_reserved = topic.name.is_internal() && context.client_id != Some(ADMIN_CLIENT);
+    if is_reserved || topic.name.as_str() == ottla_audit::TOPIC {
         Err(ErrorCode::InvalidTopicException)
     } else {
         Ok(())

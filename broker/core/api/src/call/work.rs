@@ -50,7 +50,15 @@ impl<'a, T> TopicWork<'a, T> {
 }
 
 /// Builds the response from the results of all partitions.
-pub(super) type AnswerOf<R> = fn(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure>;
+pub(crate) trait AnswerOf<R>:
+    FnOnce(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure> + Send + 'static
+{
+}
+
+impl<R, T> AnswerOf<R> for T where
+    T: FnOnce(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure> + Send + 'static
+{
+}
 
 impl Apis {
     /// Answers once the results of all partitions are available.
@@ -58,7 +66,7 @@ impl Apis {
         self: &Arc<Self>,
         context: &Context<'_>,
         results: Vec<TopicWork<'_, MaybeReady<Job<U>>>>,
-        answer: AnswerOf<Job<U>>,
+        answer: impl AnswerOf<Job<U>>,
     ) -> Answered {
         match all_results(results) {
             Ok(results) => answer(context, results).map(now),

@@ -28,7 +28,8 @@ pub(super) async fn decide_here(apis: Arc<Apis>, late: OwnedContext, frame: Wait
     let decided = apis.node.controller.submit_cancellable(is_for_client, move |controller, _, now| {
         let known = deciding.known();
         let context = late.context(now, known.view(&deciding));
-        decide(controller, &context, Body::new(&frame, begin))
+        let author = is_for_client.then(|| context.author());
+        controller.with_author(author, |controller| decide(controller, &context, Body::new(&frame, begin)))
     });
     match decided.await {
         Some(Ok(Decided::Reply(reply))) => Answer::Reply(reply),

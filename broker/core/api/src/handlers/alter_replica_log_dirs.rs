@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_audit::{Action, Kind};
 use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
 use ottla_wire::alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult};
 use ottla_wire::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, Budget, ErrorCode};
@@ -40,6 +41,10 @@ pub(crate) fn handle<'a>(
             Err(_) if TopicName::LENGTH_MAX < topic.len() => Err(ErrorCode::InvalidTopicException),
             _ => Err(ErrorCode::UnknownTopicOrPartition),
         };
+        if moved.is_ok() {
+            let event = context.event(Action::Reassign, Kind::Topic, &topic);
+            context.record(event.with(&format!("{topic}-{index}"), None, Some(&*path)));
+        }
         let error_code = moved.err().unwrap_or_default().code();
         let result = AlterReplicaLogDirPartitionResult { partition_index: index, error_code };
         match results.last_mut() {

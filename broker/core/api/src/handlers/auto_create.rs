@@ -4,13 +4,15 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use ottla_audit::Author;
 use ottla_config::BrokerConfig;
+use ottla_controller::{ActiveController, log_creation_failures};
 use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_quotas::Kind;
 use ottla_vocabulary::TopicName;
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::frame::request_frame;
-use ottla_wire::{CreateTopicsRequest, Message};
+use ottla_wire::{ApiKey, CreateTopicsRequest, CreateTopicsResponse, Message, Reader, ResponseHeader, WireError};
 
 use crate::call::{Answer, Apis, Context, Failure, Submit};
 
@@ -64,19 +66,31 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
     }
 }
 
-/// Creates the topics that a client named in a Metadata request. If the client has a mutation quota, the request is
-/// made on its behalf, so that the controller charges the quota.
+/// Creates the topics that a client named in a Metadata request. The request is made on its behalf if the controller
+/// must charge a mutation quota, or is on another node and would not learn the author otherwise.
 pub(crate) fn create_for_client(
     apis: &Arc<Apis>,
     context: &Context<'_>,
     topics: Vec<CreatableTopic<'static>>,
     submit: impl Submit,
 ) -> Result<(), Failure> {
-    if topics.is_empty() || context.quota(Kind::Mutation).is_none() {
-        create_in_background(apis, topics);
+    if topics.is_empty() {
         return Ok(());
     }
-    create_as_client(apis, context, topics, submit, drop)
+    if context.quota(Kind::Mutation).is_some() {
+        return create_as_client(apis, context, topics, submit, drop);
+    }
+    if apis.node.controller.active() == ActiveController::Here {
+        spawn_creation(apis, Some(context.author()), topics);
+        return Ok(());
+    }
+    create_as_client(apis, context, topics, submit, |answer| {
+        if let Answer::Reply(reply) = answer
+            && let Ok(response) = read_response(&reply.bytes)
+        {
+            log_creation_failures(response.topics.iter());
+        }
+    })
 }
 
 /// Sends CreateTopics in the background with the client's permissions and quota, and passes the answer to `then`. The
@@ -101,11 +115,23 @@ pub(crate) fn create_as_client(
 }
 
 /// Asks the active controller to create these topics, without waiting for the result. The client will retry.
-pub(crate) fn create_in_background(apis: &Apis, mut topics: Vec<CreatableTopic<'static>>) {
+pub(crate) fn create_in_background(apis: &Apis, topics: Vec<CreatableTopic<'static>>) {
+    spawn_creation(apis, None, topics);
+}
+
+fn spawn_creation(apis: &Apis, author: Option<Author>, mut topics: Vec<CreatableTopic<'static>>) {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return };
     let controller = Arc::clone(&apis.node.controller);
     apis.node.runtime().spawn(Box::pin(async move {
-        controller.create_topics(topics).await;
+        controller.create_topics_for(author, topics).await;
         drop(reservation);
     }));
+}
+
+/// Decodes the reply to [`create_as_client`].
+pub(crate) fn read_response(frame: &[u8]) -> Result<CreateTopicsResponse<'_>, WireError> {
+    let (mut reader, version) = (Reader::new(frame), CreateTopicsResponse::VERSION_MAX);
+    let _length = reader.int32()?;
+    ResponseHeader::read_frame(&mut reader, ApiKey::CreateTopics, version)?;
+    CreateTopicsResponse::read(&mut reader, version)
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
+use ottla_metadata::decide::protection::is_reserved;
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::{Budget, CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
@@ -44,6 +45,10 @@ pub(crate) fn handle(
         // The decision refuses the metadata topic, whoever asks for it.
         if topic.name != METADATA_TOPIC && !may_create_all && !context.allows(Operation::Create, resource) {
             let refusal = Refusal::new(ErrorCode::TopicAuthorizationFailed, "Authorization failed.");
+            results.push(refused(&topic.name, refusal));
+            continue;
+        }
+        if let Some(refusal) = reservation(context, &topic.name) {
             results.push(refused(&topic.name, refusal));
             continue;
         }
@@ -84,6 +89,16 @@ pub(crate) fn handle(
         let late = names.iter().map(|name| refused(name, Refusal::of(code)));
         encode(head, results.into_iter().chain(late).collect())
     }))
+}
+
+/// Refuses the audit topic to all but the brokers, because its creator chooses its replicas and settings.
+fn reservation(context: &Context<'_>, name: &str) -> Option<Refusal> {
+    let is_direct = context.is_at_controller() && !context.peer.is_forwarded;
+    if !is_reserved(name) || (is_direct && context.allows(Operation::ClusterAction, Resource::Cluster)) {
+        return None;
+    }
+    let message = format!("The name {name} is reserved for the audit topic; set ottla.audit.enable=true to create it.");
+    Some(Refusal::new(ErrorCode::InvalidRequest, message))
 }
 
 /// Corrects the error of topics whose configuration was omitted because of [`DESCRIBED_MAX`] rather than a missing

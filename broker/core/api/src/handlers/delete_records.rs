@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -9,7 +10,8 @@ use ottla_wire::delete_records_response::{DeleteRecordsPartitionResult, DeleteRe
 use ottla_wire::{Budget, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
 
 use crate::call::{
-    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, millis, topics,
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, Target, TopicWork, millis,
+    topics,
 };
 
 pub(crate) fn handle<'a>(
@@ -18,7 +20,8 @@ pub(crate) fn handle<'a>(
     request: &DeleteRecordsRequest<'a>,
     budget: &mut Budget,
 ) -> Answered {
-    let mut topics = Vec::new();
+    let mut topics: Vec<TopicWork<'a, Job<Offset>>> = Vec::new();
+    let mut targets = Vec::new();
     for topic in &request.topics {
         budget.charge::<TopicWork<'_, ()>>(1)?;
         budget.charge::<PartitionWork<Job<Offset>>>(topic.partitions.len())?;
@@ -28,9 +31,10 @@ pub(crate) fn handle<'a>(
             let work = known.and_then(|found| {
                 topics::has_partition(found, index)?;
                 // As in Kafka, internal topics are protected, because coordinators still need their records.
-                if found.name.is_internal() {
+                if found.name.is_internal() || found.name.as_str() == ottla_audit::TOPIC {
                     Err(ErrorCode::InvalidTopicException)
                 } else {
+                    targets.push(Target::partition(None, &found.name, index, Some(Offset(partition.offset))));
                     Ok(Offset(partition.offset))
                 }
             });
@@ -46,7 +50,15 @@ pub(crate) fn handle<'a>(
     context.ensure_decided()?;
     let (replicas, timeout) = (&apis.node.replicas, millis(request.timeout_ms));
     let delete = |id, index, before| replicas.delete_records(id, index, before, timeout);
-    apis.run_on_leaders(context, topics, request, delete, answer)
+    let are_tried: Vec<bool> = topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.work.is_ok()).collect();
+    let attempt = context.attempt(Action::DeleteRecords, targets);
+    let conclude = move |context: &Context<'_>, topics: Vec<TopicWork<'_, Job<Offset>>>| {
+        let tried = topics.iter().flat_map(|topic| &topic.partitions).zip(are_tried).filter(|(_, is_tried)| *is_tried);
+        let codes: Vec<ErrorCode> = tried.map(|(one, _)| one.work.err().unwrap_or_default()).collect();
+        attempt.finish(|position| codes[position]);
+        answer(context, topics)
+    };
+    apis.run_on_leaders(context, topics, request, delete, conclude)
 }
 
 impl Referral for DeleteRecordsRequest<'_> {

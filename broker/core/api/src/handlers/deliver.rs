@@ -1,4 +1,5 @@
 //! A stand-in's Fetch that reads nothing: it announces a parcel, delivers produces, or waits for their receipts.
+//! Any broker sends its audit events in the same way.
 //!
 //! Needs ClusterAction on the cluster. The stand-in has authorized the producers, and charged their quotas.
 
@@ -12,7 +13,7 @@ use crate::call::{Answered, Apis, Context, now};
 
 /// Returns whether a Fetch belongs here.
 pub(crate) fn is_delivery(request: &FetchRequest<'_>) -> bool {
-    request.delivery.stream != 0 || !request.announced.is_empty()
+    request.delivery.stream != 0 || !request.announced.is_empty() || !request.audit_events.is_empty()
 }
 
 pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &FetchRequest<'_>) -> Answered {
@@ -26,6 +27,9 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &FetchReq
     // Each sender gets state of its own, so their number must have a bound.
     if context.view.image.cluster.broker(sender).is_none() {
         return refuse(ErrorCode::BrokerIdNotRegistered);
+    }
+    if !request.audit_events.is_empty() {
+        return context.head.encode(&apis.node.accept_audit_events(&request.audit_events)).map(now);
     }
     let Some(stand_ins) = &apis.node.stand_ins else { return refuse(ErrorCode::InvalidRequest) };
     let lengths =

@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use ottla_metadata::decide::protection::is_reserved;
 use ottla_metadata::image::{Partition, Topic};
 use ottla_vocabulary::{NodeId, TopicId, TopicName};
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -172,7 +173,7 @@ fn on_missing(context: &Context<'_>, request: &MetadataRequest<'_>, name: &str, 
     let Ok(topic) = TopicName::new(name) else { return ErrorCode::InvalidTopicException };
     // Versions 0 to 3 have no flag and always request auto-creation.
     let is_wanted = request.allow_auto_topic_creation || context.version() < 4;
-    if !is_wanted || !context.view.config.topics.auto_create {
+    if !is_wanted || !context.view.config.topics.auto_create || is_reserved(name) {
         return ErrorCode::UnknownTopicOrPartition;
     }
     let may = context.allows_quietly(Operation::Create, Resource::Cluster)

@@ -4,6 +4,7 @@
 
 mod acls;
 mod answers;
+mod audit;
 mod configs;
 mod consumer_groups;
 mod controller;

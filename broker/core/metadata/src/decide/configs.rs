@@ -14,6 +14,7 @@ use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord}
 use super::diskless::check_diskless;
 use super::group_settings::{GroupBudget, check_group};
 use super::memory::Estimates;
+use super::protection::check_setting;
 use super::subscription::check_client_metrics;
 use super::tiered::DefaultPolicy;
 use super::{Context, Decision, Record, Refusal};
@@ -189,6 +190,7 @@ fn alter(
     check_whole(context, resource, &before, &after)?;
     if !is_new {
         check_existence(context, resource)?;
+        records.iter().try_for_each(check_setting)?;
         if resource.kind == ResourceType::TOPIC {
             check_diskless(context, &resource.name, &before, &after)?;
         }

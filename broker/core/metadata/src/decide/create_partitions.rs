@@ -10,6 +10,7 @@ use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use super::create_topics::{check_assignment, duplicate, new_partition, nobody_active};
 use super::memory::Estimates;
 use super::place::{Random, place, placer};
+use super::protection::check_partitions;
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome, topic_policy};
 
 /// Adds partitions, or only validates the request. The reply has one result per topic, in order.
@@ -68,6 +69,7 @@ fn create_partitions(
         );
         return Err(Refusal::new(ErrorCode::InvalidPartitions, message));
     }
+    check_partitions(&topic.name, request.count)?;
     // Kafka allows this, although coordinators find their state by the number of partitions.
     if topic.name.is_internal() {
         let message = format!(

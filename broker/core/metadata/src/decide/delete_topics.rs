@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ottla_vocabulary::TopicId;
 use ottla_wire::{ErrorCode, RemoveTopicRecord};
 
+use super::protection::check_deletion;
 use super::{Admit, Context, Outcome, Record, Refusal, outcome};
 
 /// Deletes topics. The reply has one result per topic, in order. The whole request is refused if deletion is disabled.
@@ -22,7 +23,8 @@ pub fn decide_delete_topics(
     for id in ids {
         let topic = context.image.topics.get(*id).filter(|_| named.insert(*id));
         let topic = topic.ok_or_else(|| Refusal::of(ErrorCode::UnknownTopicId));
-        let reply = topic.and_then(|topic| admit(topic.partitions.len()));
+        let reply =
+            topic.and_then(|topic| check_deletion(context, &topic.name).and_then(|()| admit(topic.partitions.len())));
         if reply.is_ok() {
             records.push(RemoveTopicRecord { topic_id: id.0 }.into());
         }

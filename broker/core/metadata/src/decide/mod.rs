@@ -24,6 +24,7 @@ pub mod leadership;
 pub mod memory;
 pub mod place;
 pub mod producer_ids;
+pub mod protection;
 pub mod quotas;
 pub mod reassign;
 pub mod register;

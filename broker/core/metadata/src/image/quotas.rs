@@ -8,7 +8,7 @@ pub(crate) fn replay_quota(quotas: &mut Quotas, record: &ClientQuotaRecord<'_>) 
     quotas.set(entity_of(record), &record.key, (!record.remove).then_some(record.value));
 }
 
-pub(super) fn entity_of(record: &ClientQuotaRecord<'_>) -> Entity {
+pub(crate) fn entity_of(record: &ClientQuotaRecord<'_>) -> Entity {
     record.entity.iter().map(|part| (part.entity_type, part.entity_name)).collect()
 }
 

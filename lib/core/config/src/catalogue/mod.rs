@@ -52,6 +52,16 @@ pub const TOPIC: &[Key] = topic::TOPIC;
 /// The topic keys of schema validation, which Kafka does not have, sorted by name.
 pub const SCHEMA_VALIDATION: &[Key] = schema_validation::TOPIC;
 
+/// The topic key that makes the controller refuse a topic's deletion.
+pub const DELETION_PROTECTION_KEY: &str = "ottla.deletion.protection";
+
+/// The topic keys of protection, which Kafka does not have.
+pub const PROTECTION: &[Key] = &[boolean(DELETION_PROTECTION_KEY, false)
+    .cluster_wide()
+    .internal()
+    .by("topic deletion")
+    .doc("Whether requests to delete the topic are refused.")];
+
 /// The topic key that makes a topic keep the offsets of produced batches.
 pub const IMPORT_KEY: &str = "ottla.import";
 
@@ -114,14 +124,14 @@ pub fn is_dynamic_only(name: &str) -> bool {
     find(REPLICATION_QUOTA, name).is_some()
 }
 
-/// Returns all keys of a topic: Kafka's, then those of schema validation, imports and diskless topics.
+/// Returns all keys of a topic: Kafka's, then those of schema validation, protection, imports and diskless topics.
 pub fn topic_keys() -> impl Iterator<Item = &'static Key> {
-    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(IMPORT).chain(DISKLESS)
+    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(PROTECTION).chain(IMPORT).chain(DISKLESS)
 }
 
 /// Looks up a topic key.
 pub fn topic_key(name: &str) -> Option<&'static Key> {
-    [TOPIC, SCHEMA_VALIDATION, IMPORT, DISKLESS].into_iter().find_map(|rows| find(rows, name))
+    [TOPIC, SCHEMA_VALIDATION, PROTECTION, IMPORT, DISKLESS].into_iter().find_map(|rows| find(rows, name))
 }
 
 /// Looks up a group key.

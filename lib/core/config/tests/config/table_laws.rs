@@ -22,6 +22,7 @@ fn tables() -> Vec<&'static [Key]> {
         .chain([
             catalogue::TOPIC,
             catalogue::SCHEMA_VALIDATION,
+            catalogue::PROTECTION,
             catalogue::IMPORT,
             catalogue::DISKLESS,
             ottla_config::diskless::KEYS,

@@ -70,7 +70,7 @@ pub(crate) fn sort_incremental(
         }
     }
     context.ensure_decided()?;
-    refused.extend(loggers::alter(context.view.loggers, loggers, request.validate_only));
+    refused.extend(loggers::alter(context, loggers, request.validate_only));
     Ok((recorded, refused))
 }
 

@@ -1,25 +1,26 @@
 //! Changes to log levels. They apply immediately, to this process only, and produce no records.
 
+use ottla_audit::{Action, Kind};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::configs::{ConfigChange, Operation};
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_wire::ErrorCode;
 
-use crate::call::Loggers;
+use crate::call::{Context, Loggers};
 
 /// Changes log levels, and returns the result for each resource. A successful result is a `Refusal` with
 /// `ErrorCode::None`.
 pub(super) fn alter(
-    loggers: &dyn Loggers,
+    context: &Context<'_>,
     resources: Vec<(String, Vec<ConfigChange>)>,
     validate_only: bool,
 ) -> impl Iterator<Item = (Resource, Refusal)> {
     resources.into_iter().map(move |(name, changes)| {
         // All or nothing: every change is validated before the first is applied.
-        let checked = changes.iter().try_for_each(|change| check(loggers, change));
+        let checked = changes.iter().try_for_each(|change| check(context.view.loggers, change));
         let done = checked.and_then(|()| match validate_only {
             true => Ok(()),
-            false => changes.iter().try_for_each(|change| set(loggers, change)),
+            false => changes.iter().try_for_each(|change| set(context, &name, change)),
         });
         let resource = Resource::new(ResourceType::BROKER_LOGGER, name);
         (resource, done.err().unwrap_or_else(|| Refusal::silent(ErrorCode::None)))
@@ -41,7 +42,14 @@ fn check(loggers: &dyn Loggers, change: &ConfigChange) -> Result<(), Refusal> {
     Err(Refusal::new(ErrorCode::InvalidRequest, message))
 }
 
-fn set(loggers: &dyn Loggers, change: &ConfigChange) -> Result<(), Refusal> {
+fn set(context: &Context<'_>, node: &str, change: &ConfigChange) -> Result<(), Refusal> {
+    let loggers = context.view.loggers;
+    let old = loggers.levels().into_iter().find(|(name, _)| *name == change.name).map(|(_, level)| level);
+    // In capitals, a level would make this line match searches for errors.
+    let [old, new] = [old, level(change)].map(|level| level.map(str::to_lowercase));
+    // The event comes first, because the new level may silence its line.
+    let event = context.event(Action::Alter, Kind::Logger, node);
+    context.record(event.with(&change.name, old.as_deref(), new.as_deref()));
     loggers.set(&change.name, level(change)).map_err(invalid)
 }
 

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_groups::{Reply, Request};
 use ottla_wire::delete_groups_response::DeletableGroupResult;
 use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
 
 use super::{GroupReply, Groups, named, partitions};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now};
 
 pub(crate) fn handle(
     apis: &Arc<Apis>,
@@ -20,22 +21,30 @@ pub(crate) fn handle(
     if asked.is_empty() {
         return answer(context, groups, Vec::new()).map(now);
     }
+    let targets = asked.iter().map(|group| Target { group: Some(group.clone()), ..Target::default() });
+    let attempt = context.attempt(Action::Delete, targets.collect());
     let (node, partition_of) = (Arc::clone(&apis.node), partitions(context.view.image));
     let questions = asked.clone().into_iter().map(move |group| (partition_of(&group), Request::Delete { group }));
     let replies = async move {
         let replies = node.groups.handle_each(questions).await;
-        Arc::clone(&node.share_groups).complete_deletions(asked, replies).await
+        let replies = Arc::clone(&node.share_groups).complete_deletions(asked, replies).await;
+        attempt.finish(|position| code_of(replies.get(position)));
+        replies
     };
     Ok(apis.answer_later(context, replies, |context, replies| answer(context, groups, replies)))
+}
+
+fn code_of(reply: Option<&GroupReply>) -> ErrorCode {
+    match reply {
+        Some(Ok(Reply::Delete(code)) | Err(code)) => *code,
+        _ => ErrorCode::UnknownServerError,
+    }
 }
 
 fn answer(context: &Context<'_>, groups: Groups, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
     let mut replies = replies.into_iter();
     let results = groups.into_iter().map(|(id, refusal)| {
-        let code = refusal.unwrap_or_else(|| match replies.next() {
-            Some(Ok(Reply::Delete(code)) | Err(code)) => code,
-            _ => ErrorCode::UnknownServerError,
-        });
+        let code = refusal.unwrap_or_else(|| code_of(replies.next().as_ref()));
         DeletableGroupResult { group_id: id.into(), error_code: code.code(), error_message: None }
     });
     let results = results.collect();

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_groups::request::{Commit, Identity, OffsetCommit, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, TopicId, Uuid};
@@ -10,7 +11,7 @@ use ottla_wire::{Budget, ErrorCode, OffsetCommitRequest, OffsetCommitResponse, W
 
 use super::{GroupReply, may};
 use crate::call::topics::{has_partition, of_id, of_name};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now};
 
 /// The first version that identifies topics by id.
 const BY_ID: i16 = 10;
@@ -99,6 +100,13 @@ pub(crate) fn handle(
         return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now);
     }
     let group = GroupId::new(&request.group_id);
+    // A commit from outside the group is how tools reset offsets.
+    let attempt = (request.generation_id_or_member_epoch < 0).then(|| {
+        let targets = offsets
+            .iter()
+            .map(|(one, commit)| Target::partition(Some(&group), &one.topic, one.partition, Some(commit.offset)));
+        context.attempt(Action::SetOffsets, targets.collect())
+    });
     let commit = OffsetCommit {
         who: Identity {
             group: group.clone(),
@@ -111,7 +119,23 @@ pub(crate) fn handle(
         is_transactional: false,
         offsets,
     };
-    apis.call_group(context, &group, Request::OffsetCommit(commit), |context, reply| answer(context, topics, reply))
+    apis.call_group(context, &group, Request::OffsetCommit(commit), |context, reply| {
+        if let Some(attempt) = attempt {
+            attempt.finish(|position| code_at(&reply, position));
+        }
+        answer(context, topics, reply)
+    })
+}
+
+/// Returns the result for one of the offsets that the coordinator was asked to commit or delete.
+pub(super) fn code_at(reply: &GroupReply, position: usize) -> ErrorCode {
+    let code = match reply {
+        Ok(Reply::OffsetCommit(answers)) => answers.get(position).map(|(_, code)| *code),
+        Ok(Reply::OffsetDelete(Ok(answers))) => answers.get(position).map(|(_, code)| *code),
+        Ok(Reply::OffsetDelete(Err(code))) | Err(code) => Some(*code),
+        Ok(_) => None,
+    };
+    code.unwrap_or(ErrorCode::UnknownServerError)
 }
 
 /// Returns how long to retain the offsets. A negative value selects the broker's default.

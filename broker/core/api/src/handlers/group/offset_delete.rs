@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_groups::request::Partition;
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicId};
 use ottla_wire::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use ottla_wire::{Budget, ErrorCode, OffsetDeleteRequest, OffsetDeleteResponse};
 
+use super::offset_commit::code_at;
 use super::{GroupReply, may};
 use crate::call::topics::{has_partition, of_name};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now};
 
 /// The request's topics, with the errors that are known without the coordinator.
 type Topics = Vec<(String, Vec<(PartitionIndex, Option<ErrorCode>)>)>;
@@ -42,8 +44,13 @@ pub(crate) fn handle(
     }
     context.ensure_decided()?;
     let group = GroupId::new(&request.group_id);
+    let targets = wanted.iter().map(|one| Target::partition(Some(&group), &one.topic, one.partition, None));
+    let attempt = context.attempt(Action::DeleteOffsets, targets.collect());
     let request = Request::OffsetDelete { group: group.clone(), partitions: wanted };
-    apis.call_group(context, &group, request, |context, reply| answer(context, topics, reply))
+    apis.call_group(context, &group, request, |context, reply| {
+        attempt.finish(|position| code_at(&reply, position));
+        answer(context, topics, reply)
+    })
 }
 
 fn answer(context: &Context<'_>, topics: Topics, reply: GroupReply) -> Result<Encoded, Failure> {

@@ -42,6 +42,7 @@ fn with_context<T>(api: ApiKey, version: i16, authorizer: &dyn Authorizer, act: 
         config: &config,
         authorizer,
         audit: &NoAudit,
+        trail: &Arc::new(ottla_peers::Trail::new(&config, ottla_vocabulary::Uuid::ZERO, &Arc::default())),
         usage: &ottla_node::client_usage::ClientUsage::new(&config, &std::sync::Arc::default()),
         throttle_ms_min: 0,
         loggers: &FixedLoggers,

@@ -133,7 +133,7 @@ fn find<'a>(context: &Context<'a>, name: &str, is_broker: bool) -> Found<'a> {
     if is_broker {
         return topics::find(context, name);
     }
-    if TopicName::new(name).is_ok_and(|name| name.is_internal()) {
+    if TopicName::new(name).is_ok_and(|name| name.is_internal()) || name == ottla_audit::TOPIC {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
     topics::of_name(context, Operation::Write, name)

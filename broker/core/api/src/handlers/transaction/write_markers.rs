@@ -48,10 +48,12 @@ pub(crate) fn handle(
         let mut of_marker = Vec::new();
         for topic in &entry.topics {
             budget.charge::<(Marker, TopicPartition)>(topic.partition_indexes.len())?;
-            let found = if is_allowed {
-                topics::find(context, &topic.name)
-            } else {
+            let found = if !is_allowed {
                 Err(ErrorCode::ClusterAuthorizationFailed)
+            } else if topic.name == ottla_audit::TOPIC {
+                Err(ErrorCode::InvalidTopicException)
+            } else {
+                topics::find(context, &topic.name)
             };
             let partitions: Vec<i32> = topic.partition_indexes.iter().collect();
             if let Ok(found) = found {

@@ -51,6 +51,8 @@ pub struct FetchRequest<'a> {
     pub delivery: Delivery<'a>,
     /// Versions 12+, tag 10006 in 12+, ignorable.
     pub include_removals: bool,
+    /// Versions 12+, tag 10007 in 12+, ignorable.
+    pub audit_events: Cow<'a, [u8]>,
 }
 
 impl Default for FetchRequest<'_> {
@@ -75,6 +77,7 @@ impl Default for FetchRequest<'_> {
             announced: Array::default(),
             delivery: Delivery::default(),
             include_removals: false,
+            audit_events: Cow::Borrowed(&[]),
         }
     }
 }
@@ -101,6 +104,7 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             announced: Array::default(),
             delivery: Delivery::default(),
             include_removals: false,
+            audit_events: Cow::Borrowed(&[]),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -114,6 +118,7 @@ impl<'a> Element<'a> for FetchRequest<'a> {
                     10004 => value.announced = reader.array(form)?,
                     10005 => value.delivery = Delivery::decode(reader, form)?,
                     10006 => value.include_removals = reader.bool()?,
+                    10007 => value.audit_events = reader.bytes(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -190,6 +195,9 @@ impl<'a> Element<'a> for FetchRequest<'a> {
                     writer.bool(self.include_removals);
                     Ok(())
                 })?;
+            }
+            if !self.audit_events.is_empty() {
+                tags.field(10007, |writer| writer.bytes(&self.audit_events, form))?;
             }
         }
         Ok(())

@@ -4,16 +4,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Outcome, Request};
-use ottla_vocabulary::{Offset, PartitionIndex, TopicId};
+use ottla_vocabulary::{GroupId, Offset, PartitionIndex, TopicId};
 use ottla_wire::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition as ResponsePartition, AlterShareGroupOffsetsResponseTopic as ResponseTopic,
 };
 use ottla_wire::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, Budget, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now, topics};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now, topics};
 
 /// A topic of the request. Each partition has its error if it was refused before reaching the coordinator.
 struct Topic {
@@ -52,8 +53,22 @@ pub(crate) fn handle(
         asked.push(Topic { partitions: partitions.collect(), name: topic.topic_name.into_owned(), id });
     }
     context.ensure_decided()?;
+    let group = GroupId::new(&request.group_id);
+    let places: Vec<(TopicId, PartitionIndex)> = starts.keys().copied().collect();
+    let targets = starts.iter().map(|((id, index), start)| {
+        let topic = context.view.image.topics.get(*id).map(|topic| topic.name.clone());
+        Target { group: Some(group.clone()), topic, index: Some(*index), offset: Some(*start) }
+    });
+    let attempt = context.attempt(Action::SetOffsets, targets.collect());
     let reply = apis.call_share_group(context, &request.group_id, Request::AlterOffsets(starts));
-    Ok(apis.answer_later(context, reply, |context, reply| answer(context, asked, outcome(reply))))
+    Ok(apis.answer_later(context, reply, move |context, reply| {
+        let outcome = outcome(reply);
+        attempt.finish(|position| match &outcome {
+            Ok(codes) => codes.get(&places[position]).copied().unwrap_or(ErrorCode::UnknownServerError),
+            Err(refusal) => refusal.code,
+        });
+        answer(context, asked, outcome)
+    }))
 }
 
 fn answer(context: &Context<'_>, asked: Vec<Topic>, outcome: Result<Outcome, Refusal>) -> Result<Encoded, Failure> {

@@ -4,14 +4,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Outcome, Request};
-use ottla_vocabulary::{TopicId, Uuid};
+use ottla_vocabulary::{GroupId, PartitionIndex, TopicId, Uuid};
 use ottla_wire::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic as ResponseTopic;
 use ottla_wire::{Array, Budget, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now, topics};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now, topics};
 
 /// The name of a requested topic, and its id or why it was refused.
 type Topic = (String, Result<TopicId, ErrorCode>);
@@ -29,9 +30,29 @@ pub(crate) fn handle(
     let find = |name: &str| (name.to_owned(), topics::of_name(context, Operation::Read, name).map(|found| found.id));
     let asked: Vec<Topic> = request.topics.iter().map(|topic| find(&topic.topic_name)).collect();
     context.ensure_decided()?;
-    let ids = asked.iter().filter_map(|(_, id)| id.ok()).collect();
-    let reply = apis.call_share_group(context, &request.group_id, Request::DeleteOffsets(ids));
-    Ok(apis.answer_later(context, reply, |context, reply| answer(context, asked, outcome(reply))))
+    let ids: Vec<TopicId> = asked.iter().filter_map(|(_, id)| id.ok()).collect();
+    let group = GroupId::new(&request.group_id);
+    let targets = ids.iter().map(|id| {
+        let topic = context.view.image.topics.get(*id).map(|topic| topic.name.clone());
+        Target { group: Some(group.clone()), topic, ..Target::default() }
+    });
+    let attempt = context.attempt(Action::DeleteOffsets, targets.collect());
+    let reply =
+        apis.call_share_group(context, &request.group_id, Request::DeleteOffsets(ids.iter().copied().collect()));
+    Ok(apis.answer_later(context, reply, move |context, reply| {
+        let outcome = outcome(reply);
+        attempt.finish(|position| match &outcome {
+            Ok(codes) => first_code(codes, ids[position]),
+            Err(refusal) => refusal.code,
+        });
+        answer(context, asked, outcome)
+    }))
+}
+
+/// Returns the result of a topic's first partition that has state.
+fn first_code(outcome: &Outcome, topic: TopicId) -> ErrorCode {
+    let first = outcome.range((topic, PartitionIndex(0))..=(topic, PartitionIndex(i32::MAX))).next();
+    first.map_or(ErrorCode::UnknownTopicOrPartition, |(_, code)| *code)
 }
 
 fn answer(context: &Context<'_>, asked: Vec<Topic>, outcome: Result<Outcome, Refusal>) -> Result<Encoded, Failure> {

@@ -10,10 +10,9 @@ use ottla_groups::streams::request::{Accepted, Status};
 use ottla_groups::streams::topology::InternalTopic;
 use ottla_vocabulary::Duration;
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use ottla_wire::{ApiKey, CreateTopicsResponse, Message, Reader, ResponseHeader, WireError};
 
 use crate::call::{Answer, Apis, Context, Failure, Submit};
-use crate::handlers::auto_create::create_as_client;
+use crate::handlers::auto_create::{create_as_client, read_response};
 
 /// The time between two attempts. Every member repeats the missing topics in every heartbeat.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -62,11 +61,4 @@ fn creatable(topic: InternalTopic) -> CreatableTopic<'static> {
         configs: topic.configs.into_iter().map(config).collect(),
         ..CreatableTopic::default()
     }
-}
-
-fn read_response(frame: &[u8]) -> Result<CreateTopicsResponse<'_>, WireError> {
-    let (mut reader, version) = (Reader::new(frame), CreateTopicsResponse::VERSION_MAX);
-    let _length = reader.int32()?;
-    ResponseHeader::read_frame(&mut reader, ApiKey::CreateTopics, version)?;
-    CreateTopicsResponse::read(&mut reader, version)
 }

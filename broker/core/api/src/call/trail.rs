@@ -1,0 +1,141 @@
+//! The audit events of requests that change no metadata: reads and writes, and changes of offsets and groups.
+
+use std::sync::Arc;
+
+use ottla_audit::{Action, Author, Change, Event, Kind};
+use ottla_metadata::audit::kind_of;
+use ottla_peers::Trail;
+use ottla_vocabulary::{GroupId, Now, Offset, PartitionIndex, TopicName};
+use ottla_wire::{ApiKey, ErrorCode};
+
+use super::authorizer::{Operation, Resource};
+use super::context::Context;
+
+/// The most partitions in one event, which bounds its size.
+const PARTITIONS_MAX: usize = 50;
+/// The commits in an hour that are recorded for one client, group and topic. A consumer that assigns its partitions
+/// itself sends the same request as a tool that resets offsets, but every few seconds.
+const COMMITS_MAX: u8 = 10;
+
+/// One thing that a request changes. Its event is about the group if it has one, and otherwise about the topic.
+#[derive(Debug, Default)]
+pub(crate) struct Target {
+    pub(crate) group: Option<GroupId>,
+    pub(crate) topic: Option<TopicName>,
+    pub(crate) index: Option<PartitionIndex>,
+    pub(crate) offset: Option<Offset>,
+}
+
+/// The changes that a request has begun. They are recorded even if this is dropped, so that a client cannot avoid the
+/// trail by disconnecting.
+#[derive(Debug)]
+pub(crate) struct Attempt {
+    trail: Arc<Trail>,
+    author: Author,
+    action: Action,
+    is_commit: bool,
+    now: Now,
+    targets: Vec<Target>,
+}
+
+impl Context<'_> {
+    /// Returns the sender of the request. For a forwarded request, that is the client.
+    pub(crate) fn author(&self) -> Author {
+        let principal = self.peer.principal.to_string();
+        let address = self.peer.address.ip().to_canonical().to_string();
+        Author::new(&principal, &address, self.client_id.unwrap_or_default(), self.head.api.name())
+    }
+
+    /// Returns an event with this request's time and author.
+    pub(crate) fn event(&self, action: Action, kind: Kind, name: &str) -> Event {
+        Event { author: Some(self.author()), ..Event::new(self.now.wall.0, action, kind, name) }
+    }
+
+    /// Adds an event to the audit trail.
+    pub(crate) fn record(&self, event: Event) {
+        self.view.trail.record(event, self.now.instant);
+    }
+
+    /// Notes changes whose results are not known yet.
+    pub(crate) fn attempt(&self, action: Action, targets: Vec<Target>) -> Attempt {
+        let is_commit = self.head.api == ApiKey::OffsetCommit;
+        Attempt { trail: Arc::clone(self.view.trail), author: self.author(), action, is_commit, now: self.now, targets }
+    }
+
+    /// Records an allowed read or write, once in an hour.
+    pub(crate) fn record_access(&self, operation: Operation, resource: Resource<'_>) {
+        let action = match operation {
+            Operation::Read => Action::Read,
+            Operation::Write => Action::Write,
+            _ => return,
+        };
+        let key = (action, &self.peer.principal, self.peer.address.ip(), resource);
+        match self.view.trail.count(key, self.now.instant) {
+            Some(1) => self.record(self.event(action, kind_of(resource.kind()), resource.name())),
+            Some(_) => {}
+            None => self.view.trail.on_dropped(self.now.instant),
+        }
+    }
+}
+
+impl Target {
+    /// Returns a partition, or with a group that group's offset in it.
+    pub(crate) fn partition(
+        group: Option<&GroupId>,
+        topic: &TopicName,
+        index: PartitionIndex,
+        offset: Option<Offset>,
+    ) -> Target {
+        Target { group: group.cloned(), topic: Some(topic.clone()), index: Some(index), offset }
+    }
+
+    fn change(&self) -> Option<Change> {
+        let topic = self.topic.as_ref()?;
+        let key = self.index.map_or_else(|| topic.to_string(), |index| format!("{topic}-{index}"));
+        Some(Change::new(&key, None, self.offset.map(|offset| offset.0.to_string()).as_deref()))
+    }
+}
+
+impl Attempt {
+    /// Records the changes that were not refused. `code_of` returns the result of the target at a position.
+    pub(crate) fn finish(mut self, code_of: impl Fn(usize) -> ErrorCode) {
+        let mut done = Vec::new();
+        for (position, target) in std::mem::take(&mut self.targets).into_iter().enumerate() {
+            match code_of(position) {
+                ErrorCode::None => done.push(target),
+                // The change may take effect all the same.
+                ErrorCode::RequestTimedOut | ErrorCode::CoordinatorNotAvailable | ErrorCode::KafkaStorageError => {
+                    self.targets.push(target);
+                }
+                _ => {}
+            }
+        }
+        self.record(&done, true);
+    }
+
+    fn record(&self, targets: &[Target], is_certain: bool) {
+        for run in targets.chunk_by(|one, next| one.group == next.group && one.topic == next.topic) {
+            let topic = run[0].topic.as_ref().map_or("", TopicName::as_str);
+            let (kind, name) = run[0].group.as_ref().map_or((Kind::Topic, topic), |id| (Kind::Group, id.as_str()));
+            let key = (self.action, &self.author.principal, &self.author.address, name, topic, is_certain);
+            if self.is_commit && self.trail.count(key, self.now.instant).is_some_and(|count| COMMITS_MAX < count) {
+                continue;
+            }
+            for part in run.chunks(PARTITIONS_MAX) {
+                let event = Event {
+                    author: Some(self.author.clone()),
+                    changes: part.iter().filter_map(Target::change).collect(),
+                    ..Event::new(self.now.wall.0, self.action, kind, name)
+                };
+                let event = if is_certain { event } else { event.with("outcome", None, Some("unknown")) };
+                self.trail.record(event, self.now.instant);
+            }
+        }
+    }
+}
+
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        self.record(&self.targets, false);
+    }
+}

@@ -1,0 +1,196 @@
+//! The audit trail of one node, and the protection of topics.
+
+use ottla_audit::{Action, Author, Event, TOPIC};
+use ottla_config::memory::Part;
+use ottla_vocabulary::Principal;
+use ottla_wire::create_acls_request::AclCreation;
+use ottla_wire::create_partitions_request::CreatePartitionsTopic;
+use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_wire::{
+    CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse, DeleteGroupsRequest, DeleteRecordsRequest,
+    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode, OffsetCommitRequest,
+};
+
+use crate::configs::{alter, is_fine};
+use crate::sasl::set_password;
+use crate::world::{World, batch, read, reply, values};
+
+/// Starts a node with an audit topic. Its client is `User:deploy`.
+fn audited(folder: &tempfile::TempDir, more: &str) -> World {
+    let mut world = World::new(folder.path(), &format!("ottla.audit.enable=true\n{more}"));
+    world.peer.principal = Principal::new("User", "deploy");
+    world.pass(1000);
+    world
+}
+
+/// Returns the events that are in the topic a second from now.
+fn events(world: &mut World) -> Vec<Event> {
+    world.pass(1000);
+    let mut events = Vec::new();
+    loop {
+        let found = values(&reply(world.fetch(TOPIC, events.len() as i64, (0, -1), 0))).unwrap();
+        if found.is_empty() {
+            return events;
+        }
+        events.extend(found.iter().map(|json| Event::from_json(json.as_bytes()).unwrap()));
+    }
+}
+
+/// Returns a line for each event with an author, without topic ids.
+fn lines(world: &mut World) -> Vec<String> {
+    let line = |event: &Event| {
+        let mut words = vec![format!("{} {} {}", event.action.name(), event.kind.name(), event.name)];
+        for change in event.changes.iter().filter(|change| change.key != "id") {
+            let [old, new] = [&change.old, &change.new].map(|value| value.as_deref().unwrap_or_default());
+            words.push(format!("{}:{old}>{new}", change.key));
+        }
+        words.join(" ")
+    };
+    events(world).iter().filter(|event| event.author.is_some() && event.name != TOPIC).map(line).collect()
+}
+
+fn delete(world: &mut World, name: &'static str) -> ErrorCode {
+    let request = DeleteTopicsRequest { topic_names: vec![name.into()].into(), timeout_ms: 1000, ..Default::default() };
+    let bytes = world.ask(&request, 5);
+    ErrorCode::from_code(read::<DeleteTopicsResponse<'_>>(&bytes, 5).responses.iter().next().unwrap().error_code)
+}
+
+fn grow(world: &mut World, name: &'static str) -> ErrorCode {
+    let topics = vec![CreatePartitionsTopic { name: name.into(), count: 3, assignments: None }].into();
+    let bytes = world.ask(&CreatePartitionsRequest { topics, timeout_ms: 1000, validate_only: false }, 3);
+    ErrorCode::from_code(read::<CreatePartitionsResponse<'_>>(&bytes, 3).results.iter().next().unwrap().error_code)
+}
+
+fn truncate(world: &mut World, name: &'static str, offset: i64) -> ErrorCode {
+    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }].into();
+    let topics = vec![DeleteRecordsTopic { name: name.into(), partitions }].into();
+    let bytes = world.ask(&DeleteRecordsRequest { topics, timeout_ms: 1000 }, 2);
+    let response = read::<DeleteRecordsResponse<'_>>(&bytes, 2);
+    ErrorCode::from_code(response.topics.iter().next().unwrap().partitions.iter().next().unwrap().error_code)
+}
+
+fn commit(world: &mut World, group: &str, committed_offset: i64) {
+    let partitions = vec![OffsetCommitRequestPartition { committed_offset, ..Default::default() }].into();
+    let topics = vec![OffsetCommitRequestTopic { name: "t".into(), partitions, ..Default::default() }].into();
+    world.ask(&OffsetCommitRequest { group_id: group.into(), topics, ..Default::default() }, 8);
+}
+
+#[test]
+fn each_change_has_one_event_with_its_values_also_after_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "");
+    assert_eq!(world.create_with("t", 1, &[("retention.ms", "900000")]), 0);
+    assert_ne!(world.create("t", 1), 0);
+    assert!(is_fine(&alter(&mut world, 2, "t", &[("retention.ms", 0, "800000")])));
+    assert_eq!(grow(&mut world, "t"), ErrorCode::None);
+    assert!(is_fine(&alter(&mut world, 4, "", &[("plugin.secret", 0, "sesame")])));
+    set_password(&mut world, "alice", "sesame");
+    assert_eq!(delete(&mut world, "t"), ErrorCode::None);
+    world.stop();
+    drop(world);
+
+    let mut world = audited(&folder, "");
+    let expected = [
+        "create topic t partitions:>1 replication.factor:>1 retention.ms:>900000",
+        "alter topic t retention.ms:900000>800000",
+        "alter topic t partitions:1>3",
+        "alter broker  plugin.secret:>[hidden]",
+        "alter user alice SCRAM-SHA-512:>[hidden]",
+        "delete topic t partitions:3> replication.factor:1> retention.ms:800000>",
+    ];
+    assert_eq!(lines(&mut world), expected);
+    let deletion = events(&mut world).into_iter().find(|event| event.action == Action::Delete).unwrap();
+    assert_eq!(deletion.author, Some(Author::new("User:deploy", "127.0.0.1", "test", "DeleteTopics")));
+}
+
+#[test]
+fn a_decision_that_needs_several_batches_loses_and_repeats_no_event() {
+    let folder = tempfile::tempdir().unwrap();
+    let settings =
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:deploy";
+    let mut world = audited(&folder, settings);
+    let creations = (0..1500).map(|number| AclCreation {
+        resource_type: 2,
+        resource_name: format!("t{number:04}").into(),
+        resource_pattern_type: 3,
+        principal: "User:a".into(),
+        host: "*".into(),
+        operation: 3,
+        permission_type: 3,
+    });
+    world.ask(&CreateAclsRequest { creations: creations.collect() }, 3);
+    let rule = "principal:>User:a host:>* operation:>READ permission:>ALLOW pattern:>LITERAL";
+    assert_eq!(
+        lines(&mut world),
+        Vec::from_iter((0..1500).map(|number| format!("create_acl topic t{number:04} {rule}")))
+    );
+}
+
+#[test]
+fn changes_of_offsets_are_recorded_unless_they_are_refused_or_keep_coming() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "");
+    assert_eq!([world.create("t", 1), world.create("__consumer_offsets", 1)], [0, 0]);
+    world.pass(1000);
+    world.produce("t", &batch(&["a", "b"], None), -1);
+    assert_eq!(truncate(&mut world, "t", 9), ErrorCode::OffsetOutOfRange);
+    assert_eq!(truncate(&mut world, "t", 1), ErrorCode::None);
+    (0..30).for_each(|offset| commit(&mut world, "g", offset));
+    world.ask(&DeleteGroupsRequest { groups_names: vec!["g".into(), "none".into()].into() }, 2);
+    let mut expected = vec!["delete_records topic t t-0:>1".to_owned()];
+    expected.extend((0..10).map(|offset| format!("set_offsets group g t-0:>{offset}")));
+    expected.push("delete group g".to_owned());
+    assert_eq!(lines(&mut world)[2..], expected[..]);
+}
+
+#[test]
+fn access_is_recorded_once_and_a_flood_leaves_a_gap_but_displaces_no_change() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "ottla.audit.access.enable=true\nottla.memory.limit.bytes=67108864");
+    assert_eq!(world.create("t", 1), 0);
+    for _ in 0..3 {
+        world.produce("t", &batch(&["a"], None), -1);
+        world.fetch("t", 0, (0, -1), 0);
+    }
+    assert_eq!(lines(&mut world)[1..], ["write topic t", "read topic t"]);
+    for number in 0..4000 {
+        world.peer.principal = Principal::new("User", &format!("reader-{number}"));
+        world.fetch("t", 3, (0, -1), 0);
+    }
+    assert_eq!(truncate(&mut world, "t", 1), ErrorCode::None);
+    assert!(world.node.view().usage(Part::Meters).bytes() <= Part::Meters.share_of(64 << 20) / 4);
+    world.pass(11_000);
+    let actions = Vec::from_iter(events(&mut world).iter().map(|event| event.action));
+    assert!(actions.contains(&Action::Gap) && actions.contains(&Action::DeleteRecords));
+}
+
+#[test]
+fn no_client_can_edit_the_trail() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "");
+    assert_eq!(world.produce(TOPIC, &batch(&["{}"], None), -1).unwrap().0, ErrorCode::InvalidTopicException);
+    assert_eq!(truncate(&mut world, TOPIC, 1), ErrorCode::InvalidTopicException);
+    assert_eq!(grow(&mut world, TOPIC), ErrorCode::InvalidPartitions);
+    assert!(!is_fine(&alter(&mut world, 2, TOPIC, &[("cleanup.policy", 0, "compact")])));
+    assert!(!is_fine(&alter(&mut world, 4, "", &[("ottla.audit.enable", 0, "false")])));
+    assert!(is_fine(&alter(&mut world, 2, TOPIC, &[("leader.replication.throttled.replicas", 0, "*")])));
+    assert_eq!(delete(&mut world, TOPIC), ErrorCode::PolicyViolation);
+    for (settings, code) in [("", ErrorCode::PolicyViolation), ("ottla.audit.enable=false", ErrorCode::None)] {
+        world.stop();
+        drop(world);
+        world = World::new(folder.path(), settings);
+        assert_eq!(delete(&mut world, TOPIC), code);
+    }
+    assert_eq!([TOPIC, "__ottla.audit"].map(|name| world.create(name, 1)), [ErrorCode::InvalidRequest.code(); 2]);
+}
+
+#[test]
+fn a_protected_topic_is_deleted_only_after_its_protection_is_lifted() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create_with("t", 1, &[("ottla.deletion.protection", "TRUE")]), 0);
+    assert_eq!(delete(&mut world, "t"), ErrorCode::PolicyViolation);
+    assert!(is_fine(&alter(&mut world, 2, "t", &[("ottla.deletion.protection", 0, "false")])));
+    assert_eq!(delete(&mut world, "t"), ErrorCode::None);
+}

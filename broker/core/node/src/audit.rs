@@ -1,0 +1,144 @@
+//! Keeps the audit topic: creates it, and brings this broker's queued events to its leader, which runs the `writer`.
+
+mod writer;
+
+use std::sync::Arc;
+
+use ottla_audit::TOPIC;
+use ottla_metadata::Image;
+use ottla_peers::{PeerError, Peers};
+use ottla_vocabulary::{Duration, NodeId, PartitionIndex};
+use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use ottla_wire::fetch_request::ReplicaState;
+use ottla_wire::{ErrorCode, FetchRequest, FetchResponse};
+
+use self::writer::{WriteError, Writer};
+use crate::Node;
+use crate::broker::{Broker, Stage};
+
+/// The time between two looks for new events. It also gathers them into batches.
+const INTERVAL: Duration = Duration::from_millis(200);
+/// The pause after a failure, and the timeout of a request to the leader.
+const BACKOFF: Duration = Duration::from_secs(5);
+/// The time between two reports of dropped events.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+/// The number of intervals for which a stop waits for queued events.
+const STOP_INTERVALS_MAX: usize = 5;
+/// The number of intervals after which the topic is requested despite missing brokers, so that the log explains it.
+const CREATION_INTERVALS_MAX: usize = 300;
+/// The `DeliveryState` of accepted events. A broker that does not know them answers with 0.
+const ACCEPTED: i8 = 1;
+
+/// The topic's stored settings. Only Kafka's keys are among them, and a broker that lacks the trail deletes nothing.
+const SETTINGS: [(&str, &str); 6] = [
+    ("cleanup.policy", "delete"),
+    ("retention.bytes", "-1"),
+    ("retention.ms", "-1"),
+    ("segment.bytes", "67108864"),
+    ("segment.ms", "86400000"),
+    ("unclean.leader.election.enable", "false"),
+];
+
+impl Node {
+    /// Takes over another broker's audit events, if this one leads the audit topic.
+    pub fn accept_audit_events(&self, lines: &[u8]) -> FetchResponse<'static> {
+        let leads = leader_of(&self.image()) == Some(self.identity().node_id);
+        let is_accepted = leads && str::from_utf8(lines).is_ok_and(|lines| self.view().audit.accept(lines));
+        FetchResponse { delivery_state: if is_accepted { ACCEPTED } else { 0 }, ..FetchResponse::default() }
+    }
+}
+
+impl Broker {
+    /// Starts the tasks of the audit topic, if the configuration asks for it.
+    pub(crate) fn start_audit(self: &Arc<Self>) {
+        if self.view.config().ottla.audit.has_topic() {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_audit_topic()));
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).export_audit_events()));
+        }
+    }
+
+    /// Gives the queued events a moment to reach the topic before a stop.
+    pub(crate) async fn settle_audit(&self) {
+        for _ in 0..STOP_INTERVALS_MAX {
+            if !self.view.config().ottla.audit.has_topic() || self.view.audit.queued() == 0 {
+                return;
+            }
+            self.disks.sleep(INTERVAL).await;
+        }
+    }
+
+    async fn keep_audit_topic(self: Arc<Self>) {
+        while self.stage() < Stage::ShuttingDown {
+            if self.view.image().topics.by_text(TOPIC).is_none() {
+                self.create_audit_topic().await;
+            }
+            self.disks.sleep(REPORT_INTERVAL).await;
+            self.view.audit.report_dropped(self.disks.runtime().now());
+        }
+    }
+
+    async fn create_audit_topic(&self) {
+        let replication_factor = self.view.config().offsets.replication_factor;
+        for _ in 0..CREATION_INTERVALS_MAX {
+            let image = self.view.image();
+            let active = image.cluster.brokers.keys().filter(|id| image.cluster.is_active(**id)).count();
+            if replication_factor as usize <= active {
+                break;
+            }
+            self.disks.sleep(INTERVAL).await;
+        }
+        let configs =
+            SETTINGS.map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
+        let topic = CreatableTopic {
+            name: TOPIC.into(),
+            num_partitions: 1,
+            replication_factor,
+            configs: configs.into_iter().collect(),
+            ..CreatableTopic::default()
+        };
+        self.controller.create_topics(vec![topic]).await;
+    }
+
+    async fn export_audit_events(self: Arc<Self>) {
+        let peers = self.heartbeat_peers.another();
+        while self.stage() < Stage::ShuttingDown {
+            let leader = leader_of(&self.view.image());
+            if leader == Some(self.view.identity.node_id) {
+                let Err(error) = Writer::run(&self).await;
+                if !matches!(error, WriteError::Partition(ErrorCode::NotLeaderOrFollower)) {
+                    tracing::warn!("cannot write to the audit topic, will retry: {error}");
+                    self.disks.sleep(BACKOFF).await;
+                }
+            } else if let Some(leader) = leader
+                && let Err(error) = self.send_audit_events(&peers, leader).await
+            {
+                tracing::debug!(leader = leader.0, "cannot send audit events, will retry: {error}");
+            }
+            self.disks.sleep(INTERVAL).await;
+        }
+    }
+
+    /// Sends queued events until none is left, or the leader takes no more.
+    async fn send_audit_events(&self, peers: &Peers, leader: NodeId) -> Result<(), PeerError> {
+        while 0 < self.view.audit.queued() {
+            let address = self.view.address_of(leader).ok_or(PeerError::Refused(ErrorCode::LeaderNotAvailable))?;
+            let events = self.view.audit.oldest();
+            let request = FetchRequest {
+                replica_state: ReplicaState { replica_id: self.view.identity.node_id.0, ..ReplicaState::default() },
+                audit_events: events.join("\n").into_bytes().into(),
+                ..FetchRequest::default()
+            };
+            let answer = peers.send(&address, &request, BACKOFF).await?;
+            let response: FetchResponse<'_> = answer.read()?;
+            if response.delivery_state != ACCEPTED {
+                return ottla_peers::accepted(response.error_code).map_err(PeerError::Refused);
+            }
+            self.view.audit.remove(events.len());
+        }
+        Ok(())
+    }
+}
+
+fn leader_of(image: &Image) -> Option<NodeId> {
+    image.topics.by_text(TOPIC)?.partition(PartitionIndex(0))?.leader
+}

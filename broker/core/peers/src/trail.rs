@@ -1,0 +1,224 @@
+//! This node's end of the audit trail: logs events, and queues those that the metadata log does not have.
+//!
+//! The crate `node` takes them from the queue to the audit topic.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_audit::{Action, Event, Kind};
+use ottla_config::BrokerConfig;
+use ottla_config::memory::Part;
+use ottla_vocabulary::{Duration, Instant, NodeId, Now, Uuid};
+use ottla_waiting::{Charge, Lock, LogLimit, Rank, Usage};
+
+const LOGGER: &str = "ottla_audit";
+/// The most memory of the queue, and of the counts. Under a limit, each has an eighth of the meters' budget.
+const BYTES_MAX: u64 = 8 << 20;
+/// The memory of one count, and that of a queued event besides its text.
+const ENTRY_BYTES: u64 = 48;
+/// Every produce may look up its count, so the threads must not all share one lock.
+const SHARDS: usize = 16;
+/// The time after which repeated events are recorded again.
+const PERIOD: Duration = Duration::from_secs(3600);
+/// The bytes that leave the queue at once. They must fit into the queue of the smallest broker.
+const PORTION_BYTES: usize = 32 << 10;
+/// No other lock is taken while one of these is held.
+const RANK: Rank = Rank(u8::MAX);
+
+/// The audit events of one node.
+#[derive(Debug)]
+pub struct Trail {
+    /// The counters for metrics.
+    pub meters: TrailMeters,
+    node: NodeId,
+    /// Keeps clients from computing names whose hashes collide.
+    salt: Uuid,
+    is_queued: bool,
+    bytes_max: u64,
+    queue: Lock<Queue>,
+    counts: [Lock<Counts>; SHARDS],
+    /// The dropped events that no gap has reported yet.
+    unreported: AtomicU64,
+    lines: LogLimit<2000>,
+    warnings: LogLimit<1>,
+}
+
+/// The counters of a [`Trail`].
+#[derive(Debug, Default)]
+pub struct TrailMeters {
+    /// The events that this broker has committed to the topic.
+    pub written: AtomicU64,
+    /// The events that found no room.
+    pub dropped: AtomicU64,
+    /// The gaps that this node has reported.
+    pub gaps: AtomicU64,
+}
+
+#[derive(Debug)]
+struct Queue {
+    events: VecDeque<String>,
+    bytes: u64,
+    memory: Charge,
+}
+
+#[derive(Debug)]
+struct Counts {
+    by_hash: BTreeMap<u64, u8>,
+    period_end: Instant,
+    memory: Charge,
+}
+
+impl Trail {
+    /// Creates the trail of a node.
+    pub fn new(config: &BrokerConfig, salt: Uuid, usage: &Arc<Usage>) -> Trail {
+        let counts = || Counts { by_hash: BTreeMap::new(), period_end: Instant::default(), memory: usage.charge(0) };
+        Trail {
+            meters: TrailMeters::default(),
+            node: config.node_id,
+            salt,
+            // A separate controller has no credentials for the brokers' listener.
+            is_queued: config.ottla.audit.has_topic() && config.roles.broker,
+            bytes_max: (config.memory_budget(Part::Meters) / 8).min(BYTES_MAX),
+            queue: Lock::new(RANK, Queue { events: VecDeque::new(), bytes: 0, memory: usage.charge(0) }),
+            counts: std::array::from_fn(|_| Lock::new(RANK, counts())),
+            unreported: AtomicU64::new(0),
+            lines: LogLimit::default(),
+            warnings: LogLimit::default(),
+        }
+    }
+
+    /// Returns whether events get a log line.
+    pub fn is_logged() -> bool {
+        tracing::enabled!(target: LOGGER, tracing::Level::INFO)
+    }
+
+    /// Writes an event's line. Texts are fields, which both formats escape.
+    pub fn log(event: &Event, omitted_before: Option<u64>) {
+        let author = event.author.as_ref();
+        tracing::info!(
+            target: LOGGER,
+            action = event.action.name(),
+            kind = event.kind.name(),
+            name = event.name.as_str(),
+            principal = author.map(|author| author.principal.as_str()),
+            host = author.map(|author| author.address.as_str()),
+            client_id = author.map(|author| author.client_id.as_str()),
+            api = author.map(|author| author.api.as_str()),
+            changes = event.changes_json().as_str(),
+            offset = event.metadata_offset,
+            omitted_before,
+            "audit"
+        );
+    }
+
+    /// Logs and queues an event that is no change of metadata.
+    pub fn record(&self, mut event: Event, now: Instant) {
+        event.node = Some(self.node.0);
+        // Reads and writes must not displace changes. Their counts already bound their lines.
+        let bytes_max = if matches!(event.action, Action::Read | Action::Write) {
+            Trail::log(&event, None);
+            self.bytes_max / 2
+        } else {
+            self.lines.write(now, |omitted_before| Trail::log(&event, omitted_before));
+            self.bytes_max
+        };
+        if self.is_queued && !self.push(&event.to_json(), bytes_max) {
+            self.on_dropped(now);
+        }
+    }
+
+    /// Counts a recurring event, and returns its number in this hour. Returns `None` if there is no room for the count.
+    pub fn count(&self, key: impl Hash, now: Instant) -> Option<u8> {
+        let mut hasher = DefaultHasher::new();
+        (self.salt, key).hash(&mut hasher);
+        let hash = hasher.finish();
+        self.counts[hash as usize % SHARDS].with(|counts| {
+            if counts.period_end <= now {
+                counts.by_hash.clear();
+                counts.period_end = now + PERIOD;
+            }
+            if let Some(count) = counts.by_hash.get_mut(&hash) {
+                *count = count.saturating_add(1);
+                return Some(*count);
+            }
+            let bytes = (counts.by_hash.len() as u64 + 1) * ENTRY_BYTES;
+            if self.bytes_max < bytes * SHARDS as u64 {
+                return None;
+            }
+            counts.memory.resize(bytes);
+            counts.by_hash.insert(hash, 1);
+            Some(1)
+        })
+    }
+
+    /// Counts an event for which there is no room.
+    pub fn on_dropped(&self, now: Instant) {
+        self.unreported.fetch_add(1, Ordering::Relaxed);
+        let count = self.meters.dropped.fetch_add(1, Ordering::Relaxed) + 1;
+        self.warnings
+            .write(now, |_| tracing::warn!(target: LOGGER, count, "audit events are dropped for lack of memory"));
+    }
+
+    /// Queues a gap for the events that were dropped since the last one, if there is room again.
+    pub fn report_dropped(&self, now: Now) {
+        let count = self.unreported.load(Ordering::Relaxed);
+        if count == 0 {
+            return;
+        }
+        let gap = Event::new(now.wall.0, Action::Gap, Kind::Cluster, "").with("events", None, Some(&count.to_string()));
+        if self.push(&Event { node: Some(self.node.0), ..gap }.to_json(), self.bytes_max) {
+            self.unreported.fetch_sub(count, Ordering::Relaxed);
+            self.meters.gaps.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Queues another broker's events, one in each line. Returns false if they are invalid, or must be offered again.
+    pub fn accept(&self, lines: &str) -> bool {
+        let is_valid = |line: &str| Event::from_json(line.as_bytes()).is_some_and(|one| one.metadata_offset.is_none());
+        let may_fit = self.is_queued && lines.len() as u64 <= self.bytes_max;
+        may_fit && lines.lines().all(is_valid) && self.push(lines, self.bytes_max / 2)
+    }
+
+    /// Returns the number of queued events.
+    pub fn queued(&self) -> usize {
+        self.queue.with(|queue| queue.events.len())
+    }
+
+    /// Returns the oldest events as JSON. They stay queued until [`Trail::remove`].
+    pub fn oldest(&self) -> Vec<String> {
+        self.queue.with(|queue| {
+            let mut bytes = 0;
+            let fits = |event: &&String| {
+                bytes += event.len();
+                bytes == event.len() || bytes <= PORTION_BYTES
+            };
+            queue.events.iter().take_while(fits).cloned().collect()
+        })
+    }
+
+    /// Removes the events that [`Trail::oldest`] has returned.
+    pub fn remove(&self, count: usize) {
+        self.queue.with(|queue| {
+            let freed: u64 = queue.events.drain(..count).map(|event| event.len() as u64 + ENTRY_BYTES).sum();
+            queue.events.shrink_to(2 * queue.events.len());
+            queue.bytes -= freed;
+            queue.memory.resize(queue.bytes);
+        });
+    }
+
+    /// Queues all lines or none. An empty queue takes any, so that a large event cannot block its sender.
+    fn push(&self, lines: &str, bytes_max: u64) -> bool {
+        let bytes: u64 = lines.lines().map(|line| line.len() as u64 + ENTRY_BYTES).sum();
+        self.queue.with(|queue| {
+            let fits = queue.events.is_empty() || queue.bytes + bytes <= bytes_max;
+            if fits {
+                queue.events.extend(lines.lines().map(str::to_owned));
+                queue.bytes += bytes;
+                queue.memory.resize(queue.bytes);
+            }
+            fits
+        })
+    }
+}

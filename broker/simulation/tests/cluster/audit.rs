@@ -1,0 +1,111 @@
+//! The audit trail of a cluster with separate controllers, which lack its settings.
+
+use ottla_audit::{Action, Author, Event, Kind, TOPIC};
+use ottla_simulation::cluster::{Client, Cluster, Death, Layout, THREE};
+use ottla_vocabulary::{PartitionIndex, Principal};
+use ottla_wire::metadata_request::MetadataRequestTopic;
+use ottla_wire::{ErrorCode, MetadataRequest};
+
+use crate::configs::{BROKER, set};
+
+fn started() -> Cluster {
+    let mut cluster = Cluster::new(Layout { is_combined: false, ..THREE }, 3);
+    (3..6).for_each(|place| cluster.configure(place, "ottla.audit.enable=true"));
+    cluster.start_all();
+    await_in_sync(&mut cluster);
+    cluster
+}
+
+fn await_in_sync(cluster: &mut Cluster) {
+    let in_sync = |cluster: &Cluster, place| {
+        cluster.image(place)?.topics.by_text(TOPIC)?.partition(PartitionIndex(0)).map(|partition| partition.isr.len())
+    };
+    let is_whole = |cluster: &Cluster| (3..6).all(|place| cluster.serves(place) && in_sync(cluster, place) == Some(3));
+    assert!(cluster.until(60_000, is_whole).unwrap());
+}
+
+fn leader(cluster: &Cluster) -> usize {
+    let topic = cluster.newest_image().unwrap().topics.by_text(TOPIC).unwrap();
+    topic.partition(PartitionIndex(0)).unwrap().leader.unwrap().0 as usize - 1
+}
+
+fn follower(cluster: &Cluster) -> usize {
+    3 + (leader(cluster) + 1) % 3
+}
+
+fn events(cluster: &mut Cluster) -> Vec<Event> {
+    cluster.pass(3000).unwrap();
+    let stored = cluster.stored(leader(cluster), &format!("{TOPIC}-0"));
+    stored.iter().map(|record| Event::from_json(&record.value).unwrap()).collect()
+}
+
+#[test]
+fn each_change_has_exactly_one_event_across_failovers() {
+    let mut cluster = started();
+    let mut expected: Vec<(Option<String>, Option<String>)> = Vec::new();
+    // The leader ends before, while and after it writes the first change of a round.
+    for wait_ms in [0, 100, 200, 600] {
+        let dying = leader(&cluster);
+        let asked = follower(&cluster);
+        for kills in [true, false] {
+            let value = format!("{}000000", expected.len() + 1);
+            assert_eq!(set(&mut cluster, asked, &[(BROKER, "", "log.retention.ms", &value)]), [ErrorCode::None]);
+            expected.push((expected.last().and_then(|(_, new)| new.clone()), Some(value)));
+            if kills {
+                cluster.pass(wait_ms).unwrap();
+                cluster.end(dying, Death::Kill);
+            }
+        }
+        assert!(cluster.until(30_000, |cluster| leader(cluster) != dying).unwrap());
+        cluster.start(dying);
+        await_in_sync(&mut cluster);
+    }
+    let events = events(&mut cluster);
+    assert!(events.iter().all(|event| event.action != Action::Gap));
+    let changes = events.into_iter().flat_map(|event| event.changes).filter(|change| change.key == "log.retention.ms");
+    assert_eq!(Vec::from_iter(changes.map(|change| (change.old, change.new))), expected);
+}
+
+#[test]
+fn an_automatic_creation_names_the_client_and_a_followers_event_reaches_the_leader() {
+    let mut cluster = started();
+    let asked = follower(&cluster);
+    let client = Client { principal: Principal::new("User", "shop"), address: [10, 0, 0, 7], ..Client::named("till") };
+    let topic = MetadataRequestTopic { name: Some("orders".into()), ..Default::default() };
+    let request =
+        MetadataRequest { topics: Some(vec![topic].into()), allow_auto_topic_creation: true, ..Default::default() };
+    cluster.ask_as(&client, asked, &request, 12, 5000).unwrap().unwrap();
+    let own = Event::new(0, Action::Delete, Kind::Group, "billing");
+    cluster.node(asked).unwrap().view().audit.record(own, cluster.now().instant);
+
+    let events = events(&mut cluster);
+    let named = |name: &str| {
+        Vec::from_iter(events.iter().filter(|one| one.name == name).map(|one| (one.author.clone(), one.node)))
+    };
+    assert_eq!(named("orders"), [(Some(Author::new("User:shop", "10.0.0.7", "till", "CreateTopics")), None)]);
+    assert_eq!(named("billing"), [(None, Some(asked as i32 + 1))]);
+}
+
+#[test]
+fn changes_that_the_metadata_log_no_longer_has_become_a_gap() {
+    let mut cluster = started();
+    // With a follower missing, the topic takes no events.
+    let writer = leader(&cluster);
+    let absent = follower(&cluster);
+    assert_eq!(set(&mut cluster, writer, &[(BROKER, "", "min.insync.replicas", "3")]), [ErrorCode::None]);
+    cluster.pass(1000).unwrap();
+    cluster.end(absent, Death::Kill);
+    // Each of these changes is large enough for a snapshot.
+    for round in 0..20 {
+        let value = format!("{round:05000}");
+        assert_eq!(set(&mut cluster, writer, &[(BROKER, "", "padding", &value)]), [ErrorCode::None]);
+        cluster.pass(1500).unwrap();
+    }
+    cluster.start(absent);
+    await_in_sync(&mut cluster);
+    cluster.pass(6000).unwrap();
+    let events = events(&mut cluster);
+    let gap = events.iter().position(|event| event.action == Action::Gap).unwrap();
+    let later = events[gap..].iter().flat_map(|event| &event.changes).filter(|change| change.key == "padding").count();
+    assert!((8..=12).contains(&later), "{later} changes follow the gap");
+}
