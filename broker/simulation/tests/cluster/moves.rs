@@ -124,8 +124,11 @@ impl Moving {
 
     /// Returns a broker's rate for moves, and the directory and the loads of partition 0 there.
     fn describe(&mut self, place: usize, include_load: bool) -> (i64, String, Vec<DescribeLogDirsLoad>) {
-        let bytes =
-            self.0.ask(place, &DescribeLogDirsRequest { topics: None, include_load }, 5, 5000).unwrap().unwrap();
+        let bytes = self
+            .0
+            .ask(place, &DescribeLogDirsRequest { topics: None, include_load, ..Default::default() }, 5, 5000)
+            .unwrap()
+            .unwrap();
         let response: DescribeLogDirsResponse<'_> = self.0.read(&bytes, 5).unwrap();
         for result in &response.results {
             for topic in &result.topics {

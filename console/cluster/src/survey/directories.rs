@@ -45,7 +45,8 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
         return answering;
     }
     let include_load = image.partitions() <= LOAD_PARTITIONS_MAX;
-    let (request, mut replicas) = (DescribeLogDirsRequest { topics: None, include_load }, Vec::new());
+    let (request, mut replicas) =
+        (DescribeLogDirsRequest { topics: None, include_load, ..Default::default() }, Vec::new());
     let needs_traffic = has_zones(&image.facts);
     if !include_load {
         image.traffic = Traffic::TooLarge(LOAD_PARTITIONS_MAX);

@@ -36,7 +36,7 @@ pub(super) async fn read(call: &Call, id: &str) -> Result<Reply, Problem> {
     let mut any = AnyBroker::new(&bootstrap, settings.clone());
     let found = any.call(i16::MAX, &DescribeClusterRequest::default(), |answer| find_address(answer, id)).await;
     let address = found.tried(attempt())?.ok_or_else(|| Problem::not_found("broker", id))?;
-    let request = DescribeLogDirsRequest { topics: Some(Array::default()), include_load: true };
+    let request = DescribeLogDirsRequest { topics: Some(Array::default()), include_load: true, ..Default::default() };
     let memory = AnyBroker::new(&[address], settings).call(i16::MAX, &request, read_memory).await;
     Ok(Reply::json(&memory.tried(attempt())?))
 }

@@ -38,6 +38,7 @@ mod generated;
 pub mod message;
 pub mod reader;
 pub mod records;
+pub mod trash;
 pub mod union;
 pub mod writer;
 

@@ -42,7 +42,7 @@ impl TwoDisks {
 
 /// Returns the log directories as a client sees them: the path, the error, and the number of topics.
 fn described(world: &mut World) -> Vec<(String, ErrorCode, usize)> {
-    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: false }, 4);
+    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: false, ..Default::default() }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
     let results = response.results.iter();
     results.map(|one| (one.log_dir.to_string(), ErrorCode::from_code(one.error_code), one.topics.len())).collect()
@@ -182,7 +182,7 @@ fn a_cordoned_directory_gets_no_new_replicas() {
     cordon(&mut world, &second);
     assert_eq!(world.create("first-only", 4), 0);
     assert!((0..4).all(|index| disks.path(NAMES[0]).join(format!("first-only-{index}")).exists()));
-    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: false }, 5);
+    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: false, ..Default::default() }, 5);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 5);
     let cordoned = response.results.iter().filter(|one| one.is_cordoned).map(|one| one.log_dir.to_string());
     assert_eq!(cordoned.collect::<Vec<_>>(), [second]);

@@ -95,7 +95,15 @@ fn ten_thousand_topics_are_read_by_the_broker() {
     answered(world, &request, 0);
 
     let topic = |topic| DescribableLogDirTopic { topic, partitions: vec![0].into() };
-    answered(world, &DescribeLogDirsRequest { topics: Some(names().map(topic).collect()), include_load: true }, 4);
+    answered(
+        world,
+        &DescribeLogDirsRequest {
+            topics: Some(names().map(topic).collect()),
+            include_load: true,
+            ..Default::default()
+        },
+        4,
+    );
 }
 
 #[test]

@@ -59,7 +59,8 @@ impl Moving {
 
     /// Returns the topic's logs: the index of the directory, and the lag if the log is a future copy.
     fn described(&mut self) -> Vec<(usize, Option<i64>)> {
-        let bytes = self.world.ask(&DescribeLogDirsRequest { topics: None, include_load: false }, 4);
+        let bytes =
+            self.world.ask(&DescribeLogDirsRequest { topics: None, include_load: false, ..Default::default() }, 4);
         let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
         let mut found = Vec::new();
         for (place, directory) in response.results.iter().enumerate() {

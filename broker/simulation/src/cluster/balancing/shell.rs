@@ -60,7 +60,7 @@ impl Run {
 
     /// Asks a broker for its directories, and adds its logs.
     fn describe(&mut self, id: NodeId, logs: &mut Logs) -> Kept<Option<Vec<Directory>>> {
-        let request = DescribeLogDirsRequest { topics: None, include_load: true };
+        let request = DescribeLogDirsRequest { topics: None, include_load: true, ..Default::default() };
         let Some(bytes) = self.cluster.ask(place_of(id), &request, 5, 3000)? else { return Ok(None) };
         let response: DescribeLogDirsResponse<'_> = self.cluster.read(&bytes, 5)?;
         let mut directories = Vec::new();

@@ -58,7 +58,7 @@ fn a_rule_for_topics_binds_every_way_and_is_not_counted_as_a_lack_of_memory() {
     let folder = tempfile::tempdir().unwrap();
     let world = &mut World::new(folder.path(), &format!("{SMALL}\nottla.topic.policy.partitions.max=2"));
     assert_large_topics_are_refused(world);
-    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true }, 4);
+    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true, ..Default::default() }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
     assert_eq!(response.memory_parts.iter().find(|part| part.name == "partitions").unwrap().refusals, 0);
 }
@@ -69,7 +69,7 @@ fn every_way_to_create_partitions_stops_at_two_fifths_of_the_limit() {
     let world = &mut World::new(folder.path(), SMALL);
     assert_large_topics_are_refused(world);
 
-    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true }, 4);
+    let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true, ..Default::default() }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
     let part = response.memory_parts.iter().find(|part| part.name == "partitions").unwrap();
     assert_eq!((response.memory_limit, part.reserved_bytes, part.refusals), (32 << 20, 20_872, 3));

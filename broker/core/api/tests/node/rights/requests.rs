@@ -362,7 +362,12 @@ pub(super) fn push(world: &mut World) -> String {
 }
 
 pub(super) fn log_dirs(world: &mut World) -> String {
-    codes_of!(world, DescribeLogDirsRequest { topics: None, include_load: false }, DescribeLogDirsResponse, 4)
+    codes_of!(
+        world,
+        DescribeLogDirsRequest { topics: None, include_load: false, ..Default::default() },
+        DescribeLogDirsResponse,
+        4
+    )
 }
 
 pub(super) fn alter_log_dirs(world: &mut World) -> String {

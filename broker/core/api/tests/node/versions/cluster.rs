@@ -73,7 +73,9 @@ fn discovery(law: &mut Law) {
 }
 
 fn directories_and_features(law: &mut Law) {
-    law.holds(is!(DescribeLogDirsResponse), |_, _| vec![DescribeLogDirsRequest { topics: None, include_load: true }]);
+    law.holds(is!(DescribeLogDirsResponse), |_, _| {
+        vec![DescribeLogDirsRequest { topics: None, include_load: true, ..Default::default() }]
+    });
     law.holds(is!(AlterReplicaLogDirsResponse), |_, _| {
         let topic = AlterReplicaLogDirTopic { name: "flights".into(), partitions: vec![0, 9].into() };
         let directory = AlterReplicaLogDir { path: "/elsewhere".into(), topics: vec![topic].into() };

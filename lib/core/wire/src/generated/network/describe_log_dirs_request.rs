@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use ottla_vocabulary::Uuid;
+
 use crate::{Array, Message, Reader, WireError, Writer, element::Element, form::Form};
 
 /// Kafka's `DescribeLogDirsRequest`, API key 35, versions 1-5, flexible 2+.
@@ -11,21 +13,57 @@ pub struct DescribeLogDirsRequest<'a> {
     pub topics: Option<Array<'a, DescribableLogDirTopic<'a>>>,
     /// Versions 2+, tag 10000 in 2+, ignorable.
     pub include_load: bool,
+    /// Versions 2+, tag 10001 in 2+, ignorable.
+    pub trash_action: i8,
+    /// Versions 2+, tag 10002 in 2+, ignorable.
+    pub trash_topic_id: Uuid,
+    /// Versions 2+, tag 10003 in 2+, ignorable.
+    pub trash_pin_ms: i32,
+    /// Versions 2+, tag 10004 in 2+, ignorable.
+    pub trash_log_dir: Cow<'a, str>,
+    /// Versions 2+, tag 10005 in 2+, ignorable.
+    pub trash_partition: i32,
+    /// Versions 2+, tag 10006 in 2+, ignorable.
+    pub trash_offset: i64,
 }
 
 impl Default for DescribeLogDirsRequest<'_> {
     fn default() -> Self {
-        Self { topics: Some(Array::default()), include_load: false }
+        Self {
+            topics: Some(Array::default()),
+            include_load: false,
+            trash_action: 0,
+            trash_topic_id: Uuid::ZERO,
+            trash_pin_ms: 0,
+            trash_log_dir: Cow::Borrowed(""),
+            trash_partition: 0,
+            trash_offset: 0,
+        }
     }
 }
 
 impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let mut value = Self { topics: reader.nullable_array(form)?, include_load: false };
+        let mut value = Self {
+            topics: reader.nullable_array(form)?,
+            include_load: false,
+            trash_action: 0,
+            trash_topic_id: Uuid::ZERO,
+            trash_pin_ms: 0,
+            trash_log_dir: Cow::Borrowed(""),
+            trash_partition: 0,
+            trash_offset: 0,
+        };
         if form.flexible {
             reader.tags(|tag, reader| {
                 match tag {
                     10000 => value.include_load = reader.bool()?,
+                    10001 => value.trash_action = reader.int8()?,
+                    10002 => value.trash_topic_id = reader.uuid()?,
+                    10003 => value.trash_pin_ms = reader.int32()?,
+                    10004 => value.trash_log_dir = reader.string(form)?,
+                    10005 => value.trash_partition = reader.int32()?,
+                    10006 => value.trash_offset = reader.int64()?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -41,6 +79,39 @@ impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
             if self.include_load {
                 tags.field(10000, |writer| {
                     writer.bool(self.include_load);
+                    Ok(())
+                })?;
+            }
+            if self.trash_action != 0 {
+                tags.field(10001, |writer| {
+                    writer.int8(self.trash_action);
+                    Ok(())
+                })?;
+            }
+            if !self.trash_topic_id.is_zero() {
+                tags.field(10002, |writer| {
+                    writer.uuid(self.trash_topic_id);
+                    Ok(())
+                })?;
+            }
+            if self.trash_pin_ms != 0 {
+                tags.field(10003, |writer| {
+                    writer.int32(self.trash_pin_ms);
+                    Ok(())
+                })?;
+            }
+            if !self.trash_log_dir.is_empty() {
+                tags.field(10004, |writer| writer.string(&self.trash_log_dir, form))?;
+            }
+            if self.trash_partition != 0 {
+                tags.field(10005, |writer| {
+                    writer.int32(self.trash_partition);
+                    Ok(())
+                })?;
+            }
+            if self.trash_offset != 0 {
+                tags.field(10006, |writer| {
+                    writer.int64(self.trash_offset);
                     Ok(())
                 })?;
             }

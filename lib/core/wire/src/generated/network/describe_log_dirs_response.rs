@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use ottla_vocabulary::Uuid;
+
 use crate::{
     Array, Message, Reader, WireError, Writer,
     element::{Element, Width},
@@ -23,6 +25,12 @@ pub struct DescribeLogDirsResponse<'a> {
     pub memory_limit: i64,
     /// Versions 2+, tag 10002 in 2+, ignorable.
     pub memory_parts: Array<'a, DescribeLogDirsMemoryPart<'a>>,
+    /// Versions 2+, tag 10003 in 2+, ignorable.
+    pub trash: Array<'a, TrashDirectory<'a>>,
+    /// Versions 2+, tag 10004 in 2+, ignorable.
+    pub trash_records: Cow<'a, [u8]>,
+    /// Versions 2+, tag 10005 in 2+, ignorable.
+    pub trash_aborted: Array<'a, TrashedAbortedTransaction>,
 }
 
 impl Default for DescribeLogDirsResponse<'_> {
@@ -34,6 +42,9 @@ impl Default for DescribeLogDirsResponse<'_> {
             move_rate: -1,
             memory_limit: 0,
             memory_parts: Array::default(),
+            trash: Array::default(),
+            trash_records: Cow::Borrowed(&[]),
+            trash_aborted: Array::default(),
         }
     }
 }
@@ -47,6 +58,9 @@ impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
             move_rate: -1,
             memory_limit: 0,
             memory_parts: Array::default(),
+            trash: Array::default(),
+            trash_records: Cow::Borrowed(&[]),
+            trash_aborted: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -54,6 +68,9 @@ impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
                     10000 => value.move_rate = reader.int64()?,
                     10001 => value.memory_limit = reader.int64()?,
                     10002 => value.memory_parts = reader.array(form)?,
+                    10003 => value.trash = reader.array(form)?,
+                    10004 => value.trash_records = reader.bytes(form)?,
+                    10005 => value.trash_aborted = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -85,6 +102,15 @@ impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
             if !self.memory_parts.is_empty() {
                 tags.field(10002, |writer| writer.array(&self.memory_parts, form))?;
             }
+            if !self.trash.is_empty() {
+                tags.field(10003, |writer| writer.array(&self.trash, form))?;
+            }
+            if !self.trash_records.is_empty() {
+                tags.field(10004, |writer| writer.bytes(&self.trash_records, form))?;
+            }
+            if !self.trash_aborted.is_empty() {
+                tags.field(10005, |writer| writer.array(&self.trash_aborted, form))?;
+            }
         }
         Ok(())
     }
@@ -113,6 +139,8 @@ pub struct DescribeLogDirsResult<'a> {
     pub usable_bytes: i64,
     /// Versions 5+, default false, ignorable.
     pub is_cordoned: bool,
+    /// Versions 2+, tag 10000 in 2+, ignorable.
+    pub trash_bytes: i64,
 }
 
 impl Default for DescribeLogDirsResult<'_> {
@@ -124,22 +152,30 @@ impl Default for DescribeLogDirsResult<'_> {
             total_bytes: -1,
             usable_bytes: -1,
             is_cordoned: false,
+            trash_bytes: 0,
         }
     }
 }
 
 impl<'a> Element<'a> for DescribeLogDirsResult<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             error_code: reader.int16()?,
             log_dir: reader.string(form)?,
             topics: reader.array(form)?,
             total_bytes: if form.version >= 4 { reader.int64()? } else { -1 },
             usable_bytes: if form.version >= 4 { reader.int64()? } else { -1 },
             is_cordoned: if form.version >= 5 { reader.bool()? } else { false },
+            trash_bytes: 0,
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.trash_bytes = reader.int64()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -158,7 +194,13 @@ impl<'a> Element<'a> for DescribeLogDirsResult<'a> {
             writer.bool(self.is_cordoned);
         }
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.trash_bytes != 0 {
+                tags.field(10000, |writer| {
+                    writer.int64(self.trash_bytes);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }
@@ -350,5 +392,289 @@ impl<'a> Element<'a> for DescribeLogDirsMemoryPart<'a> {
         writer.int64(self.refusals);
         writer.unsigned_varint(0);
         Ok(())
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashDirectory<'a> {
+    /// Versions 2+.
+    pub error_code: i16,
+    /// Versions 2+.
+    pub log_dir: Cow<'a, str>,
+    /// Versions 2+.
+    pub used_percent_max: i8,
+    /// Versions 2+.
+    pub topics: Array<'a, TrashedTopic<'a>>,
+}
+
+impl<'a> Element<'a> for TrashDirectory<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            error_code: reader.int16()?,
+            log_dir: reader.string(form)?,
+            used_percent_max: reader.int8()?,
+            topics: reader.array(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.int16(self.error_code);
+        writer.string(&self.log_dir, form)?;
+        writer.int8(self.used_percent_max);
+        writer.array(&self.topics, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashedTopic<'a> {
+    /// Versions 2+.
+    pub topic_id: Uuid,
+    /// Versions 2+.
+    pub name: Cow<'a, str>,
+    /// Versions 2+.
+    pub partition_count: i32,
+    /// Versions 2+.
+    pub replication_factor: i16,
+    /// Versions 2+.
+    pub deleted_at_ms: i64,
+    /// Versions 2+.
+    pub expires_at_ms: i64,
+    /// Versions 2+.
+    pub pinned_until_ms: i64,
+    /// Versions 2+.
+    pub coordinator_count: i32,
+    /// Versions 2+.
+    pub saved_coordinators: Array<'a, i32>,
+    /// Versions 2+.
+    pub configs: Array<'a, TrashedConfig<'a>>,
+    /// Versions 2+.
+    pub replicas: Array<'a, TrashedReplica<'a>>,
+    /// Versions 2+.
+    pub offsets: Array<'a, TrashedOffset<'a>>,
+}
+
+impl<'a> Element<'a> for TrashedTopic<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            topic_id: reader.uuid()?,
+            name: reader.string(form)?,
+            partition_count: reader.int32()?,
+            replication_factor: reader.int16()?,
+            deleted_at_ms: reader.int64()?,
+            expires_at_ms: reader.int64()?,
+            pinned_until_ms: reader.int64()?,
+            coordinator_count: reader.int32()?,
+            saved_coordinators: reader.array(form)?,
+            configs: reader.array(form)?,
+            replicas: reader.array(form)?,
+            offsets: reader.array(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.uuid(self.topic_id);
+        writer.string(&self.name, form)?;
+        writer.int32(self.partition_count);
+        writer.int16(self.replication_factor);
+        writer.int64(self.deleted_at_ms);
+        writer.int64(self.expires_at_ms);
+        writer.int64(self.pinned_until_ms);
+        writer.int32(self.coordinator_count);
+        writer.array(&self.saved_coordinators, form)?;
+        writer.array(&self.configs, form)?;
+        writer.array(&self.replicas, form)?;
+        writer.array(&self.offsets, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashedConfig<'a> {
+    /// Versions 2+.
+    pub name: Cow<'a, str>,
+    /// Versions 2+.
+    pub value: Cow<'a, str>,
+}
+
+impl<'a> Element<'a> for TrashedConfig<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self { name: reader.string(form)?, value: reader.string(form)? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.string(&self.name, form)?;
+        writer.string(&self.value, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashedReplica<'a> {
+    /// Versions 2+.
+    pub partition_index: i32,
+    /// Versions 2+.
+    pub was_leader: bool,
+    /// Versions 2+.
+    pub was_in_sync: bool,
+    /// Versions 2+.
+    pub last_epoch: i32,
+    /// Versions 2+.
+    pub log_start_offset: i64,
+    /// Versions 2+.
+    pub local_start_offset: i64,
+    /// Versions 2+.
+    pub high_watermark: i64,
+    /// Versions 2+.
+    pub log_end_offset: i64,
+    /// Versions 2+.
+    pub size_bytes: i64,
+    /// Versions 2+.
+    pub open_transactions: Array<'a, TrashedOpenTransaction>,
+}
+
+impl<'a> Element<'a> for TrashedReplica<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            partition_index: reader.int32()?,
+            was_leader: reader.bool()?,
+            was_in_sync: reader.bool()?,
+            last_epoch: reader.int32()?,
+            log_start_offset: reader.int64()?,
+            local_start_offset: reader.int64()?,
+            high_watermark: reader.int64()?,
+            log_end_offset: reader.int64()?,
+            size_bytes: reader.int64()?,
+            open_transactions: reader.array(form)?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.int32(self.partition_index);
+        writer.bool(self.was_leader);
+        writer.bool(self.was_in_sync);
+        writer.int32(self.last_epoch);
+        writer.int64(self.log_start_offset);
+        writer.int64(self.local_start_offset);
+        writer.int64(self.high_watermark);
+        writer.int64(self.log_end_offset);
+        writer.int64(self.size_bytes);
+        writer.array(&self.open_transactions, form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashedOpenTransaction {
+    /// Versions 2+.
+    pub producer_id: i64,
+    /// Versions 2+.
+    pub first_offset: i64,
+}
+
+impl<'a> Element<'a> for TrashedOpenTransaction {
+    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+        let value = Self { producer_id: reader.int64()?, first_offset: reader.int64()? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+        writer.int64(self.producer_id);
+        writer.int64(self.first_offset);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+
+    fn width(_form: Form) -> Width {
+        Width::BeforeTags(8 + 8)
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashedOffset<'a> {
+    /// Versions 2+.
+    pub group_id: Cow<'a, str>,
+    /// Versions 2+.
+    pub partition_index: i32,
+    /// Versions 2+.
+    pub offset: i64,
+    /// Versions 2+.
+    pub metadata: Cow<'a, str>,
+    /// Versions 2+.
+    pub committed_at_ms: i64,
+    /// Versions 2+.
+    pub is_pending: bool,
+}
+
+impl<'a> Element<'a> for TrashedOffset<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            group_id: reader.string(form)?,
+            partition_index: reader.int32()?,
+            offset: reader.int64()?,
+            metadata: reader.string(form)?,
+            committed_at_ms: reader.int64()?,
+            is_pending: reader.bool()?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.string(&self.group_id, form)?;
+        writer.int32(self.partition_index);
+        writer.int64(self.offset);
+        writer.string(&self.metadata, form)?;
+        writer.int64(self.committed_at_ms);
+        writer.bool(self.is_pending);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TrashedAbortedTransaction {
+    /// Versions 2+.
+    pub producer_id: i64,
+    /// Versions 2+.
+    pub first_offset: i64,
+}
+
+impl<'a> Element<'a> for TrashedAbortedTransaction {
+    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+        let value = Self { producer_id: reader.int64()?, first_offset: reader.int64()? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+        writer.int64(self.producer_id);
+        writer.int64(self.first_offset);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+
+    fn width(_form: Form) -> Width {
+        Width::BeforeTags(8 + 8)
     }
 }
