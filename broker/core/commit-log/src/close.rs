@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Now, Offset};
 
-use crate::files::FileError;
+use crate::files::{Durability, FileError, replace_whole};
 use crate::log::Log;
 use crate::log_directory::LogDirectory;
 use crate::positions::LogPositions;
@@ -29,6 +29,17 @@ impl Log {
     /// If the log has failed, or on an I/O error. The shutdown is then unclean.
     pub fn close(self, _now: Now) -> Result<Offset, FileError> {
         Ok(self.begin_close()?.finish()?.recovery_point)
+    }
+
+    /// Writes a small file into the log's folder. Closing the log makes it durable.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn add_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), FileError> {
+        let path = self.folder.join(name);
+        replace_whole(&*self.files, &path, bytes, Durability::Unsynced)?;
+        self.note_unsynced(path);
+        Ok(())
     }
 
     /// Writes the files of a closed log, without syncing them.

@@ -69,7 +69,11 @@ impl LogDirectory {
         self.rename_for_removal(partition, unique).map(Some)
     }
 
-    fn rename_for_removal(&mut self, partition: &TopicPartition, unique: Uuid) -> Result<String, FileError> {
+    /// Like [`LogDirectory::delete_log`], for a log that the caller has closed.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn rename_for_removal(&mut self, partition: &TopicPartition, unique: Uuid) -> Result<String, FileError> {
         let name = deleted_folder(partition, unique);
         self.forget_found(partition);
         self.files().rename(&self.path().join(partition.to_string()), &self.path().join(&name))?;

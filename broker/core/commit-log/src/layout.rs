@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ottla_vocabulary::{Offset, TopicPartition, Uuid};
+use ottla_vocabulary::{Offset, TopicId, TopicPartition, Uuid};
 
 /// Suffix of a segment's records.
 pub const LOG: &str = ".log";
@@ -44,6 +44,13 @@ pub const SYNC_FAILED: &str = "ottla-sync-failed";
 /// Marks a log that was created empty before its broker had registered, so that the controller may not know of the loss.
 /// Specific to Ottla; Kafka ignores it.
 pub const UNREPORTED: &str = "ottla-unreported";
+
+/// Describes a deleted topic or replica that is kept in the trash. Specific to Ottla; Kafka removes it with its folder.
+pub const TRASH_NOTE: &str = "ottla-trash";
+/// Prefix of the files with the groups' offsets of such a topic. The partition of their coordinator follows.
+pub const TRASH_OFFSETS: &str = "ottla-offsets-";
+/// Prefix of the folder of such a topic. No real partition has that index.
+const TRASH_FOLDER: &str = "__ottla_trash-2147483647.";
 
 /// The lock of a log directory.
 pub const LOCK: &str = ".lock";
@@ -172,6 +179,17 @@ impl PartitionFolder {
 /// Returns the name of a deleted partition's folder.
 pub fn deleted_folder(partition: &TopicPartition, unique: Uuid) -> String {
     passing_folder(partition, unique, "delete")
+}
+
+/// Returns the name of a topic's own folder in the trash. Kafka and older releases take it for a deleted partition.
+pub fn trash_folder(topic: TopicId) -> String {
+    format!("{TRASH_FOLDER}{:032x}-delete", u128::from_be_bytes(topic.0.0))
+}
+
+/// Returns the topic that a [`trash_folder`] belongs to.
+pub fn topic_of_trash(name: &str) -> Option<TopicId> {
+    let hex = name.strip_prefix(TRASH_FOLDER)?.strip_suffix("-delete")?;
+    Some(TopicId(Uuid(u128::from_str_radix(hex, 16).ok()?.to_be_bytes())))
 }
 
 /// Returns the name of the folder into which a partition is copied from another log directory.

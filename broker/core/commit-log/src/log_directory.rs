@@ -305,7 +305,8 @@ impl LogDirectory {
         clean_shutdown::write(&*self.files, &self.path, broker_epoch)
     }
 
-    pub(crate) fn files(&self) -> &Arc<dyn Files> {
+    /// Returns its file system.
+    pub fn files(&self) -> &Arc<dyn Files> {
         &self.files
     }
 

@@ -39,6 +39,7 @@ impl ControllerThread {
         if metadata.image().end == Offset::ZERO || log_start.is_some_and(|start| metadata.image().end < start) {
             self.load_snapshot(metadata)?;
         }
+        metadata.collect_removals();
         let folder = Path::new(METADATA_TOPIC);
         while let Some(read) = self.read_metadata(metadata.image().end) {
             let Some(span) = read else { return Err(MetadataLogError::Unreadable(folder.to_owned())) };

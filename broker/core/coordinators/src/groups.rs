@@ -5,6 +5,7 @@
 
 mod ledger;
 mod transactional;
+mod trash;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -279,6 +280,7 @@ impl Hosted for HostedShard {
 
     fn start(&mut self, journal: &Journal<'_, Self>) {
         observe(&mut self.shard, journal);
+        self.save_trashed_offsets(journal);
         self.shard.on_loaded(journal.now);
         self.observe_lag(journal);
         self.count(journal);
@@ -310,6 +312,7 @@ impl Hosted for HostedShard {
 
     fn forget_topics(&mut self, journal: &Journal<'_, Self>, topics: &[TopicName]) {
         observe(&mut self.shard, journal);
+        self.save_trashed_offsets(journal);
         let actions = self.shard.on_topics_deleted(topics);
         self.execute(journal, actions, None);
     }

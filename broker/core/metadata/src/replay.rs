@@ -3,6 +3,7 @@
 //! Records of the metadata log or of a snapshot are applied in order. Those between BeginTransaction and EndTransaction
 //! are atomic: until the transaction ends, [`Metadata::published`] returns the image from before it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_replicated::Machine;
@@ -20,12 +21,15 @@ use crate::image::sizes::growth;
 use crate::image::{
     Account, Broker, Controller, Image, MetadataVersion, Partition, Resource, ResourceType, Token, access_rules,
 };
+use crate::removal::Removal;
 
 /// The state built by replaying the metadata log.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metadata {
     image: Image,
     transaction: Option<Transaction>,
+    /// The deleted topics, while somebody collects them.
+    removals: Option<BTreeMap<TopicId, Removal>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -47,7 +51,7 @@ pub struct ReplayError {
 impl From<Image> for Metadata {
     /// Continues from an image that is not inside a transaction.
     fn from(image: Image) -> Metadata {
-        Metadata { image, transaction: None }
+        Metadata { image, transaction: None, removals: None }
     }
 }
 
@@ -65,6 +69,21 @@ impl Metadata {
     /// Returns the start offset of the open transaction, if there is one. A new controller aborts it first.
     pub fn open_transaction(&self) -> Option<Offset> {
         self.transaction.as_ref().map(|transaction| transaction.start)
+    }
+
+    /// Makes replay keep the last state of deleted topics for [`Metadata::take_removals`].
+    pub fn collect_removals(&mut self) {
+        self.removals.get_or_insert_default();
+    }
+
+    /// Returns the topics that have left the published image since the last call.
+    pub fn take_removals(&mut self) -> BTreeMap<TopicId, Removal> {
+        let Some(mut removals) = self.removals.take() else { return BTreeMap::new() };
+        // A deletion may belong to a transaction that was aborted, or is still open.
+        removals.retain(|id, _| self.image.topics.get(*id).is_none());
+        let published = removals.extract_if(.., |id, _| self.published().topics.get(*id).is_none()).collect();
+        self.removals = Some(removals);
+        published
     }
 
     /// Sets the position and leader epoch, which also accounts for control records.
@@ -98,6 +117,12 @@ impl Metadata {
                 self.image = self.transaction.take().ok_or("a transaction is aborted that never began")?.before;
             }
             record => {
+                if let MetadataRecord::RemoveTopic(removed) = record
+                    && let Some(removals) = &mut self.removals
+                {
+                    let id = TopicId(removed.topic_id);
+                    removals.extend(Removal::of(&self.image, id).map(|removal| (id, removal)));
+                }
                 let growth = growth(&self.image, record);
                 apply(&mut self.image, offset, record)?;
                 self.image.setting_bytes = self.image.setting_bytes.saturating_add_signed(growth);

@@ -1,6 +1,7 @@
 //! Replays the committed metadata log into the image that requests see, and updates the local partitions to match. The
 //! controller's replies are sent only after that, so a client that created a topic can find it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -8,8 +9,8 @@ use ottla_config::memory::Part;
 use ottla_controller::{METADATA_DISK, MetadataLogError};
 use ottla_metadata::decide::memory::partition_bytes;
 use ottla_metadata::image::{Resource, ResourceType};
-use ottla_metadata::{Delta, Image};
-use ottla_vocabulary::{Duration, Offset, TopicName};
+use ottla_metadata::{Delta, Image, Removal};
+use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 use ottla_waiting::Work;
 
 use crate::broker::Broker;
@@ -53,16 +54,17 @@ impl Broker {
         let before = self.view.image();
         self.replayed.with(|metadata| {
             self.controller.replay_committed(metadata)?;
+            let removals = metadata.take_removals();
             let image = metadata.published();
             if image.end != before.end {
-                self.publish(&before, Arc::new(image.clone()));
+                self.publish(&before, Arc::new(image.clone()), &removals);
             }
             Ok(metadata.image().end)
         })
     }
 
     /// Updates the local partitions to match an image, then publishes it.
-    fn publish(self: &Arc<Self>, before: &Image, image: Arc<Image>) {
+    fn publish(self: &Arc<Self>, before: &Image, image: Arc<Image>, removals: &BTreeMap<TopicId, Removal>) {
         let delta = Delta::between(before, &image);
         if delta.configs.iter().any(|resource| resource.kind == ResourceType::BROKER) {
             self.reconfigure(&image);
@@ -74,10 +76,11 @@ impl Broker {
         for topic in &delta.deleted {
             for index in topic.partitions.keys() {
                 self.coordinators.resign(&topic.name, *index);
-                self.replicas.delete(topic.id, *index);
             }
-            self.replicas.absorb_counts(&topic.name);
         }
+        let ids: Vec<TopicId> = delta.deleted.iter().map(|topic| topic.id).collect();
+        self.replicas.on_topics_deleted(before, &image, &ids, removals);
+        delta.deleted.iter().for_each(|topic| self.replicas.absorb_counts(&topic.name));
         let created = delta
             .created
             .iter()

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use ottla_commit_log::{Checkpointed, LogDirectory, RecoveryPoints, Tails};
+use ottla_commit_log::{Checkpointed, FileError, LogDirectory, RecoveryPoints, Tails};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
 use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, ranks};
@@ -13,6 +13,7 @@ use crate::agenda::Agenda;
 use crate::directory_health::DirectoryHealth;
 use crate::group_commit::GroupCommit;
 use crate::producer_budget::ProducerBudget;
+use crate::trash::Trash;
 
 /// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
 /// less, even on slow disks. A longer timeout would delay the partitions on all other disks.
@@ -53,6 +54,8 @@ pub struct Directory {
     pub(crate) recovery_points: Option<RecoveryPoints>,
     /// Set if the directory has a journal.
     pub(crate) group_commit: Option<Arc<GroupCommit>>,
+    /// Set if the directory is in `log.dirs`, and could be opened.
+    pub trash: Option<Arc<Trash>>,
     /// The threads that open the logs found at startup.
     pub(crate) recovery: OnceLock<Arc<Team>>,
     /// The number of segments that the running recoveries have yet to scan.
@@ -99,6 +102,7 @@ impl Directory {
             replica_count: AtomicI64::new(0),
             discarded_committed: AtomicU64::new(0),
             flush_timer: None,
+            trash: None,
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             group_commit: files.as_ref().and_then(LogDirectory::journal).map(GroupCommit::new),
             files: Lock::new(ranks::DIRECTORY, files),
@@ -122,6 +126,21 @@ impl Directory {
     /// Returns why the directory has failed, if it has.
     pub fn failure(&self) -> Option<&str> {
         self.health.failure()
+    }
+
+    /// Returns its trash, unless the directory has failed.
+    pub(crate) fn usable_trash(&self) -> Option<&Arc<Trash>> {
+        self.trash.as_ref().filter(|_| self.failure().is_none())
+    }
+
+    pub(crate) fn on_trash_error(&self, error: &FileError) {
+        tracing::error!("maintain the trash: {error}");
+        self.health.on_refusal(error);
+    }
+
+    /// Returns whether the broker has given up the directory's lock. May block on the disk.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.files.with(|files| files.is_none())
     }
 
     /// Waits until the directory fails.

@@ -8,7 +8,7 @@
 //!
 //! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `producer_budget`, `schema_log`, [`leader`], [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
-//! - Disks: [`directory`], `directory_health`, `group_commit`, `maintenance`, [`cleaner`], `relocations`, `assign`.
+//! - Disks: [`directory`], `directory_health`, `group_commit`, `maintenance`, [`cleaner`], `relocations`, `assign`, [`trash`].
 //! - The object store: `tiered`, `diskless`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
@@ -43,6 +43,7 @@ mod settings;
 pub mod testing;
 mod throttle;
 mod tiered;
+pub mod trash;
 
 pub use diskless::{Courier, DisklessMetrics};
 pub use replicas::{Replicas, Volumes};

@@ -153,6 +153,7 @@ impl Replicas {
             let (this, survey) = (Arc::clone(&self), tasks.survey);
             let work = move || {
                 this.run_tasks(place, tasks, expires, now);
+                this.maintain_trash(place, expires, now);
                 this.measure_use(place);
                 if survey {
                     this.survey(place);

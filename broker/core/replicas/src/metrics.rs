@@ -118,6 +118,8 @@ pub struct DirectoryMetrics {
     pub logs: Vec<(TopicName, Vec<LogMetrics>)>,
     /// The size and free space of its volume, if the shell can measure them.
     pub volume: Option<(u64, u64)>,
+    /// The size of the replicas in its trash.
+    pub trash_bytes: u64,
 }
 
 /// A partition's log in a log directory.
@@ -220,6 +222,7 @@ impl Replicas {
                 code: directory.health.failure().map_or(ErrorCode::None, |_| ErrorCode::KafkaStorageError),
                 is_cordoned: directory.is_cordoned(&config),
                 logs: Vec::new(),
+                trash_bytes: directory.usable_trash().map_or(0, |trash| trash.bytes.load(Ordering::Relaxed)),
                 volume: volume.filter(|_| directory.health.failure().is_none()),
             })
             .collect();

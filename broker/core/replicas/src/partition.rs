@@ -50,7 +50,7 @@ pub(crate) use self::producers::IDLE_MIN;
 use self::producers::ProducerMemory;
 pub(crate) use self::queued_reads::QueuedRead;
 use self::queued_reads::QueuedReads;
-pub(crate) use self::read::{Fetched, Watch};
+pub(crate) use self::read::{Fetched, Watch, read_code};
 pub use self::read::{Isolation, ListedOffset, OffsetSpec, PartitionRequest, Place, Read, Scope, TopicKey};
 pub(crate) use self::relocate::{Lacking, NotRelocated, end_of, follow};
 pub(crate) use self::replicate::{Copied, Wanted};
@@ -65,6 +65,7 @@ use crate::fetcher::Seat;
 use crate::load::LoadMeter;
 use crate::settings::TopicSettings;
 use crate::tiered::Remote;
+use crate::trash::Trash;
 
 /// A partition of which this node keeps a replica.
 #[derive(Debug)]
@@ -288,6 +289,11 @@ impl Partition {
     /// Returns whether the partition was deleted, or the broker is stopping.
     pub fn is_closed(&self) -> bool {
         self.status().phase == Phase::Closed
+    }
+
+    /// Returns the trash of its log directory.
+    pub fn trash(&self) -> Option<Arc<Trash>> {
+        self.directory().usable_trash().cloned()
     }
 
     /// Returns the log end offset.

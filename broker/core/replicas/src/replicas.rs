@@ -48,6 +48,7 @@ use crate::schema_log::SchemaLog;
 use crate::settings;
 use crate::throttle::Throttles;
 use crate::tiered::{Remote, Tier, Tiered};
+use crate::trash::{Readers, Trash};
 
 /// The directories in which each partition was found at startup, with the topic id if the folder records one.
 type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
@@ -70,6 +71,8 @@ pub struct Replicas {
     pub(crate) assignments: Assignments,
     pub(crate) entropy: Arc<Entropy>,
     pub(crate) directories: Vec<Arc<Directory>>,
+    /// One entry for each directory, which cannot own the partitions that refer to it.
+    pub(crate) trash_readers: Vec<Readers>,
     table: Table,
     /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
@@ -128,9 +131,12 @@ impl Replicas {
         let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
         let flushes = Arc::<Timer>::default();
+        let trash_readers = directories.iter().map(|_| Readers::new()).collect();
         let directories = directories.into_iter().enumerate().map(|(place, found)| {
+            let opened = found.opened.as_ref().ok().filter(|_| found.keeps_partitions);
+            let trash = opened.map(|opened| Arc::new(Trash::new(opened, view.usage(Part::Partitions))));
             let directory = Directory::new(place, found, &backlogs, Arc::clone(&producers), Arc::clone(&tails));
-            Arc::new(Directory { flush_timer: Some((Arc::clone(&flushes), disks.clone())), ..directory })
+            Arc::new(Directory { flush_timer: Some((Arc::clone(&flushes), disks.clone())), trash, ..directory })
         });
         let throttles = Throttles::default();
         throttles.configure(&view.config());
@@ -138,6 +144,7 @@ impl Replicas {
         let replicas = Replicas {
             has_rack_consumers: AtomicBool::new(false),
             directories: directories.collect(),
+            trash_readers,
             decompressors: Shelves::new(disks.runtime().processors()),
             files,
             volumes,
@@ -369,7 +376,7 @@ impl Replicas {
         let settings = settings::of_topic(config, image, &topic.name);
         let counts = self.counts_of(&topic.name);
         let followers = Followers::new(self.own, described.clone(), self.disks.runtime().now().instant);
-        let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index));
+        let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index, None));
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         partition.join_agenda(topic.id);
         self.restore_load(topic.id, &partition);
@@ -422,15 +429,21 @@ impl Replicas {
     }
 
     /// Removes a deleted or reassigned partition and wakes its waiters. Its files are deleted later.
-    pub fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
-        let Some(partition) = self.table.remove((topic, index)) else { return };
+    pub(crate) fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
+        let Some(partition) = self.withdraw(topic, index) else { return };
+        let this = Arc::clone(self);
+        self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));
+    }
+
+    /// Like [`Replicas::delete`], but leaves the files to the caller.
+    pub(crate) fn withdraw(&self, topic: TopicId, index: PartitionIndex) -> Option<Arc<Partition>> {
+        let partition = self.table.remove((topic, index))?;
         partition.uncount();
         partition.enter(Phase::Closed);
         self.fetchers.assign(topic, &partition, None);
         self.moves.on_partition_changed();
         self.relocations.give_up((topic, index));
-        let this = Arc::clone(self);
-        self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));
+        Some(partition)
     }
 
     /// Moves the counters of a deleted topic to `other_counts`, so that the sum over all topics never decreases.

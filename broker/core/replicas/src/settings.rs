@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_commit_log::{CompactionSettings, LogSettings};
 use ottla_config::schema_validation::SchemaRules;
 use ottla_config::topic::TopicTiering;
-use ottla_config::{BrokerConfig, CompressionType, TimestampType, TopicConfig};
+use ottla_config::{BrokerConfig, CompressionType, Properties, TimestampType, TopicConfig};
 use ottla_metadata::Image;
 use ottla_metadata::image::Resource;
 use ottla_records::{Codec, Compression, ProduceRules};
@@ -76,9 +76,13 @@ impl Throttled {
 
 /// Returns the settings of a topic: its overrides on top of the broker's defaults.
 pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -> TopicSettings {
-    let overrides = image.configs.properties(&Resource::topic(name.as_str()));
+    of_overrides(config, &image.configs.properties(&Resource::topic(name.as_str())), name)
+}
+
+/// Like [`of_topic`], for a topic that no image has.
+pub(crate) fn of_overrides(config: &BrokerConfig, overrides: &Properties, name: &TopicName) -> TopicSettings {
     // Invalid values are ignored. They were reported when they were set, or come from another version.
-    let (mut topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
+    let (mut topic, _warnings) = config.topic_defaults.with_overrides(overrides);
     if name.as_str() == ottla_audit::TOPIC {
         topic.retention_ms = config.ottla.audit.retention_ms;
         topic.retention_bytes = config.ottla.audit.retention_bytes;
@@ -90,7 +94,7 @@ pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -
         topic.cleanup_compacts = false;
         tracing::warn!(topic = %name, "a tiered topic is not compacted, whatever log.cleanup.policy says; set its cleanup.policy");
     }
-    TopicSettings { schemas: config.ottla.schemas.rules(&overrides), ..of_config(config, &topic, name) }
+    TopicSettings { schemas: config.ottla.schemas.rules(overrides), ..of_config(config, &topic, name) }
 }
 
 fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> TopicSettings {

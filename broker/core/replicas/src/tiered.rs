@@ -4,12 +4,13 @@
 //! Partitions take `turns` at their `upkeep`: leaders `copy` closed segments and delete expired ones, and every replica
 //! can `offload` what it has seen in the store. Consumers `read` and `search` through the `cache`, which falls back to
 //! `memory`, and learn the `outcomes` of transactions. A new replica skips to the end of a remote segment (`follow`).
-//! `sweep` deletes the objects of deleted topics. Leaders `inherit` the segments of Kafka's plug-in.
+//! `sweep` deletes the objects of deleted topics, unless the trash `holds` them. Leaders `inherit` the segments of Kafka's plug-in.
 
 mod budget;
 mod cache;
 mod copy;
 mod follow;
+mod holds;
 mod inherit;
 mod memory;
 mod metrics;
@@ -32,13 +33,15 @@ use ottla_peers::{ClusterView, PeerError};
 use ottla_store::{ObjectStore, StoreError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, Segment};
 use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
-use ottla_waiting::{Disk, Disks, Timer, Work, before};
+use ottla_waiting::{Disk, Disks, Timer, WallClock, Work, before};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
 use self::cache::Cache;
 pub(crate) use self::cache::{Miss, Notify};
+pub(crate) use self::holds::Hold;
 pub(crate) use self::read::Batches;
+pub(crate) use self::search::loaded;
 use crate::diskless::Courier;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
@@ -64,6 +67,10 @@ pub(crate) struct Tier {
     memory_bytes: Arc<AtomicU64>,
     /// The tiered topics of this process, each with a metadata offset at which it existed.
     topics: Mutex<BTreeMap<TopicId, (TopicName, Offset)>>,
+    /// The holds that are not in the store yet.
+    holds: Mutex<BTreeMap<TopicId, Hold>>,
+    is_storing_holds: AtomicBool,
+    wall_clock: Arc<WallClock>,
     copying: Throttle,
     fetching: Throttle,
     failures: AtomicU64,
@@ -82,6 +89,8 @@ pub(crate) struct Remote {
     tier: Arc<Tier>,
     topic: TopicId,
     folder: Folder,
+    /// The name of the replica's local folder, if that is in the trash.
+    trashed_as: Option<String>,
     /// May lack segments. Those that it has exist, unless their records were deleted from the partition.
     catalog: ArcSwap<Catalog>,
     /// The leader epoch in which this replica last listed the store as the leader.
@@ -167,6 +176,9 @@ impl Replicas {
                 budget,
                 memory_bytes: Arc::default(),
                 topics: Mutex::default(),
+                holds: Mutex::default(),
+                is_storing_holds: AtomicBool::new(false),
+                wall_clock: self.wall_clock(),
                 copying: Throttle::default(),
                 fetching: Throttle::default(),
                 failures: AtomicU64::new(0),
@@ -250,11 +262,17 @@ impl Tier {
 }
 
 impl Remote {
-    pub(crate) fn new(tier: &Arc<Tier>, topic: TopicId, index: PartitionIndex) -> Arc<Remote> {
+    pub(crate) fn new(
+        tier: &Arc<Tier>,
+        topic: TopicId,
+        index: PartitionIndex,
+        trashed_as: Option<String>,
+    ) -> Arc<Remote> {
         Arc::new(Remote {
             tier: Arc::clone(tier),
             topic,
             folder: Folder(format!("{}/{topic}/{}", tier.root, index.0)),
+            trashed_as,
             catalog: ArcSwap::default(),
             listed_in: Mutex::default(),
             inherited_in: Mutex::default(),

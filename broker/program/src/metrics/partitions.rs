@@ -46,6 +46,11 @@ fn logs(page: &mut Page, node: &Node) {
         page.add("kafka_log_logmanager_remaininglogstorecover", &[&path], opening);
         let segments = directory.unscanned_segments.load(Ordering::Relaxed);
         page.add("kafka_log_logmanager_remainingsegmentstorecover", &[&path, "0"], segments);
+        if let Some(trash) = &directory.trash {
+            page.add("ottla_trash_bytes", &[&path], trash.bytes.load(Ordering::Relaxed));
+            page.add("ottla_trash_replicas", &[&path], trash.replicas.load(Ordering::Relaxed));
+            page.add("ottla_trash_evictions_total", &[&path], trash.evictions.load(Ordering::Relaxed));
+        }
     }
 }
 

@@ -14,5 +14,6 @@ mod room;
 mod sharing;
 mod start;
 mod timeouts;
+mod trash;
 mod world;
 mod worlds;

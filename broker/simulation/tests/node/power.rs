@@ -15,7 +15,7 @@ const SEEDS: std::ops::Range<u64> = 0..10;
 
 impl World {
     /// Waits until a group has a coordinator.
-    fn find_coordinator(&self, group: &str) {
+    pub(crate) fn find_coordinator(&self, group: &str) {
         let request = FindCoordinatorRequest { key: group.into(), key_type: 0, ..Default::default() };
         for _ in 0..100 {
             let coming = self.send(&request, 3);
@@ -29,7 +29,7 @@ impl World {
     }
 
     /// Commits an offset of the topic `flights`.
-    fn commit(&self, group: &str, offset: i64) {
+    pub(crate) fn commit(&self, group: &str, offset: i64) {
         let partition = OffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
         let topic = OffsetCommitRequestTopic {
             name: "flights".into(),

@@ -20,7 +20,8 @@ pub fn pages() -> Vec<(&'static str, String)> {
                 + &table(SCHEMAS, catalogue::SCHEMA_VALIDATION, false)
                 + &table(PROTECTION, catalogue::PROTECTION, false)
                 + &table(IMPORTS, catalogue::IMPORT, false)
-                + &table(DISKLESS, catalogue::DISKLESS, false),
+                + &table(DISKLESS, catalogue::DISKLESS, false)
+                + &table(TRASH, catalogue::TRASH, false),
         ),
         ("group.md", one_table(GROUP, catalogue::GROUP, true)),
         ("client-metrics.md", one_table(CLIENT_METRICS, catalogue::CLIENT_METRICS, false)),
@@ -51,6 +52,12 @@ const DISKLESS: &str = "
 ## Diskless topics
 
 Apache Kafka 4.4 does not have the key of [diskless topics](../../run/diskless.md).
+";
+
+const TRASH: &str = "
+## The trash
+
+Apache Kafka has no [trash](../trash.md).
 ";
 
 const SCHEMAS: &str = "

@@ -63,6 +63,7 @@ pub mod schema_validation;
 pub mod topic;
 pub mod topic_policy;
 pub mod traces;
+pub mod trash;
 mod unlisted;
 pub mod value;
 pub mod values;

@@ -17,6 +17,7 @@ use crate::properties::Properties;
 use crate::schema_validation::{self, SchemaConfig};
 use crate::topic_policy::{self, TopicPolicy};
 use crate::traces::{self, TraceConfig};
+use crate::trash::{self, TrashConfig};
 
 /// The settings that Kafka has no key for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,6 +56,8 @@ pub struct OttlaConfig {
     pub client_zones: ClientZones,
     /// The settings of schema validation.
     pub schemas: SchemaConfig,
+    /// `ottla.trash.*`: the keeping of deleted topics.
+    pub trash: TrashConfig,
     /// `ottla.topic.policy.*`: the rules for topics.
     pub topic_policy: TopicPolicy,
     /// `ottla.accept.metadata.loss`: whether a node gives up committed metadata that the controllers have lost.
@@ -294,6 +297,18 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
     (traces::DURATION_MIN, "0 or more", "0", "Spans that are shorter than this many milliseconds are dropped."),
     (traces::ONE_IN, "1 or more", "100", "One in this many requests is traced."),
     (
+        trash::USED_PERCENT_MAX,
+        "1 to 100",
+        "80",
+        "The use of a volume in percent above which the oldest replicas in its [trash](../trash.md) are erased early.",
+    ),
+    (
+        trash::RETENTION,
+        "0 or more",
+        "0",
+        "The time for which a deleted topic stays in the [trash](../trash.md), unless it sets this key itself. With 0, it is erased at once.",
+    ),
+    (
         UNBOUND_NODES,
         "`*`, or `User:name` entries, separated by semicolons",
         "*",
@@ -317,6 +332,7 @@ impl OttlaConfig {
     pub(crate) fn read(properties: &Properties, file: &Properties, problems: &mut Vec<ConfigError>) -> OttlaConfig {
         let mut config = OttlaConfig { lag: LagConfig::read(properties, problems), ..OttlaConfig::default() };
         config.diskless = DisklessConfig::read(properties, problems);
+        config.trash = TrashConfig::read(file, problems);
         config.client_zones = ClientZones::read(file, problems);
         config.topic_policy = TopicPolicy::read(file, problems);
         let mut refuse = |key: &str, value: &str| {

@@ -17,7 +17,7 @@ use crate::rules::Pass;
 const OLDEST: Series = (0, 1);
 
 /// The keys that older brokers accept and ignore, each with the first series that acts on it.
-const NEWER_KEYS: [(&str, Series); 27] = [
+const NEWER_KEYS: [(&str, Series); 29] = [
     (ottla_config::broker::shared_quotas::CLASS, (1, 0)),
     ("num.recovery.threads.per.data.dir", (1, 0)),
     ("num.replica.fetchers", (1, 0)),
@@ -41,6 +41,8 @@ const NEWER_KEYS: [(&str, Series); 27] = [
     (ottla_config::topic_policy::PARTITIONS_MIN, (1, 0)),
     (ottla_config::topic_policy::REPLICAS_MAX, (1, 0)),
     (ottla_config::topic_policy::REPLICAS_MIN, (1, 0)),
+    (ottla_config::trash::USED_PERCENT_MAX, (1, 0)),
+    (ottla_config::trash::RETENTION, (1, 0)),
     ("rsm.config.parcels.bucket.name", (1, 0)),
     ("rsm.config.storage.aws.checksum.check.enabled", (1, 0)),
     ("socket.connection.setup.timeout.max.ms", (1, 0)),

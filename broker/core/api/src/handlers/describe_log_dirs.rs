@@ -1,7 +1,9 @@
 //! DescribeLogDirs: lists the replicas in this broker's log directories, with their sizes. Our tagged field
 //! `IncludeLoad` adds their load, the rate that the broker allows for moves, and its use of memory.
 //!
-//! Needs Describe on the cluster. Without it the client gets an empty list.
+//! Needs Describe on the cluster. Without it the client gets an empty list. With `TrashAction`, the request is for the `trash`.
+
+mod trash;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,6 +27,9 @@ pub(crate) fn handle<'a>(
     request: &DescribeLogDirsRequest<'a>,
     budget: &mut Budget,
 ) -> Answered {
+    if request.trash_action != 0 {
+        return trash::handle(apis, context, request);
+    }
     if !context.allows(Operation::Describe, Resource::Cluster) {
         let refused = DescribeLogDirsResponse {
             throttle_time_ms: context.head.throttle(),
@@ -92,6 +97,7 @@ fn answer(
             total_bytes: directory.volume.map_or(-1, |(total, _)| signed(total)),
             usable_bytes: directory.volume.map_or(-1, |(_, usable)| signed(usable)),
             is_cordoned: directory.is_cordoned,
+            trash_bytes: signed(directory.trash_bytes),
         }
     });
     let throttle_time_ms = context.head.throttle();

@@ -17,6 +17,7 @@ pub(crate) mod requests;
 mod senders;
 mod share_groups;
 mod transactions;
+mod trash;
 
 use requests::*;
 
@@ -122,6 +123,8 @@ const ROWS: &[Row] = &[
     row("DescribeClientQuotas", describe_quotas, &["DescribeConfigs Cluster"], "NONE", &[CLUSTER]),
     row("AlterClientQuotas", alter_quotas, &["AlterConfigs Cluster"], "NONE", &[CLUSTER]),
     row("DescribeLogDirs", log_dirs, &["Describe Cluster"], "NONE NONE", &[CLUSTER]),
+    row("DescribeLogDirs that lists the trash", trash::list, &["Describe Cluster"], "NONE NONE", &[CLUSTER]),
+    row("DescribeLogDirs that uses the trash", trash::act, &["Alter Cluster"], "NONE NONE LOG_DIR_NOT_FOUND INVALID_REQUEST", &[CLUSTER]),
     row("AlterReplicaLogDirs", alter_log_dirs, &["Alter Cluster"], "LOG_DIR_NOT_FOUND", &[CLUSTER]),
     row("ElectLeaders", elect, &["Alter Cluster"], "NONE ELECTION_NOT_NEEDED", &["CLUSTER_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED"]),
     row("AlterPartitionReassignments", reassign, &["Alter Cluster"], "NONE NO_REASSIGNMENT_IN_PROGRESS", &["CLUSTER_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED"]),

@@ -1,6 +1,7 @@
 //! Transactions of both protocols on one node, from the requests to the logs and back.
 
 pub(crate) mod client;
+mod trash;
 
 use std::path::Path;
 

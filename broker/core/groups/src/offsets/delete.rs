@@ -9,7 +9,7 @@ use super::pending::Place;
 use crate::consumer::ConsumerGroup;
 use crate::group::State;
 use crate::record::Record;
-use crate::request::{Partition, Reply};
+use crate::request::{Committed, Partition, Reply};
 use crate::shard::{Action, Continuation, Purpose, Shard};
 use crate::streams::StreamsGroup;
 
@@ -112,6 +112,18 @@ impl<To> Shard<To> {
             Some(records) => self.out(now).append(records, Purpose::Deletion(deletion)),
             None => self.out(now).reply(deletion.to, deletion.reply),
         }
+    }
+
+    /// Returns the offsets of all groups, each with true if its transaction is still open.
+    pub fn all_offsets(&self) -> impl Iterator<Item = (&GroupId, &Place, &Committed, bool)> {
+        let committed = self
+            .offsets
+            .iter()
+            .flat_map(|(id, offsets)| offsets.iter().map(move |(place, committed)| (id, place, &**committed, false)));
+        let pending = self.pending.groups().flat_map(move |id| {
+            self.pending.all_commits(id).filter_map(move |(place, committed)| Some((id, place, committed?, true)))
+        });
+        committed.chain(pending)
     }
 
     /// Deletes the offsets of deleted topics in all groups.

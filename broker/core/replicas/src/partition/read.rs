@@ -465,7 +465,7 @@ fn read(
     Ok((told, span))
 }
 
-pub(super) fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
+pub(crate) fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
     match error {
         ReadError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
         ReadError::Deferred => ErrorCode::OffsetNotAvailable,

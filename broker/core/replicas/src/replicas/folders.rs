@@ -1,7 +1,7 @@
 //! The folders of local replicas: opening, creating and deleting logs, and setting strays aside. This runs on disk
 //! threads.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use ottla_commit_log::layout::stray_folder;
 use ottla_commit_log::{FileError, FoundLog, Log, LogDirectory};
 use ottla_controller::metadata_partition;
+use ottla_metadata::Image;
 use ottla_vocabulary::{TopicId, TopicPartition};
 use ottla_waiting::{Team, Work};
 
@@ -107,12 +108,13 @@ impl Replicas {
     }
 
     /// Renames the folder of an unknown topic as a stray instead of deleting it, because an administrator may still
-    /// want the data.
-    fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<(), FileError> {
+    /// want the data. Returns the new name.
+    pub(crate) fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<String, FileError> {
         let folder = directory.join(partition.to_string());
-        let stray = directory.join(stray_folder(partition, self.entropy.uuid()));
+        let name = stray_folder(partition, self.entropy.uuid());
+        let stray = directory.join(&name);
         tracing::warn!(from = %folder.display(), to = %stray.display(), "renaming the folder of a partition that is not in the metadata");
-        self.files.rename(&folder, &stray)
+        self.files.rename(&folder, &stray).map(|()| name)
     }
 
     pub(super) fn delete_files(self: &Arc<Self>, partition: &Partition, topic: TopicId) {
@@ -143,8 +145,22 @@ impl Replicas {
         self.disks.queue(self.directories[place].disk, Work::Upkeep, move || this.remove(place, folder));
     }
 
-    /// Sets aside the folders of unknown partitions, and removes those already marked for deletion. Partitions that
-    /// appear after this are new.
+    /// Returns the folders found at startup whose topics an image lacks, each with its directory.
+    pub(crate) fn found_of_absent_topics(&self, image: &Image) -> BTreeMap<TopicId, Vec<(usize, TopicPartition)>> {
+        let mut absent = BTreeMap::<TopicId, Vec<_>>::new();
+        self.found.with(|found| {
+            for (name, folders) in found.iter().flatten() {
+                for (place, id) in folders {
+                    if let Some(id) = id.filter(|id| image.topics.get(*id).is_none()) {
+                        absent.entry(id).or_default().push((*place, name.clone()));
+                    }
+                }
+            }
+        });
+        absent
+    }
+
+    /// Sets aside the folders of unknown partitions, and loads the trash. Partitions that appear after this are new.
     pub fn set_strays_aside(self: &Arc<Self>) {
         self.found.with(|found| *found = None);
         for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
@@ -160,7 +176,8 @@ impl Replicas {
         let (found, deleted) = directory.files.with(|files| {
             let Some(files) = files else { return (Vec::new(), Vec::new()) };
             let found = files.partitions().iter().filter(|found| found.partition != metadata_partition());
-            let deleted = files.others().iter().filter(|(name, _)| name.ends_with("-delete"));
+            let deleted =
+                files.others().iter().filter(|(name, _)| name.ends_with("-delete") || name.ends_with("-stray"));
             let found: Vec<TopicPartition> = found.map(|found| found.partition.clone()).collect();
             (found, deleted.map(|(name, _)| name.clone()).collect::<Vec<_>>())
         });
@@ -170,6 +187,6 @@ impl Replicas {
                 tracing::error!("set a stray partition aside: {error}");
             }
         }
-        deleted.into_iter().for_each(|folder| self.queue_removal(place, folder));
+        self.load_trash(place, deleted);
     }
 }

@@ -170,7 +170,8 @@ impl Tiered {
 
     /// If a crash leaves the file's name behind, the next start removes it.
     fn write_unnamed(&self, name: &str, bytes: &[u8]) -> Result<Arc<dyn Descriptor>, FileError> {
-        let path = self.partition.directory().path.join(format!("{}/chunk_{name}.deleted", self.partition.name));
+        let folder = self.remote.trashed_as.clone().unwrap_or_else(|| self.partition.name.to_string());
+        let path = self.partition.directory().path.join(format!("{folder}/chunk_{name}.deleted"));
         let file = self.tier.files.create(&path)?;
         let file = file.write_at(0, &[IoSlice::new(bytes)]).and_then(|()| file.descriptor());
         self.tier.files.remove(&path)?;

@@ -137,7 +137,7 @@ impl Tiered {
 }
 
 /// Repeats a lookup in the cache until its load has ended.
-async fn loaded<T>(look_up: impl Fn(Notify<'_>) -> Result<T, Miss>) -> Result<T, ErrorCode> {
+pub(crate) async fn loaded<T>(look_up: impl Fn(Notify<'_>) -> Result<T, Miss>) -> Result<T, ErrorCode> {
     let inbox = Arc::<Inbox>::default();
     loop {
         match look_up((&inbox, 0)) {

@@ -4,6 +4,7 @@
 //! A topic that an image lacks may also be newer than the image. So its folder has a mark with a metadata offset at
 //! which it existed, and only an image from there on proves that it was deleted.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -11,9 +12,10 @@ use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 
 use super::Tier;
+use super::holds::{KEPT, PURGED};
 use crate::diskless;
 
-const MARK: &str = "exists";
+pub(super) const MARK: &str = "exists";
 const INHERITED: &str = "inherited";
 
 impl Tier {
@@ -55,34 +57,44 @@ impl Tier {
     }
 
     pub(super) async fn keep_sweeping(self: Arc<Self>, interval: Duration) {
+        let mut absent = BTreeSet::new();
         loop {
             self.disks.sleep(interval).await;
             self.expire_cached();
-            if let Err(error) = self.sweep().await {
+            if let Err(error) = self.sweep(&mut absent).await {
                 self.failures.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!("look for deleted topics in tiered storage: {error}");
             }
         }
     }
 
-    /// Returns the first failure. A topic whose objects are locked does not keep those of others.
-    async fn sweep(&self) -> Result<(), StoreError> {
+    /// Returns the first failure. A topic whose objects are locked does not keep those of others. `absent` carries the
+    /// deleted topics from one sweep to the next.
+    async fn sweep(&self, absent: &mut BTreeSet<TopicId>) -> Result<(), StoreError> {
         let image = self.view.image();
+        let config = self.view.config();
+        let absent_before = std::mem::take(absent);
+        // A hold is noted before the image that lacks its topic is published.
+        let unstored = self.holds.lock().clone();
+        let is_absent = |id: &TopicId| image.topics.get(*id).is_none() && !unstored.contains_key(id);
         let names = self.store.list(&self.root).await?;
         let mut swept = Ok(());
         let topics = self.topics.lock().clone();
         for (id, (name, existed)) in topics {
-            if image.topics.get(id).is_none() && existed <= image.end {
+            if is_absent(&id) && existed <= image.end {
                 let deleted = self.store.delete_folder(&self.plugin_folder(name.as_str(), id)).await;
                 swept = swept.and(deleted.inspect(|()| _ = self.topics.lock().remove(&id)));
             }
         }
-        for name in &names {
-            if let Some(id) = name.parse().ok().map(TopicId).filter(|id| image.topics.get(*id).is_none()) {
+        absent.extend(names.iter().filter_map(|name| name.parse().ok().map(TopicId)).filter(is_absent));
+        for &id in &*absent {
+            // A controller may not know the brokers' trash. A broker may have missed the deletion, so it leaves the others
+            // time to store their hold.
+            if config.roles.broker && (config.ottla.trash.retention_ms == 0 || absent_before.contains(&id)) {
                 swept = swept.and(self.sweep_topic(id, image.end).await);
             }
         }
-        let are_elsewhere = self.view.config().tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
+        let are_elsewhere = config.tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
         if are_elsewhere || names.iter().any(|name| name == ottla_parcels::FOLDER) {
             diskless::sweep(self.store.as_ref(), &self.root, self.now().wall).await?;
         }
@@ -97,13 +109,17 @@ impl Tier {
         if existed.is_none_or(|existed| absent < Offset(existed)) {
             return Ok(());
         }
+        let names = self.store.list(&folder).await?;
+        if self.is_held(id, &names).await? {
+            return Ok(());
+        }
         let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;
         if let Some(topic) = inherited.and_then(|bytes| TopicName::new(str::from_utf8(&bytes).ok()?).ok()) {
             self.store.delete_folder(&self.plugin_folder(topic.as_str(), id)).await?;
         }
         // The mark goes last, so that an interrupted sweep is repeated.
-        for partition in self.store.list(&folder).await? {
-            if partition != MARK && partition != INHERITED {
+        for partition in names {
+            if ![MARK, INHERITED, KEPT, PURGED].contains(&partition.as_str()) {
                 self.store.delete_folder(&format!("{folder}/{partition}")).await?;
             }
         }

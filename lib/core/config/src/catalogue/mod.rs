@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use crate::bounds::Bounds;
-use crate::key::{Key, boolean};
+use crate::key::{Key, Kind, boolean, unset};
 
 /// The subjects of broker keys, in the order of the documentation: a heading and its rows, sorted by name.
 pub const BROKER_SUBJECTS: &[(&str, &[Key])] = &[
@@ -78,6 +78,11 @@ pub const DISKLESS: &[Key] = &[boolean(DISKLESS_KEY, false).cluster_wide().inter
     "Whether records reach followers in other racks through the object store. This adds latency, and saves traffic between zones.",
 )];
 
+/// The topic key of the trash, which Kafka does not have.
+pub const TRASH: &[Key] = &[unset(crate::trash::RETENTION, Kind::Long).at_least(0).cluster_wide().internal().by("log").doc(
+    "The time for which the topic is kept after its deletion; 0 erases it at once. It overrides the broker's key of the same name.",
+)];
+
 /// The keys of a group, sorted by name.
 pub const GROUP: &[Key] = group_level::GROUP;
 
@@ -124,14 +129,14 @@ pub fn is_dynamic_only(name: &str) -> bool {
     find(REPLICATION_QUOTA, name).is_some()
 }
 
-/// Returns all keys of a topic: Kafka's, then those of schema validation, protection, imports and diskless topics.
+/// Returns all keys of a topic: Kafka's, then our own.
 pub fn topic_keys() -> impl Iterator<Item = &'static Key> {
-    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(PROTECTION).chain(IMPORT).chain(DISKLESS)
+    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(PROTECTION).chain(IMPORT).chain(DISKLESS).chain(TRASH)
 }
 
 /// Looks up a topic key.
 pub fn topic_key(name: &str) -> Option<&'static Key> {
-    [TOPIC, SCHEMA_VALIDATION, PROTECTION, IMPORT, DISKLESS].into_iter().find_map(|rows| find(rows, name))
+    [TOPIC, SCHEMA_VALIDATION, PROTECTION, IMPORT, DISKLESS, TRASH].into_iter().find_map(|rows| find(rows, name))
 }
 
 /// Looks up a group key.

@@ -25,6 +25,7 @@ fn tables() -> Vec<&'static [Key]> {
             catalogue::PROTECTION,
             catalogue::IMPORT,
             catalogue::DISKLESS,
+            catalogue::TRASH,
             ottla_config::diskless::KEYS,
             catalogue::GROUP,
             catalogue::CLIENT_METRICS,

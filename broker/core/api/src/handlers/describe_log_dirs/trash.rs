@@ -1,0 +1,93 @@
+//! DescribeLogDirs with our tagged field `TrashAction`: lists, reads, pins and purges the deleted topics of this broker.
+//!
+//! Listing needs Describe on the cluster, and shows names and sizes like any DescribeLogDirs. All else needs Alter on the
+//! cluster. Rights on the topic do not count, because its name may have a new owner.
+
+use std::sync::Arc;
+
+use ottla_audit::{Action, Event, Kind};
+use ottla_node::Node;
+use ottla_replicas::trash::{ListedDirectory, TrashAction, TrashedRecords};
+use ottla_vocabulary::{Offset, PartitionIndex, TopicId};
+use ottla_wire::describe_log_dirs_response::{TrashDirectory, TrashedAbortedTransaction};
+use ottla_wire::trash::{DESCRIBE, LIST, PIN, PURGE, READ};
+use ottla_wire::{DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
+
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
+
+/// The longest pin. A client that has gone must not hold the trash for long.
+const PIN_MS_MAX: i32 = 86_400_000;
+
+pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &DescribeLogDirsRequest<'_>) -> Answered {
+    let right = if request.trash_action == LIST { Operation::Describe } else { Operation::Alter };
+    if !context.allows(right, Resource::Cluster) {
+        return refuse(context, ErrorCode::ClusterAuthorizationFailed).map(now);
+    }
+    let id = TopicId(request.trash_topic_id);
+    let replicas = &apis.node.replicas;
+    let action = match request.trash_action {
+        LIST => TrashAction::List,
+        DESCRIBE => TrashAction::Describe(id),
+        PIN if (1..=PIN_MS_MAX).contains(&request.trash_pin_ms) => TrashAction::Pin(id, request.trash_pin_ms.into()),
+        PURGE => {
+            let event = context.event(Action::Purge, Kind::Topic, "").with("id", Some(&id.to_string()), None);
+            return Ok(apis.answer_later(context, purge(Arc::clone(&apis.node), id, event), answer_listed));
+        }
+        READ => {
+            if context.view.config.ottla.audit.records_access {
+                context.record_access(Operation::Read, Resource::Topic(&id.to_string()));
+            }
+            let key = (id, PartitionIndex(request.trash_partition));
+            let read = replicas.read_trash(&request.trash_log_dir, key, Offset(request.trash_offset));
+            return Ok(apis.answer_later(context, read, answer_read));
+        }
+        _ => return refuse(context, ErrorCode::InvalidRequest).map(now),
+    };
+    Ok(apis.answer_later(context, replicas.ask_trash(action), answer_listed))
+}
+
+/// Records the purge before it begins, so that a client cannot avoid the event by closing its connection.
+async fn purge(node: Arc<Node>, id: TopicId, event: Event) -> Vec<ListedDirectory> {
+    let listed = node.replicas.ask_trash(TrashAction::Describe(id)).await;
+    let name = listed.iter().flat_map(ListedDirectory::topics).next().map(|topic| topic.name.into_owned());
+    if name.is_none() && listed.iter().all(|directory| directory.code == ErrorCode::None) {
+        return listed;
+    }
+    node.view()
+        .audit
+        .record(Event { name: name.unwrap_or_else(|| id.to_string()), ..event }, node.runtime().now().instant);
+    node.replicas.ask_trash(TrashAction::Purge(id)).await
+}
+
+fn response<'r>(context: &Context<'_>) -> DescribeLogDirsResponse<'r> {
+    DescribeLogDirsResponse { throttle_time_ms: context.head.throttle(), ..DescribeLogDirsResponse::default() }
+}
+
+fn refuse(context: &Context<'_>, code: ErrorCode) -> Result<Encoded, Failure> {
+    context.head.encode(&DescribeLogDirsResponse { error_code: code.code(), ..response(context) })
+}
+
+fn answer_listed(context: &Context<'_>, directories: impl AsRef<[ListedDirectory]>) -> Result<Encoded, Failure> {
+    let trash = directories.as_ref().iter().map(|directory| TrashDirectory {
+        error_code: directory.code.code(),
+        log_dir: directory.path.as_str().into(),
+        used_percent_max: context.view.config.ottla.trash.used_percent_max.cast_signed(),
+        topics: directory.topics().collect(),
+    });
+    context.head.encode(&DescribeLogDirsResponse { trash: trash.collect(), ..response(context) })
+}
+
+fn answer_read(context: &Context<'_>, read: Result<TrashedRecords, ErrorCode>) -> Result<Encoded, Failure> {
+    let TrashedRecords { bytes, aborted } = match read {
+        Ok(records) => records,
+        Err(code) => return refuse(context, code),
+    };
+    let aborted = aborted
+        .iter()
+        .map(|one| TrashedAbortedTransaction { producer_id: one.producer.0, first_offset: one.first_offset.0 });
+    context.head.encode(&DescribeLogDirsResponse {
+        trash_records: bytes.into(),
+        trash_aborted: aborted.collect(),
+        ..response(context)
+    })
+}

@@ -1,0 +1,251 @@
+//! The trash: the files of deleted topics, kept so that a client can restore them. docs/internals/design/trash.md explains
+//! why it survives crashes.
+//!
+//! Each log directory has its own [`Trash`]. A topic has one folder there, with a `note` and its groups' `offsets`, and
+//! each of its replicas keeps its folder and gets a note too. `admit` fills the trash, `expire` empties it, and clients
+//! `list` and `read` it.
+
+mod admit;
+mod expire;
+mod list;
+mod note;
+mod offsets;
+mod read;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use ottla_commit_log::layout::{TRASH_NOTE, topic_of_trash, trash_folder};
+use ottla_commit_log::past_incarnations::PastIncarnations;
+use ottla_commit_log::{FileError, Files, LogDirectory};
+use ottla_vocabulary::{Duration, PartitionIndex, TopicId};
+use ottla_waiting::{Charge, Lock, Usage, ranks};
+use parking_lot::Mutex;
+
+pub use self::list::{ListedDirectory, TrashAction};
+use self::note::Note;
+use self::offsets::Unsaved;
+pub(crate) use self::read::Readers;
+pub use self::read::TrashedRecords;
+
+/// The time that a request waits for a disk or the object store. A purge waits twice, and clients give up after 30 seconds.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// The memory of a topic's entries in the tables, without its note.
+const TOPIC_BYTES: u64 = 400;
+/// The same for a replica, without the name of its folder.
+const REPLICA_BYTES: u64 = 120;
+
+/// The deleted topics in one log directory.
+#[derive(Debug)]
+pub struct Trash {
+    files: Arc<dyn Files>,
+    path: PathBuf,
+    past_incarnations: PastIncarnations,
+    /// All topics, also those whose notes are unread. A new one has its note here until that is stored.
+    index: Mutex<BTreeMap<TopicId, Option<Note>>>,
+    /// The topics whose offsets each coordinator has yet to save.
+    unsaved: Mutex<BTreeMap<PartitionIndex, Vec<Unsaved>>>,
+    /// Held during I/O.
+    contents: Lock<Contents>,
+    /// Set once the notes that were found at startup have been read.
+    is_loaded: AtomicBool,
+    /// The size of the segments that an eviction would free.
+    pub bytes: AtomicU64,
+    /// The number of replicas.
+    pub replicas: AtomicU64,
+    /// The number of times that a topic lost files early, for lack of space or memory.
+    pub evictions: AtomicU64,
+}
+
+#[derive(Debug)]
+struct Contents {
+    topics: BTreeMap<TopicId, KeptTopic>,
+    memory_bytes: u64,
+    charge: Charge,
+}
+
+/// A topic whose note is stored.
+#[derive(Debug)]
+struct KeptTopic {
+    note: Note,
+    deleted_at_ms: i64,
+    expires_at_ms: i64,
+    pinned_until_ms: i64,
+    /// The broker has not seen the deletion, so the replicas are strays, which only a purge erases.
+    is_stray: bool,
+    /// The topic's folder has files whose names are not durable.
+    is_unsynced: bool,
+    replicas: Vec<KeptReplica>,
+}
+
+#[derive(Clone, Debug)]
+struct KeptReplica {
+    index: PartitionIndex,
+    folder: String,
+    note: Note,
+    bytes: u64,
+}
+
+impl Trash {
+    /// Creates the trash of a directory from the names of its folders. Reads no file.
+    pub(crate) fn new(directory: &LogDirectory, usage: &Arc<Usage>) -> Trash {
+        let ids = directory.others().iter().filter_map(|(name, _)| topic_of_trash(name));
+        let contents = Contents { topics: BTreeMap::new(), memory_bytes: 0, charge: usage.charge(0) };
+        Trash {
+            files: Arc::clone(directory.files()),
+            path: directory.path().to_owned(),
+            past_incarnations: directory.past_incarnations().clone(),
+            index: Mutex::new(ids.map(|id| (id, None)).collect()),
+            unsaved: Mutex::default(),
+            contents: Lock::new(ranks::LOG, contents),
+            is_loaded: AtomicBool::new(false),
+            bytes: AtomicU64::new(0),
+            replicas: AtomicU64::new(0),
+            evictions: AtomicU64::new(0),
+        }
+    }
+
+    /// Returns whether no topic is kept. Never blocks.
+    pub fn is_empty(&self) -> bool {
+        self.index.lock().is_empty()
+    }
+
+    /// Returns whether a topic is kept. Never blocks.
+    pub fn contains(&self, id: TopicId) -> bool {
+        self.index.lock().contains_key(&id)
+    }
+
+    fn folder(&self, id: TopicId) -> PathBuf {
+        self.path.join(trash_folder(id))
+    }
+
+    /// Runs a function on a topic, after its note was read or stored. Returns `None` if the topic is not kept.
+    fn with_topic<T>(
+        &self,
+        id: TopicId,
+        act: impl FnOnce(&mut KeptTopic) -> Result<T, FileError>,
+    ) -> Result<Option<T>, FileError> {
+        self.contents.with(|contents| {
+            if !contents.topics.contains_key(&id)
+                && let Some(note) = self.find_note(id)?
+            {
+                contents.resize(contents.memory_bytes + TOPIC_BYTES + note.memory_bytes());
+                contents.topics.insert(id, KeptTopic::new(note));
+            }
+            contents.topics.get_mut(&id).map(act).transpose()
+        })
+    }
+
+    fn find_note(&self, id: TopicId) -> Result<Option<Note>, FileError> {
+        let Some(new) = self.index.lock().get(&id).cloned() else { return Ok(None) };
+        let folder = self.folder(id);
+        let is_new = new.is_some();
+        let Some(note) = Note::load(&*self.files, &folder.join(TRASH_NOTE))?.or(new) else {
+            self.index.lock().remove(&id);
+            return Ok(None);
+        };
+        // The note of a killed process is stored again, because its name may not be durable.
+        if is_new {
+            self.files.create_folder(&folder)?;
+            note.store(&*self.files, &folder.join(TRASH_NOTE))?;
+            self.files.sync_folder(&self.path)?;
+            self.index.lock().insert(id, None);
+        }
+        Ok(Some(note))
+    }
+
+    /// Adds a replica to a topic whose note is stored. Returns false if there is no such topic.
+    fn add_replica(&self, folder: &str, note: &Note) -> bool {
+        let noted = note.read();
+        self.contents.with(|contents| {
+            let Some(topic) = contents.topics.get_mut(&TopicId(noted.topic_id)) else { return false };
+            let Some(replica) = noted.replicas.iter().next() else { return false };
+            let kept = KeptReplica {
+                index: PartitionIndex(replica.partition_index),
+                folder: folder.to_owned(),
+                note: note.clone(),
+                bytes: if topic.is_stray { 0 } else { replica.size_bytes.unsigned_abs() },
+            };
+            self.bytes.fetch_add(kept.bytes, Ordering::Relaxed);
+            self.replicas.fetch_add(1, Ordering::Relaxed);
+            let memory_bytes = kept.memory_bytes();
+            topic.replicas.push(kept);
+            contents.resize(contents.memory_bytes + memory_bytes);
+            true
+        })
+    }
+
+    /// Takes a topic's replicas out of the tables.
+    fn take_replicas(&self, contents: &mut Contents, id: TopicId) -> Vec<KeptReplica> {
+        let replicas =
+            contents.topics.get_mut(&id).map(|topic| std::mem::take(&mut topic.replicas)).unwrap_or_default();
+        for replica in &replicas {
+            self.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
+            self.replicas.fetch_sub(1, Ordering::Relaxed);
+            contents.resize(contents.memory_bytes - replica.memory_bytes());
+        }
+        replicas
+    }
+
+    /// Durably gives up a topic, and returns its replicas. The next start removes the folders if the caller does not.
+    fn forget(&self, id: TopicId) -> Result<Vec<KeptReplica>, FileError> {
+        self.contents.with(|contents| {
+            self.remove_note(&trash_folder(id))?;
+            let replicas = self.take_replicas(contents, id);
+            if let Some(topic) = contents.topics.remove(&id) {
+                contents.resize(contents.memory_bytes - TOPIC_BYTES - topic.note.memory_bytes());
+            }
+            self.index.lock().remove(&id);
+            self.unsaved.lock().values_mut().for_each(|topics| topics.retain(|topic| topic.id != id));
+            Ok(replicas)
+        })
+    }
+
+    /// Removes a note before the other files, so that a crash cannot leave a part of them that looks complete.
+    fn remove_note(&self, folder: &str) -> Result<(), FileError> {
+        let folder = self.path.join(folder);
+        if self.files.facts(&folder)?.is_none() {
+            return Ok(());
+        }
+        self.files.remove(&folder.join(TRASH_NOTE))?;
+        self.files.sync_folder(&folder)
+    }
+}
+
+impl Contents {
+    fn resize(&mut self, memory_bytes: u64) {
+        self.memory_bytes = memory_bytes;
+        self.charge.resize(memory_bytes);
+    }
+}
+
+impl KeptTopic {
+    fn new(note: Note) -> KeptTopic {
+        let (deleted_at_ms, expires_at_ms, pinned_until_ms, is_stray) = {
+            let noted = note.read();
+            (noted.deleted_at_ms, noted.expires_at_ms, noted.pinned_until_ms, noted.partition_count < 0)
+        };
+        KeptTopic {
+            note,
+            deleted_at_ms,
+            expires_at_ms,
+            pinned_until_ms,
+            is_stray,
+            is_unsynced: false,
+            replicas: Vec::new(),
+        }
+    }
+
+    fn kept_until_ms(&self) -> i64 {
+        self.expires_at_ms.max(self.pinned_until_ms)
+    }
+}
+
+impl KeptReplica {
+    fn memory_bytes(&self) -> u64 {
+        REPLICA_BYTES + self.folder.len() as u64 + self.note.memory_bytes()
+    }
+}

@@ -1,0 +1,166 @@
+//! Empties the trash: topics expire, and the oldest ones go early when the disk or the memory is short. All of this runs
+//! on a directory's maintenance thread, like pins and purges, so none overtakes another.
+
+use std::sync::atomic::Ordering;
+
+use ottla_commit_log::layout::trash_folder;
+use ottla_commit_log::{FileError, FileFault};
+use ottla_vocabulary::{Now, TopicId};
+
+use super::Trash;
+use crate::replicas::Replicas;
+
+/// Above this use of a volume, pins and saved offsets yield too.
+const NEARLY_FULL_PERCENT: u8 = 95;
+/// The trash's percentage of the memory limit.
+const MEMORY_PERCENT: u64 = 3;
+/// Its memory without a limit, which is enough for half a million replicas.
+const MEMORY_BYTES_DEFAULT: u64 = 256 << 20;
+
+/// A topic that may be evicted. Topics are evicted in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Candidate {
+    is_pinned: bool,
+    deleted_at_ms: i64,
+    id: TopicId,
+    has_replicas: bool,
+}
+
+impl Replicas {
+    /// Does the work that is due in a directory's trash. Without `expires`, the wall clock is not trusted.
+    pub(crate) fn maintain_trash(&self, place: usize, expires: bool, now: Now) {
+        let directory = &self.directories[place];
+        let Some(trash) = directory.usable_trash() else { return };
+        if trash.is_empty() || !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
+            return;
+        }
+        self.trash_readers[place].close_idle(now.instant);
+        // The steps fail separately, so that nothing prevents an eviction.
+        let outcomes = [
+            if expires { self.expire(place, trash, now) } else { Ok(()) },
+            self.free_space(place, trash, now),
+            self.free_memory(place, trash, now),
+            self.finish_writes(place, trash),
+        ];
+        outcomes.into_iter().filter_map(Result::err).for_each(|error| directory.on_trash_error(&error));
+    }
+
+    fn expire(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
+        let expired: Vec<TopicId> = trash.contents.with(|contents| {
+            contents.topics.iter().filter(|(_, topic)| topic.kept_until_ms() <= now.wall.0).map(|(id, _)| *id).collect()
+        });
+        for id in expired {
+            let topic = trash.name_of(id);
+            tracing::info!(topic, "erasing a deleted topic whose time in the trash is over");
+            self.erase(place, trash, id, false)?;
+        }
+        Ok(())
+    }
+
+    /// Evicts replicas. A topic's own folder is small, and its offsets are needed with the replicas of other brokers.
+    fn free_space(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
+        let Some((total, mut free)) = self.volumes.as_ref().and_then(|measure| measure(&trash.path)) else {
+            return Ok(());
+        };
+        let config = self.view.config();
+        let percent_max = config.ottla.trash.used_percent_max;
+        let is_above = |percent: u8, free: u64| free < total / 100 * u64::from(100 - percent);
+        let stops_producers =
+            |free: u64| config.shared_quotas.free_space.is_some_and(|limits| limits.is_low(total, free));
+        let is_urgent = |free: u64| is_above(percent_max.max(NEARLY_FULL_PERCENT), free) || stops_producers(free);
+        if !is_above(percent_max, free) && !is_urgent(free) {
+            return Ok(());
+        }
+        let candidates = trash.candidates(now);
+        for topic in candidates.iter().filter(|topic| topic.has_replicas) {
+            if is_urgent(free) || (is_above(percent_max, free) && !topic.is_pinned) {
+                trash.report_eviction(topic.id, "the volume is too full; see ottla.trash.disk.used.percent.max");
+                let replicas = trash.contents.with(|contents| trash.take_replicas(contents, topic.id));
+                self.trash_readers[place].close(topic.id);
+                for replica in replicas {
+                    trash.remove_note(&replica.folder)?;
+                    // Some file systems report freed space late, so another measurement would evict too much.
+                    free += replica.bytes;
+                    self.remove(place, replica.folder);
+                }
+            }
+        }
+        for topic in candidates.iter().filter(|_| is_urgent(free)) {
+            trash.report_eviction(topic.id, "the volume is nearly full");
+            self.erase(place, trash, topic.id, false)?;
+        }
+        Ok(())
+    }
+
+    fn free_memory(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
+        let limit = self.view.config().ottla.memory_limit;
+        let shares = self.directories.iter().filter(|directory| directory.trash.is_some()).count() as u64;
+        let bytes_max = limit.map_or(MEMORY_BYTES_DEFAULT, |limit| limit / 100 * MEMORY_PERCENT) / shares;
+        let is_short = || bytes_max < trash.contents.with(|contents| contents.memory_bytes);
+        if !is_short() {
+            return Ok(());
+        }
+        for topic in trash.candidates(now).iter().take_while(|_| is_short()) {
+            trash.report_eviction(topic.id, "the trash has used up its share of the memory limit");
+            self.erase(place, trash, topic.id, false)?;
+        }
+        Ok(())
+    }
+
+    /// Stores the notes that could not be written at first, and syncs the empty files of coordinators.
+    fn finish_writes(&self, place: usize, trash: &Trash) -> Result<(), FileError> {
+        let mut due: Vec<TopicId> =
+            trash.index.lock().iter().filter(|(_, new)| new.is_some()).map(|(id, _)| *id).collect();
+        trash.contents.with(|contents| {
+            due.extend(contents.topics.iter().filter(|(_, topic)| topic.is_unsynced).map(|(id, _)| *id));
+        });
+        for id in due {
+            match trash.with_topic(id, |topic| Ok(std::mem::take(&mut topic.is_unsynced))) {
+                Ok(Some(true)) => self.files.sync_folder(&trash.folder(id))?,
+                Ok(_) => {}
+                Err(error) if error.fault == FileFault::Full => {
+                    trash.report_eviction(id, "the volume is full");
+                    self.erase(place, trash, id, false)?;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes a topic from a directory. Its strays stay on the disk, except in a purge.
+    pub(super) fn erase(&self, place: usize, trash: &Trash, id: TopicId, is_purge: bool) -> Result<(), FileError> {
+        let folders = trash.forget(id)?.into_iter().map(|replica| replica.folder).chain([trash_folder(id)]);
+        self.trash_readers[place].close(id);
+        folders.filter(|folder| is_purge || folder.ends_with("-delete")).for_each(|folder| self.remove(place, folder));
+        Ok(())
+    }
+}
+
+impl Trash {
+    fn candidates(&self, now: Now) -> Vec<Candidate> {
+        let mut candidates: Vec<Candidate> = self.contents.with(|contents| {
+            let candidates = contents.topics.iter().map(|(id, topic)| Candidate {
+                is_pinned: now.wall.0 < topic.pinned_until_ms,
+                deleted_at_ms: topic.deleted_at_ms,
+                id: *id,
+                has_replicas: !topic.is_stray && !topic.replicas.is_empty(),
+            });
+            candidates.collect()
+        });
+        candidates.sort_unstable();
+        candidates
+    }
+
+    fn report_eviction(&self, id: TopicId, reason: &str) {
+        self.evictions.fetch_add(1, Ordering::Relaxed);
+        let topic = self.name_of(id);
+        tracing::warn!(topic, directory = %self.path.display(), reason, "erasing a deleted topic from the trash early");
+    }
+
+    fn name_of(&self, id: TopicId) -> String {
+        let name =
+            self.contents.with(|contents| contents.topics.get(&id).map(|topic| topic.note.read().name.into_owned()));
+        name.unwrap_or_else(|| id.to_string())
+    }
+}

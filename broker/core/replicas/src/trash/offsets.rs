@@ -1,0 +1,70 @@
+//! The offsets that groups had in a deleted topic. Each coordinator saves one file, in the directory of its own partition.
+//! An empty file says that it had none, and a missing file that they are unknown.
+
+use ottla_commit_log::FileError;
+use ottla_commit_log::layout::TRASH_OFFSETS;
+use ottla_vocabulary::{LeaderEpoch, PartitionIndex, TopicId, TopicName};
+use ottla_wire::describe_log_dirs_response::{TrashedOffset, TrashedTopic};
+
+use super::{Note, Trash};
+
+/// A topic that was deleted while this broker led a coordinator's partition.
+#[derive(Debug)]
+pub(super) struct Unsaved {
+    pub(super) id: TopicId,
+    pub(super) name: TopicName,
+    /// The leader epoch of that partition at the deletion.
+    pub(super) epoch: LeaderEpoch,
+}
+
+impl Trash {
+    /// Returns the topics whose offsets a coordinator has yet to save, and which no other coordinator can have removed.
+    pub fn unsaved(&self, coordinator: PartitionIndex, led_since: LeaderEpoch) -> Vec<(TopicId, TopicName)> {
+        let unsaved = self.unsaved.lock();
+        let topics = unsaved.get(&coordinator).into_iter().flatten();
+        topics.filter(|topic| led_since <= topic.epoch).map(|topic| (topic.id, topic.name.clone())).collect()
+    }
+
+    /// Saves a coordinator's offsets of a topic, unless it has done so before. May block on the disk.
+    ///
+    /// # Errors
+    /// On an I/O error. The offsets then count as unknown.
+    pub fn save_offsets(
+        &self,
+        id: TopicId,
+        coordinator: PartitionIndex,
+        offsets: Vec<TrashedOffset<'_>>,
+    ) -> Result<(), FileError> {
+        self.unsaved.lock().entry(coordinator).or_default().retain(|topic| topic.id != id);
+        let path = self.folder(id).join(format!("{TRASH_OFFSETS}{}", coordinator.0));
+        let saved = self.with_topic(id, |topic| {
+            if self.files.facts(&path)?.is_some() {
+                return Ok(());
+            }
+            // Most coordinators have no offsets, and need not wait for a sync.
+            if offsets.is_empty() {
+                topic.is_unsynced = true;
+                return self.files.create(&path).map(drop);
+            }
+            Note::new(&TrashedTopic { offsets: offsets.into(), ..TrashedTopic::default() }).store(&*self.files, &path)
+        });
+        saved.map(drop)
+    }
+
+    /// Returns the coordinators that have saved a topic's offsets, each with its file unless that is empty.
+    pub(super) fn load_offsets(&self, id: TopicId) -> Result<Vec<(i32, Option<Note>)>, FileError> {
+        let folder = self.folder(id);
+        let mut saved = Vec::new();
+        for entry in self.files.list(&folder)? {
+            let Some(Ok(coordinator)) = entry.name.strip_prefix(TRASH_OFFSETS).map(str::parse::<i32>) else { continue };
+            let path = folder.join(&entry.name);
+            if self.files.facts(&path)?.is_some_and(|file| file.length == 0) {
+                saved.push((coordinator, None));
+            } else if let Some(note) = Note::load(&*self.files, &path)? {
+                saved.push((coordinator, Some(note)));
+            }
+        }
+        saved.sort_by_key(|(coordinator, _)| *coordinator);
+        Ok(saved)
+    }
+}

@@ -1,0 +1,207 @@
+//! The trash of one node: its contents survive a power loss at any step, and yield to time, space and memory.
+
+use std::path::Path;
+
+use ottla_commit_log::{Files, partition_metadata};
+use ottla_config::memory::Part;
+use ottla_records::batches;
+use ottla_simulation::{Fault, SimulatedDisk};
+use ottla_vocabulary::{TopicId, Uuid};
+use ottla_wire::trash::{DESCRIBE, LIST, PIN, PURGE, READ};
+use ottla_wire::{DeleteTopicsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
+
+use crate::world::{Coming, World, batch, produced, read};
+
+const KEY: &str = "ottla.trash.retention.ms";
+const SYNCED: &str = "log.flush.interval.messages=1\nottla.journal.bytes=65536";
+
+fn start(disk: SimulatedDisk, more: &str) -> World {
+    World::start_with(disk, &format!("log.dirs=/data\n{KEY}=20000\n{more}")).unwrap()
+}
+
+/// Creates a topic with three records of this size.
+fn fill(world: &World, name: &str, configs: &[(&str, &str)], bytes: usize) -> Uuid {
+    world.create(name, configs).take().expect("it is made at once");
+    for sequence in 0..3 {
+        assert_eq!(produced(&world.produce(name, &batch(sequence, &vec![7; bytes]))), ErrorCode::None);
+    }
+    world.apis.node().image().topics.by_text(name).unwrap().id.0
+}
+
+fn delete(world: &World, name: &str) {
+    let request = DeleteTopicsRequest { topic_names: vec![name.into()].into(), timeout_ms: 5000, ..Default::default() };
+    drop(world.send(&request, 5));
+}
+
+/// Sends an action. A pin lasts 40 seconds, and a read starts at offset 0.
+fn ask(world: &World, trash_action: i8, trash_topic_id: Uuid) -> Coming {
+    let request = DescribeLogDirsRequest {
+        trash_action,
+        trash_topic_id,
+        trash_pin_ms: 40_000,
+        trash_log_dir: "/data".into(),
+        ..Default::default()
+    };
+    world.send(&request, 4)
+}
+
+/// Returns the names of the topics that have a replica in the trash.
+fn listed(world: &World) -> String {
+    let answer = ask(world, LIST, Uuid::ZERO).take().unwrap();
+    let directory = read::<DescribeLogDirsResponse<'_>>(&answer, 4).trash.iter().next().unwrap();
+    assert_eq!(directory.error_code, 0);
+    assert!(directory.topics.iter().all(|topic| topic.configs.is_empty() && topic.offsets.is_empty()));
+    let kept = directory.topics.iter().filter(|topic| !topic.replicas.is_empty());
+    let mut names: Vec<String> = kept.map(|topic| topic.name.into_owned()).collect();
+    names.sort();
+    names.join(" ")
+}
+
+/// Returns a topic's settings and its groups' offsets.
+fn described(world: &World, id: Uuid) -> String {
+    let answer = ask(world, DESCRIBE, id).take().unwrap();
+    let directory = read::<DescribeLogDirsResponse<'_>>(&answer, 4).trash.iter().next().unwrap();
+    let topic = directory.topics.iter().next().unwrap();
+    assert_eq!(topic.saved_coordinators.len() as i32, topic.coordinator_count);
+    let configs = topic.configs.iter().map(|one| format!("{}={}", one.name, one.value));
+    let offsets = topic.offsets.iter().map(|one| format!("{}@{}", one.group_id, one.offset));
+    configs.chain(offsets).collect::<Vec<_>>().join(" ")
+}
+
+fn batch_count(world: &World, id: Uuid) -> Result<usize, ErrorCode> {
+    let answer = ask(world, READ, id).take().unwrap();
+    let response = read::<DescribeLogDirsResponse<'_>>(&answer, 4);
+    match ErrorCode::from_code(response.error_code) {
+        ErrorCode::None => Ok(batches(&response.trash_records).flatten().count()),
+        code => Err(code),
+    }
+}
+
+fn folder_count(world: &World) -> usize {
+    let entries = world.disk.list(Path::new("/data")).unwrap();
+    entries.iter().filter(|entry| entry.name.ends_with("-delete") || entry.name.ends_with("-stray")).count()
+}
+
+#[test]
+fn a_power_loss_at_any_step_leaves_a_topic_alive_or_whole_in_the_trash() {
+    for step in 0..1000 {
+        let world = start(SimulatedDisk::new(1), SYNCED);
+        let id = fill(&world, "flights", &[("retention.ms", "-1")], 10);
+        world.find_coordinator("readers");
+        world.commit("readers", 2);
+        world.disk.plan(world.disk.operations() + step, Fault::PowerLoss);
+        delete(&world, "flights");
+        let is_over = world.disk.has_power();
+        let after = start(world.disk.after_power_loss(step), SYNCED);
+        after.find_coordinator("readers");
+        delete(&after, "flights");
+        assert_eq!(batch_count(&after, id), Ok(3), "step {step}");
+        assert_eq!(described(&after, id), "retention.ms=-1 readers@2", "step {step}");
+        if is_over {
+            return;
+        }
+    }
+    panic!("the deletion never ends");
+}
+
+#[test]
+fn a_power_loss_in_a_purge_leaves_all_or_nothing() {
+    for step in 0..1000 {
+        let world = start(SimulatedDisk::new(1), "");
+        let id = fill(&world, "flights", &[], 10);
+        delete(&world, "flights");
+        world.disk.plan(world.disk.operations() + step, Fault::PowerLoss);
+        drop(ask(&world, PURGE, id));
+        let is_over = world.disk.has_power();
+        let after = start(world.disk.after_power_loss(step), "");
+        let left = (batch_count(&after, id), folder_count(&after));
+        assert!(
+            left == (Err(ErrorCode::UnknownTopicId), 0) || (left == (Ok(3), 2) && !is_over),
+            "step {step}: {left:?}"
+        );
+        if is_over {
+            return;
+        }
+    }
+    panic!("the purge never ends");
+}
+
+#[test]
+fn a_name_is_free_at_once_and_a_topic_expires_unless_it_is_pinned() {
+    let world = start(SimulatedDisk::new(1), "");
+    world.find_coordinator("readers");
+    let first = fill(&world, "flights", &[], 10);
+    delete(&world, "flights");
+    assert_eq!(described(&world, first), "");
+    fill(&world, "flights", &[], 10);
+    fill(&world, "secrets", &[(KEY, "0")], 10);
+    ["flights", "secrets"].into_iter().for_each(|name| delete(&world, name));
+    assert_eq!(listed(&world), "flights flights");
+    ask(&world, PIN, first).take().unwrap();
+    let world = start(world.disk.after_power_loss(1), "");
+    world.pass(30_000);
+    assert_eq!((listed(&world).as_str(), batch_count(&world, first)), ("flights", Ok(3)));
+    world.pass(20_000);
+    assert_eq!((batch_count(&world, first), folder_count(&world)), (Err(ErrorCode::UnknownTopicId), 0));
+}
+
+#[test]
+fn a_filling_disk_evicts_the_oldest_topic_first_and_a_pinned_one_last() {
+    let world = start(SimulatedDisk::new(1), "");
+    let ids = ["a", "b", "c"].map(|name| {
+        let id = fill(&world, name, &[], 200_000);
+        delete(&world, name);
+        world.pass(10);
+        id
+    });
+    ask(&world, PIN, ids[0]).take().unwrap();
+    for (percent, left) in [(75, "a b c"), (85, "a c"), (85, "a"), (85, "a"), (97, "")] {
+        world.disk.set_capacity(Some(world.disk.used() * 100 / percent));
+        world.pass(1500);
+        assert_eq!(listed(&world), left, "at {percent}%");
+    }
+}
+
+#[test]
+fn the_trash_counts_as_memory_and_stays_within_its_share() {
+    let world = start(SimulatedDisk::new(1), "ottla.memory.limit.bytes=33554432");
+    let used = || world.apis.node().view().usage(Part::Partitions).bytes();
+    let before = used();
+    let replicas: Vec<String> = (1000..5000).map(|partition| format!("{partition}:1")).collect();
+    let replicas = replicas.join(",");
+    for number in 10..55 {
+        fill(&world, &number.to_string(), &[("leader.replication.throttled.replicas", &replicas)], 10);
+        delete(&world, &number.to_string());
+        world.pass(10);
+    }
+    world.pass(1500);
+    assert!((900_000..1_020_000).contains(&(used() - before)), "{}", used() - before);
+    let kept = listed(&world);
+    assert!(!kept.contains("10") && kept.ends_with("54"), "{kept}");
+}
+
+#[test]
+fn the_folder_of_an_unknown_topic_is_readable_and_only_a_purge_erases_it() {
+    for (action, folders_left) in [(LIST, 1), (PURGE, 0)] {
+        let world = start(SimulatedDisk::new(1), "");
+        fill(&world, "flights", &[], 10);
+        let disk = world.disk.after_kill(1);
+        let id = Uuid([9; 16]);
+        partition_metadata::write(&disk, Path::new("/data/flights-0"), TopicId(id)).unwrap();
+        let after = start(disk, "");
+        assert_eq!(batch_count(&after, id), Ok(3));
+        ask(&after, action, id).take().unwrap();
+        after.pass(25_000);
+        assert_eq!((listed(&after).as_str(), folder_count(&after)), ("", folders_left));
+    }
+}
+
+#[test]
+fn a_start_recovers_no_log_in_the_trash() {
+    let world = start(SimulatedDisk::new(1), "");
+    fill(&world, "flights", &[], 200_000);
+    delete(&world, "flights");
+    let after = start(world.disk.after_power_loss(1), "");
+    assert!(after.disk.bytes_read() < 200_000, "{}", after.disk.bytes_read());
+    assert_eq!(listed(&after), "flights");
+}
