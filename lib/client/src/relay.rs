@@ -4,6 +4,7 @@
 //! to retry. Topics are addressed by id where brokers allow it, so that a recreated topic is never mistaken for the old.
 
 mod session;
+mod trash;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,6 +29,7 @@ use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::producer::new_identity;
 use session::Session;
+pub use trash::TrashRequest;
 
 /// The last version of Fetch and of Produce that names topics. The next has ids.
 const VERSION_WITH_NAMES: i16 = 12;

@@ -91,14 +91,30 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn log_directories(&mut self) -> Result<Vec<LogDirectory>, ClientError> {
-        read_directories(&self.connection.call(&DescribeLogDirsRequest { topics: None, include_load: true }).await?)
+        read_directories(&self.connection.call(&describe_request()).await?)
     }
 
     /// Asks these brokers for their log directories, all at once. Uses the addresses that [`Admin::discover_brokers`] found.
     pub async fn log_directories_of(&mut self, brokers: &BTreeSet<NodeId>) -> ByBroker<Vec<LogDirectory>> {
-        let request = |id: &NodeId| (*id, DescribeLogDirsRequest { topics: None, include_load: true });
-        let requests = brokers.iter().map(request).collect();
+        let requests = brokers.iter().map(|id| (*id, describe_request())).collect();
         self.call_brokers(requests, read_directories).await
+    }
+
+    /// Like [`Admin::log_directories`], with the bytes of deleted topics that each directory erases when it needs room.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn log_directories_with_trash(&mut self) -> Result<Vec<(LogDirectory, u64)>, ClientError> {
+        read_with_trash(&self.connection.call(&describe_request()).await?)
+    }
+
+    /// Like [`Admin::log_directories_of`], with the sizes of [`Admin::log_directories_with_trash`].
+    pub async fn log_directories_with_trash_of(
+        &mut self,
+        brokers: &BTreeSet<NodeId>,
+    ) -> ByBroker<Vec<(LogDirectory, u64)>> {
+        let requests = brokers.iter().map(|id| (*id, describe_request())).collect();
+        self.call_brokers(requests, read_with_trash).await
     }
 
     /// Moves replicas of the connected broker to these directories. Returns the replicas whose move was rejected.
@@ -122,7 +138,15 @@ impl Admin {
     }
 }
 
+fn describe_request<'a>() -> DescribeLogDirsRequest<'a> {
+    DescribeLogDirsRequest { topics: None, include_load: true, ..Default::default() }
+}
+
 fn read_directories(answer: &Answer<'_>) -> Result<Vec<LogDirectory>, ClientError> {
+    Ok(read_with_trash(answer)?.into_iter().map(|(directory, _)| directory).collect())
+}
+
+fn read_with_trash(answer: &Answer<'_>) -> Result<Vec<(LogDirectory, u64)>, ClientError> {
     let response: DescribeLogDirsResponse<'_> = answer.read()?;
     check("DescribeLogDirs", response.error_code, None)?;
     let mut directories = Vec::new();
@@ -144,7 +168,7 @@ fn read_directories(answer: &Answer<'_>) -> Result<Vec<LogDirectory>, ClientErro
                 place.insert(name, bytes(partition.partition_size).unwrap_or(0));
             }
         }
-        directories.push(directory);
+        directories.push((directory, bytes(result.trash_bytes).unwrap_or(0)));
     }
     Ok(directories)
 }

@@ -7,7 +7,7 @@ use ottla_wire::{ErrorCode, Message};
 use tokio::time::Instant;
 
 use super::members::PartitionName;
-use super::{Admin, ByBroker};
+use super::{Admin, ByBroker, Settings};
 use crate::backoff::Backoff;
 use crate::connection::Answer;
 use crate::consumer::numbers_by_topic;
@@ -30,6 +30,11 @@ impl Admin {
             return Err(ClientError::Refused { request: "Metadata", code: ErrorCode::BrokerNotAvailable, message });
         };
         Admin::connect(std::slice::from_ref(address), self.leaders.settings().clone()).await
+    }
+
+    /// Returns the addresses and the settings with which this client was connected, for other clients of the same cluster.
+    pub fn endpoint(&self) -> (&[String], &Settings) {
+        (self.bootstrap.as_slice(), self.leaders.settings())
     }
 
     /// Returns a consumer that reads a topic from its beginning. It has this client's brokers and connection settings.
