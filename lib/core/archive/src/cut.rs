@@ -179,6 +179,10 @@ impl Cut<'_> {
         (self.written < self.settled).then(|| import::encode_end(self.settled, self.written))
     }
 
+    pub(crate) fn written(&self) -> Offset {
+        self.written
+    }
+
     fn import(&mut self, batch: &BatchView<'_>) -> Option<Vec<u8>> {
         let follows = self.written;
         self.written = follows.max(batch.header().next_offset());

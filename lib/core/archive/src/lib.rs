@@ -5,6 +5,9 @@
 //! and [`cut`] selects their records. [`journal`] gives groups the offsets that match those records, and [`defaults`] gives
 //! topics the original's retention. [`document`] adds a checksum to a manifest.
 //!
+//! A deleted topic can also come from the brokers' [`trash`], whose batches [`salvage`] selects. For both sources,
+//! [`verdict`] decides whether one topic can be restored into a running cluster.
+//!
 //! Offsets and times are plain integers here, as in the stored JSON. Times are milliseconds since the Unix epoch.
 
 pub mod cut;
@@ -14,3 +17,6 @@ pub mod journal;
 pub mod manifest;
 pub mod point;
 pub mod retain;
+pub mod salvage;
+pub mod trash;
+pub mod verdict;
