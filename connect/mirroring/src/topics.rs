@@ -17,6 +17,9 @@ const DISKLESS: &str = "diskless.enable";
 /// Apache Kafka refuses a topic with this key.
 const PROTECTION: &str = "ottla.deletion.protection";
 
+/// The key that marks a topic during its restore. A copy would keep it forever.
+const IMPORT_SOURCE: &str = "ottla.import.source";
+
 /// The keys that turn on schema validation. The target would refuse records whose ids or subjects its registry lacks, so they
 /// are copied only with identical offsets: an import is not validated.
 const VALIDATION_KEYS: [&str; 4] = [
@@ -52,7 +55,7 @@ fn decide_key<'a>(
 ) -> Option<Option<&'a str>> {
     let is_guarded = !settings.forces_target_defaults && affects_retention(key);
     match origin {
-        _ if [IMPORT, DISKLESS, PROTECTION].contains(&key) || settings.excluded_configs.matches(key) => None,
+        _ if [IMPORT, IMPORT_SOURCE, DISKLESS, PROTECTION].contains(&key) || settings.excluded_configs.matches(key) => None,
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Dynamic => Some(Some(value)),

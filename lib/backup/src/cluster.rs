@@ -23,6 +23,12 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// Returns the cluster of an admin client, with the same login.
+    pub fn of(admin: &Admin) -> Cluster {
+        let (bootstrap, settings) = admin.endpoint();
+        Cluster { bootstrap: bootstrap.to_vec(), settings: settings.clone() }
+    }
+
     pub(crate) async fn admin(&self) -> Result<Admin> {
         Ok(Admin::connect(&self.bootstrap, self.settings.clone()).await?)
     }

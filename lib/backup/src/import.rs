@@ -21,15 +21,24 @@ use crate::{Cluster, Progress, parallelism};
 const BURST_MAX: usize = 64;
 
 /// Imports the records into partitions that have reached `ends`. Returns the size of the chunks that it needed.
+/// `only` selects one topic of the plan, and gives its new name.
 pub(crate) async fn records(
     cluster: &Cluster,
     archive: &Archive<'_>,
     plan: &Manifest,
     transactions: &Transactions,
     ends: &Offsets,
+    only: Option<(&str, &str)>,
     progress: Progress<'_>,
 ) -> Result<u64> {
-    let (done, read, total) = (Cell::new(0), Cell::new(0), plan.bytes());
+    let mut selected = Vec::from_iter(logs(&plan.topics).enumerate());
+    if let Some((old, new)) = only {
+        selected.retain(|(_, (name, _))| name.0 == old);
+        selected.iter_mut().for_each(|(_, (name, _))| name.0 = new.to_owned());
+    }
+    let total: u64 = selected.iter().map(|(_, (_, log))| size(log)).sum();
+    let done = Cell::new(0);
+    let read = Cell::new(0);
     let work = async |relay: &mut Relay, (index, (name, log)): (usize, (PartitionName, &Log))| {
         let mut cut = transactions.cut(index, log);
         let restored = cut.resume(ends[&name]);
@@ -55,7 +64,7 @@ pub(crate) async fn records(
         };
         importing.await.with_context(|| format!("cannot restore {}-{}", name.0, name.1))
     };
-    cluster.for_each(workers(plan), logs(&plan.topics).enumerate(), work).await?;
+    cluster.for_each(workers(plan), selected.into_iter(), work).await?;
     Ok(read.get())
 }
 
@@ -80,12 +89,17 @@ pub(crate) async fn read_transactions(archive: &Archive<'_>, plan: &Manifest) ->
     Ok(markers.decide())
 }
 
+/// Returns the size of all chunks of a log.
+pub(crate) fn size(log: &Log) -> u64 {
+    log.chunks.iter().chain(&log.tail).map(|chunk| chunk.bytes).sum()
+}
+
 fn workers(plan: &Manifest) -> usize {
     parallelism(plan.chunks().map(|chunk| chunk.bytes).max().unwrap_or(0))
 }
 
 /// Sends imports in bursts. A burst with any failure is repeated batch by batch; the leader ignores duplicates.
-async fn send(relay: &mut Relay, name: &PartitionName, imports: &[Arc<Vec<u8>>]) -> Result<()> {
+pub(crate) async fn send(relay: &mut Relay, name: &PartitionName, imports: &[Arc<Vec<u8>>]) -> Result<()> {
     for burst in imports.chunks(BURST_MAX) {
         if let Ok(route) = relay.route(name) {
             let mut link = relay.lend(route.leader);

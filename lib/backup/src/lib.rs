@@ -5,6 +5,9 @@
 //! overlap and resume. [`restore`] fills a new cluster: `import` writes the records, `defaults` compares the retention,
 //! `pins` protects it from KafkaTopics, and `marker` holds the state.
 //! `metadata` reads and writes everything but records. The format and the rules are in `ottla-archive`.
+//!
+//! One topic returns to a running cluster from a backup through [`single`], or from the brokers' `trash` through
+//! [`undelete`]. Both fill a `target`, while `room` watches the disks.
 
 mod cluster;
 mod copy;
@@ -17,9 +20,14 @@ mod marker;
 mod metadata;
 mod pins;
 pub mod restore;
+mod room;
+pub mod single;
 mod source;
 pub mod store;
 mod tail;
+mod target;
+mod trash;
+pub mod undelete;
 
 pub use cluster::Cluster;
 

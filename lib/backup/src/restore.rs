@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use ottla_archive::defaults::KEYS;
-use ottla_archive::manifest::{Config, Manifest, Topic};
+use ottla_archive::manifest::{Config, Manifest, Topic, Topics};
 use ottla_archive::point;
 use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ConfigChange, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
@@ -22,7 +22,7 @@ use crate::store::{Archive, Store};
 use crate::{Cluster, Outcome, Progress, contents, defaults, import, now, pins, shown, some_of};
 
 /// The settings of a topic during the restore. Its limit for batches may have been higher when they were written.
-const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), (SIZE_KEY, "104857600")];
+pub(crate) const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), (SIZE_KEY, "104857600")];
 
 /// The options of a restore.
 #[derive(Debug, Default)]
@@ -146,8 +146,9 @@ impl Run<'_> {
     async fn write(&self, admin: &mut Admin, plan: &Manifest, warnings: &mut Vec<String>) -> Result<u64> {
         let transactions = import::read_transactions(self.archive, plan).await?;
         let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
-        let bytes = import::records(self.cluster, self.archive, plan, &transactions, &ends, self.progress).await?;
-        retry(async || set_starts(admin, plan).await).await?;
+        let bytes =
+            import::records(self.cluster, self.archive, plan, &transactions, &ends, None, self.progress).await?;
+        retry(async || set_starts(admin, &plan.topics).await).await?;
         let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
         for (id, group) in &plan.groups_after(&transactions, &ends) {
             retry(async || metadata::write_group(admin, id, group).await).await?;
@@ -211,7 +212,7 @@ async fn check_closed(admin: &mut Admin, plan: &Manifest) -> Result<()> {
     Ok(())
 }
 
-async fn plan(archive: &Archive<'_>, wanted: Option<i64>) -> Result<Manifest> {
+pub(crate) async fn plan(archive: &Archive<'_>, wanted: Option<i64>) -> Result<Manifest> {
     let times = archive.times().await?;
     let newest = *times.last().context("the backups have just been deleted")?;
     let time = wanted.unwrap_or(newest).min(newest);
@@ -329,9 +330,9 @@ async fn prepare(admin: &mut Admin, name: &str, topic: &Topic, existing: Option<
 }
 
 /// Restores the log start offsets, which may lie inside a batch.
-async fn set_starts(admin: &mut Admin, plan: &Manifest) -> Result<()> {
+pub(crate) async fn set_starts(admin: &mut Admin, topics: &Topics) -> Result<()> {
     let mut by_topic: BTreeMap<String, Offsets> = BTreeMap::new();
-    for (name, log) in logs(&plan.topics).filter(|(_, log)| 0 < log.start) {
+    for (name, log) in logs(topics).filter(|(_, log)| 0 < log.start) {
         by_topic.entry(name.0.clone()).or_default().insert(name, Offset(log.start));
     }
     for starts in by_topic.values() {

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use crate::bounds::Bounds;
-use crate::key::{Key, Kind, boolean, unset};
+use crate::key::{Key, Kind, boolean, string, unset};
 
 /// The subjects of broker keys, in the order of the documentation: a heading and its rows, sorted by name.
 pub const BROKER_SUBJECTS: &[(&str, &[Key])] = &[
@@ -65,9 +65,14 @@ pub const PROTECTION: &[Key] = &[boolean(DELETION_PROTECTION_KEY, false)
 /// The topic key that makes a topic keep the offsets of produced batches.
 pub const IMPORT_KEY: &str = "ottla.import";
 
+/// The topic key that marks a topic while it is restored into a running cluster.
+pub const IMPORT_SOURCE_KEY: &str = "ottla.import.source";
+
 /// The topic keys of imports, which Kafka does not have.
 pub const IMPORT: &[Key] = &[boolean(IMPORT_KEY, false).cluster_wide().internal().by("produce").doc(
     "Whether only a mirror or a restore may write to the topic. Their records keep their offsets and timestamps.",
+), string(IMPORT_SOURCE_KEY, "").cluster_wide().internal().by("restore").doc(
+"The source of an unfinished restore of this topic. The restore sets and removes it, and KafkaTopics wait meanwhile.",
 )];
 
 /// The topic key that sends a topic's records to other racks through the object store.

@@ -1,0 +1,199 @@
+//! Lists, restores and erases the deleted topics in the brokers' trash. A restore copies, so its source stays until it expires.
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+pub use ottla_archive::manifest::Group;
+use ottla_archive::salvage::Salvage;
+use ottla_archive::trash::Replica;
+pub use ottla_archive::trash::{Deleted, Options, Plan, Trash};
+pub use ottla_archive::verdict::{Loss, Obstacle, Verdict};
+use ottla_client::relay::{Relay, TrashRequest};
+use ottla_client::{ClientError, ErrorCode, NodeId, Offsets, TopicId};
+use tokio::time::{Instant, sleep};
+
+use crate::cluster::{retry, retry_if};
+use crate::target::Target;
+use crate::{Cluster, Outcome, PARALLEL, Progress, import, now, some_of, trash};
+
+/// The time for which a restore keeps its source from expiring. It lets a person continue after an interruption.
+const PIN: Duration = Duration::from_secs(3600);
+/// The time between two pins, which also reach the brokers that were down.
+const PIN_INTERVAL: Duration = Duration::from_secs(60);
+/// The time after a deletion in which replicas and offsets may still arrive in the trash.
+const ARRIVAL: Duration = Duration::from_secs(10);
+/// The time for which a name is looked for, in case no broker has learned of its deletion yet.
+const FIRST_ARRIVAL: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Returns the deleted topics of all brokers.
+pub async fn list(cluster: &Cluster) -> Result<Trash> {
+    Box::pin(trash::ask(cluster, TrashRequest::List)).await.context("cannot list the deleted topics")
+}
+
+/// Returns the deleted topics of one name, the oldest first. Fails if there is none.
+pub async fn find(cluster: &Cluster, name: &str, id: Option<TopicId>) -> Result<Vec<Deleted>> {
+    let began = Instant::now();
+    loop {
+        let Trash { mut topics, silent, .. } = list(cluster).await?;
+        topics.retain(|topic| topic.name == name && id.is_none_or(|id| topic.id == id));
+        if !topics.is_empty() {
+            return Ok(topics);
+        }
+        if FIRST_ARRIVAL < began.elapsed() {
+            let with_id = id.map(|id| format!(" with the id {id}")).unwrap_or_default();
+            let usual = "brokers keep deleted topics for ottla.trash.retention.ms, while their disks have room";
+            bail!("the trash has no topic {name}{with_id}; {}", silence(&silent).as_deref().unwrap_or(usual));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Plans to start or continue a restore. It changes nothing.
+pub async fn plan(cluster: &Cluster, id: TopicId, options: &Options) -> Result<Plan> {
+    let Trash { mut topics, silent, .. } = describe(cluster, id).await?;
+    let mut plan = topics.pop().with_context(|| format!("the trash has no topic with the id {id}"))?.plan(options);
+    let admin = &mut cluster.admin().await?;
+    let target = Target::new(cluster, plan.wanted(), Some(&plan.deleted)).await?;
+    let found = retry(async || Box::pin(target.examine(admin, &plan.groups)).await).await?;
+    plan.verdict.obstacles.extend(found.obstacles);
+    plan.verdict.losses.extend(found.losses);
+    plan.verdict.warnings.extend(found.warnings.into_iter().chain(silence(&silent)));
+    Ok(plan)
+}
+
+/// Carries out a plan whose losses the user has accepted. Fails without a change if there is an obstacle or a new loss.
+pub async fn restore(cluster: &Cluster, plan: &Plan, progress: Progress<'_>) -> Result<Outcome> {
+    let admin = &mut cluster.admin().await?;
+    let target = Target::new(cluster, plan.wanted(), Some(&plan.deleted)).await?;
+    let found = retry(async || Box::pin(target.examine(admin, &plan.groups)).await).await?;
+    if let Some(obstacle) = plan.verdict.obstacles.first().or(found.obstacles.first()) {
+        return Err(obstacle.clone().into());
+    }
+    if let Some(loss) = found.losses.iter().find(|loss| !plan.verdict.losses.contains(loss)) {
+        bail!("the cluster has changed since the restore was planned: {loss}");
+    }
+    let pin = TrashRequest::Pin(plan.deleted.id, PIN);
+    let pinned = retry(async || Box::pin(trash::ask(cluster, pin)).await).await?;
+    ensure!(!pinned.topics.is_empty(), "topic {} has just left the trash", plan.deleted.name);
+    let watcher = cluster.admin().await?;
+    retry(async || Box::pin(target.close(admin)).await).await?;
+    let ends = target.ends(admin).await.with_context(|| target.unfinished())?;
+    let copied = tokio::select! {
+        copied = Box::pin(copy(cluster, plan, &ends, progress)) => copied,
+        error = Box::pin(target.room.watch(watcher)) => Err(error),
+        error = Box::pin(renew(cluster, pin)) => Err(error),
+    };
+    let bytes = copied.with_context(|| target.unfinished())?;
+    let mut warnings = plan.verdict.warnings.clone();
+    warnings.extend(plan.verdict.losses.iter().map(Loss::to_string));
+    warnings.extend(Box::pin(target.open(admin, &plan.groups)).await.with_context(|| target.unfinished())?);
+    let summary = format!(
+        "restored topic {} (partitions: {}, groups: {})",
+        plan.name,
+        plan.deleted.partitions,
+        plan.groups.len()
+    );
+    Ok(Outcome { time: plan.deleted.deleted_at, bytes, summary, warnings })
+}
+
+/// Erases a deleted topic. Fails if a broker may still have a copy.
+pub async fn purge(cluster: &Cluster, id: TopicId) -> Result<()> {
+    // A replica that arrived after the purge would stay.
+    describe(cluster, id).await?;
+    let purged = Box::pin(trash::ask(cluster, TrashRequest::Purge(id))).await?;
+    match silence(&purged.silent) {
+        Some(message) => bail!("{message}; the others have erased the topic, so purge it again when all are back"),
+        None => Ok(()),
+    }
+}
+
+/// Returns a message about the brokers that have not answered, if there are any.
+pub fn silence(brokers: &[NodeId]) -> Option<String> {
+    let ids = Vec::from_iter(brokers.iter().map(NodeId::to_string));
+    (!ids.is_empty())
+        .then(|| format!("these brokers or their disks do not answer, and may have more copies: {}", some_of(&ids)))
+}
+
+/// Describes one topic. Waits for its missing parts if it has only just been deleted.
+async fn describe(cluster: &Cluster, id: TopicId) -> Result<Trash> {
+    let began = Instant::now();
+    let is_arriving =
+        |topic: &Deleted| !topic.has_arrived() && now().saturating_sub(topic.deleted_at) < ARRIVAL.as_millis() as i64;
+    loop {
+        let described = Box::pin(trash::ask(cluster, TrashRequest::Describe(id))).await;
+        let described = described.context("cannot read the trash, which needs Alter on the cluster")?;
+        if !described.topics.iter().any(is_arriving) || ARRIVAL < began.elapsed() {
+            return Ok(described);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Imports the records into partitions that have reached `ends`. Returns the bytes that it has read.
+async fn copy(cluster: &Cluster, plan: &Plan, ends: &Offsets, progress: Progress<'_>) -> Result<u64> {
+    let done = Cell::new(0_u64);
+    let total = plan.deleted.bytes();
+    let work = async |relay: &mut Relay, (number, replica): (&i32, &Replica)| -> Result<()> {
+        let name = (plan.name.clone(), *number);
+        let mut salvage = Salvage::new(replica, *ends.get(&name).context("a leader did not report its offsets")?);
+        while let Some(offset) = salvage.position() {
+            let request = TrashRequest::Read {
+                topic: plan.deleted.id,
+                partition: *number,
+                directory: &replica.directory,
+                offset,
+            };
+            let (imports, bytes) = read(relay, &plan.name, replica.broker, request, &mut salvage)
+                .await
+                .with_context(|| format!("cannot read the copy of partition {number} on broker {}", replica.broker))?;
+            import::send(relay, &name, &Vec::from_iter(imports.into_iter().map(Arc::new))).await?;
+            done.set(done.get() + bytes);
+            // The total lacks the segments in tiered storage.
+            progress(done.get(), total.max(done.get()));
+        }
+        import::send(relay, &name, salvage.finish().map(Arc::new).as_slice()).await
+    };
+    cluster.for_each(PARALLEL, plan.chosen.iter(), work).await?;
+    Ok(done.get())
+}
+
+/// Reads once from a copy, across a restart of its broker. Returns the imports for `topic`, and the bytes that were read.
+async fn read(
+    relay: &mut Relay,
+    topic: &str,
+    broker: NodeId,
+    request: TrashRequest<'_>,
+    salvage: &mut Salvage<'_>,
+) -> Result<(Vec<Vec<u8>>, u64)> {
+    let may_pass = |error: &ClientError| {
+        error.is_retriable() && !matches!(error.code(), Some(ErrorCode::UnknownTopicId | ErrorCode::CorruptMessage))
+    };
+    let mut is_stale = relay.topic(topic).is_err();
+    retry_if(may_pass, async || {
+        if std::mem::replace(&mut is_stale, true) {
+            relay.refresh(&[topic]).await?;
+        }
+        let mut link = relay.lend(broker);
+        let found =
+            link.call_trash(request, |response| (salvage.on_response(response), response.trash_records.len())).await;
+        relay.take_back(link);
+        let (imports, bytes) = found?;
+        Ok((imports?, bytes as u64))
+    })
+    .await
+}
+
+/// Renews a pin. Returns an error once no broker has the topic.
+async fn renew(cluster: &Cluster, pin: TrashRequest<'_>) -> anyhow::Error {
+    loop {
+        sleep(PIN_INTERVAL).await;
+        // A pin outlasts many failed renewals.
+        let pinned = Box::pin(trash::ask(cluster, pin)).await;
+        if pinned.is_ok_and(|pinned| pinned.topics.is_empty() && pinned.silent.is_empty()) {
+            return anyhow!("the deleted topic has been erased");
+        }
+    }
+}
