@@ -6,14 +6,16 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use ottla_backup::store::Store;
-use ottla_backup::{Cluster, Outcome, Progress, create, restore};
+use ottla_backup::undelete::Verdict;
+use ottla_backup::{Cluster, Outcome, Progress, create, restore, single};
 use ottla_client::Timestamp;
 use serde_json::json;
 
 use crate::clusters::{self, Target};
 use crate::help::Examples;
 use crate::output::{self, Output, Table, Unit};
-use crate::print::print_error;
+use crate::print::{one_line, print_error};
+use crate::topics::trash;
 use crate::values::{self, shown};
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -73,6 +75,18 @@ pub(crate) struct RestoreArguments {
     /// A setting for all topics, such as retention.ms=-1 to keep records that have expired since.
     #[arg(long, value_name = "KEY=VALUE")]
     topic_config: Vec<String>,
+    /// Restore only this topic and its groups' offsets, into a cluster that may be in use.
+    #[arg(long, value_name = "TOPIC")]
+    topic: Option<String>,
+    /// Restore that topic under another name.
+    #[arg(long = "as", value_name = "TOPIC", requires = "topic")]
+    new_name: Option<String>,
+    /// Do not restore the offsets of that topic's groups, which may then keep running.
+    #[arg(long, requires = "topic")]
+    skip_groups: bool,
+    /// Restore that topic even if something is missing.
+    #[arg(long, requires = "topic")]
+    accept_loss: bool,
     #[command(flatten)]
     options: StoreOptions,
     #[command(flatten)]
@@ -121,7 +135,8 @@ pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Res
 
 /// Runs `ottla restore`.
 pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<()> {
-    let RestoreArguments { to, source, topic_config, options, target } = arguments;
+    let RestoreArguments { to, source, topic_config, topic, new_name, skip_groups, accept_loss, options, target } =
+        arguments;
     let wanted = restore::Options {
         source,
         time: to.map(|time| time.0),
@@ -130,6 +145,22 @@ pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<(
         is_annotated: false,
     };
     let cluster = cluster(state, &target)?;
+    if let Some(topic) = topic {
+        let wanted = single::Options {
+            name: new_name.unwrap_or_else(|| topic.clone()),
+            topic,
+            source: wanted.source,
+            time: wanted.time,
+            config: wanted.topic_config,
+            skips_groups: skip_groups,
+        };
+        let consent = |verdict: &Verdict| trash::check(verdict, accept_loss);
+        let outcome = options.with_store(Unit::Bytes, async |store, progress| {
+            Box::pin(single::restore(&cluster, store, &wanted, &consent, progress)).await
+        });
+        options.report(&outcome?);
+        return Ok(());
+    }
     let outcome = options
         .with_store(Unit::Bytes, async |store, progress| restore::restore(&cluster, store, &wanted, progress).await);
     options.report(&outcome?);
@@ -189,8 +220,8 @@ impl StoreOptions {
     }
 }
 
-fn warn(warnings: &[String]) {
-    warnings.iter().for_each(|warning| print_error(&format!("warning: {warning}")));
+pub(crate) fn warn(warnings: &[String]) {
+    warnings.iter().for_each(|warning| print_error(&format!("warning: {}", one_line(warning))));
 }
 
 fn cluster(state: &Path, target: &Target) -> Result<Cluster> {

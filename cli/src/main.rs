@@ -121,7 +121,7 @@ enum Command {
     Produce(produce::Arguments),
     /// Print the records of topics.
     Consume(consume::Arguments),
-    /// List, describe, create and delete topics.
+    /// List, describe, create, delete and restore topics.
     #[command(alias = "topic")]
     Topics(Administration<topics::Action>),
     /// Show consumer groups and their lag, and reset their offsets.
@@ -172,7 +172,7 @@ enum Command {
     Recover(recover::Arguments),
     /// Back up a cluster to an object store; list and verify backups.
     Backup(backup::Arguments),
-    /// Fill a new cluster from backups, as of a point in time.
+    /// Fill a new cluster from backups, as of a point in time, or restore one topic into a running cluster.
     Restore(backup::RestoreArguments),
     /// Verify and decode the files of a broker, without a cluster.
     DumpLog(dump_log::Arguments),

@@ -1,5 +1,6 @@
-//! `ottla topics`: lists, describes, creates, grows and deletes topics, and shows and trims their logs.
+//! `ottla topics`: lists, describes, creates, grows, deletes and restores topics, and shows and trims their logs.
 
+pub(crate) mod trash;
 mod unused;
 
 use std::collections::BTreeSet;
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, Subcommand};
+use ottla_backup::Cluster;
 use ottla_client::admin::configs::ResourceType;
 use ottla_client::admin::members::PartitionName;
 use ottla_client::{Admin, ConfigSource, Edge, ErrorCode, NewTopic, OffsetQuery, Partition, Topic};
@@ -34,6 +36,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Delete old records", "ottla topics delete-records orders --before-time 2026-03-01"),
     ("Delete all records and keep the topic", "ottla topics delete-records orders --all"),
     ("Delete a topic", "ottla topics delete old-orders --if-exists"),
+    ("List the deleted topics that can be restored", "ottla topics list --deleted"),
 ];
 
 /// The subcommands of `ottla topics`.
@@ -45,6 +48,9 @@ pub(crate) enum Action {
         /// Omit internal topics.
         #[arg(long)]
         exclude_internal: bool,
+        /// List the deleted topics in the brokers' trash instead.
+        #[arg(long)]
+        deleted: bool,
     },
     /// Show the leader and the replicas of each partition.
     Describe(Describe),
@@ -62,6 +68,11 @@ pub(crate) enum Action {
     /// Delete a topic with all its records.
     #[command(alias = "rm")]
     Delete(Delete),
+    /// Bring a deleted topic back from the trash, with its settings and its groups' offsets.
+    #[command(alias = "undelete")]
+    Restore(trash::Restore),
+    /// Erase the deleted topics of a name from the trash.
+    Purge(trash::Purge),
     /// Show the first and the next offset of each partition.
     Offsets {
         #[command(flatten)]
@@ -168,13 +179,16 @@ pub(crate) struct DeleteRecords {
 
 /// Runs a subcommand.
 pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
-    match action.unwrap_or(Action::List { exclude_internal: false }) {
-        Action::List { exclude_internal } => list(admin, exclude_internal, output).await,
+    match action.unwrap_or(Action::List { exclude_internal: false, deleted: false }) {
+        Action::List { deleted: true, .. } => trash::list(&Cluster::of(admin), output).await,
+        Action::List { exclude_internal, .. } => list(admin, exclude_internal, output).await,
         Action::Describe(options) => describe(admin, options, output).await,
         Action::Unused { period } => Box::pin(unused::run(admin, period, output)).await,
         Action::Create(options) => create(admin, options, output).await,
         Action::Alter(options) => alter(state, admin, options, output).await,
         Action::Delete(options) => delete(state, admin, options, output).await,
+        Action::Restore(options) => Box::pin(trash::restore(&Cluster::of(admin), options, output)).await,
+        Action::Purge(options) => Box::pin(trash::purge(&Cluster::of(admin), options, output)).await,
         Action::Offsets { topic, time } => offsets(admin, topic.name(), time, output).await,
         Action::DeleteRecords(options) => delete_records(admin, options, output).await,
         Action::ElectLeaders { names } => elect_leaders(admin, &names, output).await,

@@ -4,6 +4,7 @@ mod complete;
 mod mixed;
 mod original;
 mod pins;
+mod undelete;
 
 use std::time::Duration;
 
