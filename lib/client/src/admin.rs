@@ -201,6 +201,12 @@ impl Admin {
         })
     }
 
+    /// Changes the client id of later requests to the connected broker, such as those that change topics. Requests to
+    /// leaders and coordinators keep the first one.
+    pub fn set_client_id(&mut self, client_id: &str) {
+        self.connection.set_client_id(client_id);
+    }
+
     /// Returns the certificates that the connected broker presented, in DER and its own first; none without TLS.
     ///
     /// # Errors

@@ -46,6 +46,14 @@ impl Connection {
         self.addresses = addresses;
     }
 
+    /// Changes the client id of later requests. An open socket stays open.
+    pub(crate) fn set_client_id(&mut self, client_id: &str) {
+        client_id.clone_into(&mut self.settings.client_id);
+        if let Some(socket) = &mut self.socket {
+            socket.set_client_id(client_id);
+        }
+    }
+
     /// Returns the timeout to put into requests. It is shorter than the client's, so that the broker responds first.
     pub(crate) fn server_timeout(&self) -> i32 {
         i32::try_from(self.settings.timeout.as_millis() * 3 / 4).unwrap_or(i32::MAX)

@@ -164,6 +164,11 @@ impl Socket {
         &self.address
     }
 
+    /// Changes the client id of later requests.
+    pub(crate) fn set_client_id(&mut self, client_id: &str) {
+        self.exchange.set_client_id(client_id);
+    }
+
     /// Returns the certificates that the broker presented, in DER and its own first; none without TLS.
     pub fn certificates(&self) -> &[Vec<u8>] {
         &self.certificates

@@ -46,6 +46,11 @@ impl Exchange {
         Exchange { client_id: client_id.to_owned(), next_correlation: 0, served: BTreeMap::new() }
     }
 
+    /// Changes the client id of later requests.
+    pub fn set_client_id(&mut self, client_id: &str) {
+        client_id.clone_into(&mut self.client_id);
+    }
+
     /// Returns the frame of an ApiVersions request.
     ///
     /// # Errors
