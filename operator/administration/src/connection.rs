@@ -7,6 +7,9 @@ use std::time::Duration;
 use ottla_client::{Admin, ClientError, Settings, Tls};
 use ottla_plan::{Access, Credentials};
 
+/// The client id of requests that are sent for no single resource.
+pub(crate) const CLIENT_ID: &str = "ottla-operator";
+
 /// Connects to brokers to manage topics and users. The size limit allows for topic descriptions of a few hundred
 /// kilobytes each, and for all ACLs, at about 50 bytes each, in one response.
 ///
@@ -26,7 +29,7 @@ pub(crate) async fn connect_for_plan(access: &Access) -> Result<Admin, ClientErr
 async fn connect_within(access: &Access, timeout: Duration, answer_bytes_max: usize) -> Result<Admin, ClientError> {
     let tls = |credentials: &Arc<Credentials>| Tls::new(&credentials.authorities, Some(&credentials.identity));
     let tls = access.credentials.as_ref().map(tls).transpose()?;
-    let client_id = "ottla-operator".to_owned();
+    let client_id = CLIENT_ID.to_owned();
     let settings = Settings { client_id, timeout, answer_bytes_max, tls, ..Settings::default() };
     let addresses: Vec<String> = access.address.split(',').map(str::to_owned).collect();
     Admin::connect(&addresses, settings).await

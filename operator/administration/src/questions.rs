@@ -160,7 +160,15 @@ async fn directories(access: &Access) -> Result<Vec<ObservedDirectory>, ClientEr
         let (replicas, arriving) = (named(replicas), named(arriving));
         ObservedDirectory { path, is_offline, is_cordoned, space, replicas, arriving }
     };
-    Ok(connect_for_plan(access).await?.log_directories().await?.into_iter().map(observed).collect())
+    let found = connect_for_plan(access).await?.log_directories_with_trash().await?;
+    Ok(found.into_iter().map(without_trash).map(observed).collect())
+}
+
+/// Counts the trash of a directory as free. Brokers empty it when they need the space, so it must make no volume grow and
+/// no replica move.
+pub(crate) fn without_trash((directory, trash_bytes): (LogDirectory, u64)) -> LogDirectory {
+    let space = directory.space.map(|(total, free)| (total, free.saturating_add(trash_bytes).min(total)));
+    LogDirectory { space, ..directory }
 }
 
 /// Returns the default user quotas.

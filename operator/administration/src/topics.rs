@@ -1,5 +1,6 @@
 //! Reconciles a batch of topics with their resources, in rounds of describing, planning and changing.
 
+mod attribution;
 mod brokers;
 mod caps;
 mod protections;
@@ -20,6 +21,7 @@ use ottla_vocabulary::Timestamp;
 use ottla_wire::ErrorCode;
 use serde_json::Value;
 
+pub use self::attribution::delete;
 use self::caps::Caps;
 pub use self::caps::KnownTopics;
 use self::protections::Protections;
@@ -33,7 +35,7 @@ const CATCH_UP: Duration = Duration::from_millis(500);
 /// The requeue delay for a topic that has not settled within [`ROUNDS_MAX`] rounds.
 const NEXT_TURN: Duration = Duration::from_secs(1);
 
-/// The requeue delay for a topic whose replication factor is changing. Each pass starts one batch.
+/// The requeue delay for a topic that is being restored, or whose replication factor is changing. Each pass starts one batch.
 const COPYING: Duration = Duration::from_secs(3);
 
 /// A KafkaTopic in the caller's own representation. Thousands may be waiting for their brokers, so each is parsed only
@@ -92,7 +94,7 @@ impl<R: TopicResource> Task<R> {
 
     /// Returns the verdict for a plan without commands.
     fn settled(&self, plan: TopicPlan) -> Verdict<R> {
-        let next = Ok(plan.replication_factor.map(|_| COPYING));
+        let next = Ok((plan.replication_factor.is_some() || plan.awaits_restore).then_some(COPYING));
         Verdict { resource: Arc::clone(&self.resource), control: plan.control, status: plan.status, next }
     }
 
@@ -159,6 +161,7 @@ pub async fn reconcile<R: TopicResource>(
         }
         let plans = plan_round(admin, controller, &mut caps, open, now()).await?;
         let mut commands = BTreeMap::new();
+        let mut resources = BTreeMap::new();
         for (task, plan) in std::mem::take(open).into_iter().zip(plans) {
             let plan = match plan {
                 Ok(plan) => plan,
@@ -173,12 +176,13 @@ pub async fn reconcile<R: TopicResource>(
                 continue;
             }
             let (name, resource) = (task.resource.topic_name().to_owned(), task.resource.to_kafka_topic());
-            let resource = format_args!("{}/{}", resource.namespace(), resource.name());
+            let resource = format!("{}/{}", resource.namespace(), resource.name());
             tracing::info!(%resource, topic = %name, commands = ?plan.commands, "change a topic");
+            resources.insert(name.clone(), resource);
             commands.insert(name, plan.commands);
             open.push(task);
         }
-        let mut refused = brokers::execute(admin, &commands).await?;
+        let mut refused = attribution::execute(admin, &commands, &resources).await?;
         for task in std::mem::take(open) {
             match refused.remove(task.resource.topic_name()) {
                 Some(error) => settled.push(task.refused(error, now())),

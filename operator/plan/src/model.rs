@@ -57,7 +57,7 @@ pub(crate) struct Spec {
     /// The DNS domain of Kubernetes Services.
     pub(crate) service_domain: String,
     /// The keys of the configuration that the user does not set, and whose values are derived from the number of
-    /// brokers.
+    /// brokers or from the cluster's history. They restart no node.
     pub(crate) derived: BTreeSet<String>,
     /// The quotas of users that have none of their own.
     pub(crate) default_quotas: crate::quotas::Quotas,
@@ -191,6 +191,8 @@ pub struct Pool {
     pub removed: BTreeSet<Option<i64>>,
     /// The storage of pods that are created now. It can lack a volume that is being added.
     pub storage_now: Storage,
+    /// The size up to which each of its claims may grow.
+    pub storage_bytes_max: Option<u64>,
     /// CPU and memory of a node.
     pub resources: Option<core::ResourceRequirements>,
     /// The user's templates for its objects.

@@ -413,14 +413,15 @@ impl Plan {
         self.questions.is_empty() && self.actions.iter().all(Action::is_for_budget) && self.waits.is_empty()
     }
 
-    /// Returns whether the plan is at rest, apart from the identity of pods and the ConfigMaps with the zones of
-    /// addresses. Those change with each new machine, which is no reason to reconcile all topics and users again.
+    /// Returns whether the plan is at rest, apart from growing volumes, the identity of pods and the ConfigMaps with the
+    /// zones of addresses. Those change routinely, which is no reason to reconcile all topics and users again.
     pub fn are_brokers_at_rest(&self) -> bool {
         let maps =
             self.objects.iter().filter(|object| object.body["data"][crate::rules::client_zones::MAP_FILE].is_string());
         let is_routine = |action: &Action| {
             action.is_for_budget()
                 || crate::rules::pod_identity::is_own(action)
+                || crate::rules::growth::is_own(action)
                 || maps.clone().any(|map| map.key == action.target())
         };
         self.questions.is_empty() && self.actions.iter().all(is_routine) && self.waits.is_empty()

@@ -239,7 +239,7 @@ pub struct ObservedDirectory {
     pub is_offline: bool,
     /// Whether it gets no new replicas.
     pub is_cordoned: bool,
-    /// The total and free bytes of its file system.
+    /// The total and free bytes of its file system. The trash counts as free, because brokers empty it for space.
     pub space: Option<(u64, u64)>,
     /// The current replicas, by partition name, with their sizes in bytes.
     pub replicas: BTreeMap<String, u64>,

@@ -55,6 +55,8 @@ pub(crate) struct Records {
     /// The value of [`names::CONSOLE_USER`], if brokers may have the console's user.
     pub(crate) console_user: Option<&'static str>,
     pub(crate) restore: Restore,
+    /// The sizes of the volumes that have grown, by pool.
+    pub(crate) grown: Keys,
 }
 
 /// Renders all wanted objects, in the order in which they are applied.

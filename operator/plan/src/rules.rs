@@ -14,7 +14,7 @@
 //! | subject | rules |
 //! |---|---|
 //! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics` |
-//! | volumes | `add_volume`, `remove_volume`, `resizing`, `new_disks` |
+//! | volumes | `add_volume`, `remove_volume`, [`growth`], `resizing`, `new_disks` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
 //! | changes without a restart | `pods`, `reconfigure`, `resources`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
@@ -38,6 +38,7 @@ pub mod detached;
 pub(crate) mod evictions;
 pub(crate) mod failure_domains;
 pub(crate) mod founding;
+pub mod growth;
 pub(crate) mod guards;
 pub(crate) mod hosts;
 pub(crate) mod internal_topics;

@@ -13,8 +13,8 @@ use crate::rules::logging::{self, OperatorLevels};
 use crate::rules::upgrade::{self, Upgrading};
 use crate::rules::{
     Pass, Steps, absences, addresses, backup, capacities, checks, client_zones, console, controllers, default_quotas,
-    detached, founding, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal,
-    remove_volume, roll, services,
+    detached, founding, growth, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning,
+    removal, remove_volume, roll, services,
 };
 use crate::upkeep::Upkeep;
 use crate::{access, platform, render, status};
@@ -26,6 +26,8 @@ pub(crate) struct Decided {
     pub(crate) evictions: Evictions,
     pub(crate) upgrading: Upgrading,
     restore: Restore,
+    /// The steps for growing volumes. They follow the statuses, because a class that cannot expand refuses them for ever.
+    growing: Steps,
 }
 
 /// Runs the rules, and returns a plan without statuses. It must not be carried out if the findings include a refusal.
@@ -45,9 +47,10 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let (cluster, certificates, log_levels, issuing) = assemble(pass, spec, nodes, listeners, findings);
     let (console, admitting) = console::decide(pass, &cluster, findings);
     let (budget, labelling) = evictions::decide(pass, &cluster, &cluster.nodes, &upkeep, findings);
+    let (grown, mut growing) = growth::decide(pass, &cluster, findings);
 
     // The objects follow from their results.
-    let records = render::Records { copies, may_have_default_quotas, console_user: console.record, restore };
+    let records = render::Records { copies, may_have_default_quotas, console_user: console.record, restore, grown };
     let mut objects = render::objects(pass, &cluster, &certificates, &budget, &records);
     objects.extend(console.secret);
     let (objects, upgrading, checking) = upgrade::decide(pass, &cluster, &upkeep, objects, findings);
@@ -79,13 +82,15 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let unguarding =
         console.after_restarts.filter(|_| guards::outdated_nodes(&cluster, &objects, pass.world).is_empty());
     let steps = Steps::from_iter([labelling, steps, absent, limiting, admitting, Steps::of(unguarding)]);
+    // A patch needs its claim as the plan saw it.
+    growing.actions.retain(|action| steps.actions.iter().all(|earlier| earlier.target() != action.target()));
     pool_size::inspect(pass, &cluster, &objects, findings);
 
     let nodes = cluster.platform.machine().map(|_| render::nodes(&cluster, &objects, pass.world));
     let (issued, console) = (certificates.issued, console.publishing);
     let mut plan = Plan { objects, nodes, issued, restart_at, log_levels, balancing, console, ..Plan::default() };
     plan.append(steps);
-    (Decided { cluster, upkeep, evictions: budget.evictions, upgrading, restore }, plan)
+    (Decided { cluster, upkeep, evictions: budget.evictions, upgrading, restore, growing }, plan)
 }
 
 /// Completes a cluster whose nodes and addresses are known: decides its certificates and its configuration.
@@ -110,7 +115,8 @@ pub(crate) fn assemble(
 /// Adds the statuses to a plan, and the parts that depend on them: backups, topics, users and healing.
 pub(crate) fn conclude(pass: &Pass<'_>, decided: Decided, plan: Plan, findings: Findings) -> Plan {
     let mut plan = status::report(pass, Some(&decided), plan, findings);
-    let Decided { cluster, upkeep, restore, .. } = decided;
+    let Decided { cluster, upkeep, restore, growing, .. } = decided;
+    plan.append(growing);
     let (status, mut steps) = backup::decide(pass, &cluster, restore, KafkaStatus::decode(&plan.status));
     // After its deadline, a restart counts as an outage.
     steps.look_at(status::restart_deadline(&status));

@@ -14,6 +14,7 @@
 //! [`deletes_topic`] makes the final decision.
 
 mod alterable;
+mod internal;
 pub mod mirrored;
 mod owner;
 mod pins;
@@ -22,9 +23,8 @@ pub mod tenant;
 pub mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 
-use ottla_config::catalogue;
+use ottla_config::catalogue::{self, DELETION_PROTECTION_KEY, IMPORT_SOURCE_KEY};
 use ottla_crds::raw::KafkaTopic;
 use ottla_crds::{Condition, Fault, Kind, Path, Status};
 use ottla_model::condition::{self, with_conditions};
@@ -42,8 +42,6 @@ use crate::outdated;
 
 /// Settings that reassignment tools set temporarily. They are left alone.
 const THROTTLES: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
-/// The setting that makes internal topics compacted.
-const CLEANUP_POLICY: &str = "cleanup.policy";
 
 /// A topic as the brokers describe it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,6 +107,8 @@ pub struct TopicPlan {
     pub commands: Vec<TopicCommand>,
     /// The replication factor that the topic may not have reached yet; see [`replicas`].
     pub replication_factor: Option<i16>,
+    /// True if the topic is left alone until its restore has ended.
+    pub awaits_restore: bool,
     /// The status to write. `None` while commands are pending, or if the resource is being deleted.
     pub status: Option<Value>,
 }
@@ -172,7 +172,7 @@ pub fn plan_limited_topic(
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     let (mut commands, refused) = match observed {
-        observed if is_internal(resource) => difference_of_internal(resource, observed),
+        observed if is_internal(resource) => internal::difference(resource, observed),
         None => (vec![create(resource)], Vec::new()),
         Some(observed) => difference(resource, observed),
     };
@@ -183,7 +183,15 @@ pub fn plan_limited_topic(
     };
     let target = observed.filter(|_| !is_internal(resource)).and_then(|observed| replicas::target(resource, observed));
     let status = commands.is_empty().then(|| status(resource, conditions, observed, target, now));
-    TopicPlan { topic, control, depends_on_topic: true, commands, replication_factor: target, status }
+    TopicPlan {
+        topic,
+        control,
+        depends_on_topic: true,
+        commands,
+        replication_factor: target,
+        awaits_restore: false,
+        status,
+    }
 }
 
 /// Makes a valid resource ask for those of the `restored` settings that its topic has. Its own retention might delete
@@ -234,6 +242,15 @@ pub fn deletes_topic(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
         && !others.iter().any(inherits)
 }
 
+/// Returns whether a resource asks for protection from deletion. Its brokers may not have got that setting yet.
+pub fn asks_for_protection(resource: &KafkaTopic) -> bool {
+    is_protected(&settings(resource))
+}
+
+fn is_protected(config: &BTreeMap<String, String>) -> bool {
+    config.get(DELETION_PROTECTION_KEY).is_some_and(|value| names::is_true(Some(value.trim())))
+}
+
 fn is_internal(resource: &KafkaTopic) -> bool {
     TopicName::new(topic_name(resource)).is_ok_and(|name| name.is_internal())
 }
@@ -243,7 +260,7 @@ fn may_control(resource: &KafkaTopic) -> bool {
     // If the name is not a string, or has changed since the topic was created, it is unclear which topic is meant.
     let is_certain =
         matches!(resource.spec.json()["topicName"], Value::Null | Value::String(_)) && changed_name(resource).is_none();
-    is_managed(resource) && !is_paused(resource) && is_certain
+    is_managed(resource) && !is_paused(resource) && is_certain && topic_name(resource) != ottla_audit::TOPIC
 }
 
 /// Validates a resource independently of its topic. Returns the warnings and any refusal.
@@ -275,6 +292,10 @@ fn check(resource: &KafkaTopic, winner: Option<&KafkaTopic>) -> (Vec<Condition>,
         Some(("InvalidResourceException", odd.join("; ")))
     } else if let Err(error) = TopicName::new(topic_name(resource)) {
         Some(("InvalidResourceException", format!("{} cannot name a topic: {error}", name_field(resource))))
+    } else if topic_name(resource) == ottla_audit::TOPIC {
+        let rule = "must not name the audit trail, which only brokers change";
+        let remedy = "delete this resource, and set ottla.audit.retention.ms in the Kafka";
+        Some(("NotSupported", format!("{} {rule} (got {}): {remedy}", name_field(resource), ottla_audit::TOPIC)))
     } else if let Some(before) = changed_name(resource) {
         let message =
             format!("spec.topicName was {before} and is {}: changing it is not supported", topic_name(resource));
@@ -308,6 +329,9 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
         .map(|(key, _)| format!("{} must be a plain value or a list of such", path_of(key)))
         .collect();
     for (key, text) in self::settings(resource) {
+        if key == IMPORT_SOURCE_KEY {
+            odd.push(format!("{} must be set only by a restore (got {text:?}): remove it", path_of(&key)));
+        }
         // An unknown key is left to the brokers, which may run another version.
         if let Some(Err(problem)) = catalogue::topic_key(&key).map(|row| row.parse(&text)) {
             odd.push(format!("{} is refused by brokers: {problem}", path_of(&key)));
@@ -371,47 +395,13 @@ fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicComm
     let is_extra = |key: &&String| {
         !wanted.contains_key(*key) && *key != catalogue::IMPORT_KEY && !THROTTLES.contains(&key.as_str())
     };
-    let remove: BTreeSet<String> = observed.config.keys().filter(is_extra).cloned().collect();
+    let mut remove: BTreeSet<String> = observed.config.keys().filter(is_extra).cloned().collect();
+    // Only an explicit `false` ends the protection, so that an outdated manifest cannot.
+    if is_protected(&observed.config) {
+        remove.remove(DELETION_PROTECTION_KEY);
+    }
     if !set.is_empty() || !remove.is_empty() {
         commands.push(TopicCommand::Configure { set, remove });
-    }
-    (commands, refused)
-}
-
-/// Returns the same as [`difference`], for an internal topic. More partitions would separate groups and transactions
-/// from their state, and without compaction that state would expire. The replicas follow the size of the cluster; see
-/// `copies`.
-fn difference_of_internal(resource: &KafkaTopic, observed: Option<&ObservedTopic>) -> (Vec<TopicCommand>, Vec<String>) {
-    let name = topic_name(resource);
-    let Some(observed) = observed else {
-        let message =
-            format!("{name} is an internal topic and does not exist yet: brokers create it when it is first used");
-        return (Vec::new(), vec![message]);
-    };
-    let (wanted, mut refused) = difference(resource, observed);
-    let mut refuse = |field: &str, value: &dyn Display| {
-        refused.push(format!(
-            "{field} cannot be changed for the internal topic {name} (got {value}): remove the field, so that groups and \
-             transactions keep their state"
-        ));
-    };
-    if let Some(factor) = replicas::target(resource, observed) {
-        refuse("spec.replicas", &factor);
-    }
-    let mut commands = Vec::new();
-    for command in wanted {
-        match command {
-            TopicCommand::Create { .. } => {}
-            TopicCommand::Grow { partitions } => refuse("spec.partitions", &partitions),
-            TopicCommand::Configure { mut set, .. } => {
-                if set.get(CLEANUP_POLICY).is_some_and(|policy| policy != "compact")
-                    && let Some(policy) = set.remove(CLEANUP_POLICY)
-                {
-                    refuse(&path_of(CLEANUP_POLICY).to_string(), &policy);
-                }
-                commands.extend((!set.is_empty()).then_some(TopicCommand::Configure { set, remove: BTreeSet::new() }));
-            }
-        }
     }
     (commands, refused)
 }
@@ -458,7 +448,7 @@ fn not_ready(warnings: &[Condition], reason: &str, message: &str) -> Vec<Conditi
     let mut conditions = vec![condition::with_status("Ready", "False", reason, message)];
     conditions.extend_from_slice(warnings);
     // An error from the brokers may pass, and a topic may be applied before its cluster.
-    let may_pass = ["KafkaError", "NotServed"].contains(&reason);
+    let may_pass = ["KafkaError", "NotServed", "Restoring"].contains(&reason);
     conditions.extend((!may_pass).then(|| condition::for_kstatus(true, reason, message)));
     conditions
 }

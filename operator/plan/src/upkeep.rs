@@ -24,8 +24,13 @@ pub const WARNINGS_KEY: &str = "warnings.json";
 pub const EMPTIED_KEY: &str = "emptied.json";
 
 /// The topics that brokers and the console create. No resource describes them, so they lose replicas when the cluster shrinks.
-pub const INTERNAL_TOPICS: [&str; 4] =
-    ["__consumer_offsets", "__transaction_state", "__share_group_state", ottla_model::console::JOURNAL];
+pub const INTERNAL_TOPICS: [&str; 5] = [
+    "__consumer_offsets",
+    "__transaction_state",
+    "__share_group_state",
+    ottla_model::console::JOURNAL,
+    ottla_audit::TOPIC,
+];
 
 const MINUTE_MS: i64 = 60_000;
 

@@ -26,6 +26,7 @@ mod services;
 mod storage;
 pub mod template;
 mod tiered;
+pub(crate) mod trash;
 pub mod unread;
 mod upkeep;
 mod users;
@@ -88,6 +89,7 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
     if let Some(spec) = &mut spec {
         crate::adoption::keep_user(&mut spec.draft.pools, world, settings);
         providers::declare(&mut spec.draft, &mut findings);
+        trash::add_default(pass, spec);
         spec.console = crate::rules::console::read(kafka, spec, settings, &mut findings);
         tenancy::inspect(kafka, &document.place(), settings, &mut findings);
         annotations::warn(kafka, world, &mut findings);

@@ -107,6 +107,7 @@ async fn execute(
             let mut change = change.clone();
             change["metadata"]["resourceVersion"] = world.get(key).and_then(kubernetes::resource_version).into();
             patch(context, namespace, key, change, world).await?;
+            announce_growth(context, owner, action).await;
         }
         Action::Annotate { key, annotation, value } => {
             let metadata = json!({"annotations": {*annotation: value}});
@@ -142,6 +143,16 @@ async fn execute(
         }
     }
     Ok(())
+}
+
+/// Publishes an event if an action has asked for a larger volume.
+async fn announce_growth(context: &Context, owner: Owner<'_>, action: &Action) {
+    if let Action::Patch { key, because, .. } = action
+        && ottla_plan::rules::growth::is_request(action)
+    {
+        report::event(context, owner, EventType::Normal, "VolumeGrowing", "Apply", format!("{key} {because}"), None)
+            .await;
+    }
 }
 
 /// Carries out an action that goes to the brokers, and publishes an event about it.

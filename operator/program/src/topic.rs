@@ -23,10 +23,8 @@ use ottla_crds::{Kind, Status};
 use ottla_model::tenancy;
 use ottla_plan::model::TopicController;
 use ottla_plan::topics::{Control, topic_failed, topic_unserved};
-use ottla_vocabulary::TopicId;
 use serde_json::Value;
 
-use self::departure::Orphan;
 use self::origin::{Origin, Tenant};
 use self::record::Record;
 use crate::clusters::{Clusters, Key, Link, Part, tenant_of};
@@ -42,8 +40,6 @@ use crate::{finalizer, report};
 
 /// The lower bound of the periodic reconciliation interval.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
-/// The most topics deleted by one request.
-const DELETIONS_MAX: usize = 200;
 /// The retry delay after a failure that affects all topics of a batch.
 const RETRY: Duration = Duration::from_secs(30);
 
@@ -164,7 +160,7 @@ impl Topics {
         let written = async {
             let orphans = departure::topics_to_delete(&self.context, key, record, &gone).await?;
             let uids = gone.iter().filter_map(|seen| seen.meta().uid.as_deref());
-            let staying = uids.filter(|uid| orphans.iter().all(|orphan| orphan.uid != *uid));
+            let staying = uids.filter(|uid| orphans.iter().all(|orphan| orphan.uid != *uid || orphan.is_protected()));
             let released: Vec<_> = staying.map(|uid| (uid, "", Control::Release)).collect();
             record.write(&self.context, released).await
         };
@@ -282,19 +278,9 @@ impl Topics {
             }
         };
         let mut refused = BTreeSet::new();
-        for part in orphans.chunks(DELETIONS_MAX) {
-            let ids: Vec<TopicId> = part.iter().map(|orphan| orphan.id).collect();
-            let mut answers = admin.delete_topics_by_id(&ids).await?;
-            for Orphan { uid, id, topic } in part {
-                match answers.remove(id) {
-                    Some(Err(error)) if !error.is_unknown_topic() => {
-                        tracing::warn!(namespace = key.0, cluster = key.1, %topic, %error, "a topic cannot be deleted");
-                        refused.insert(uid.as_str());
-                    }
-                    _ => {
-                        tracing::info!(namespace = key.0, cluster = key.1, %topic, "deleted a topic with its KafkaTopic");
-                    }
-                }
+        for orphan in &orphans {
+            if !Box::pin(orphan.delete(&self.context, key, admin)).await? {
+                refused.insert(orphan.uid.as_str());
             }
         }
         let uid = |seen: &CompactTopic| seen.meta().uid.clone().unwrap_or_default();

@@ -10,6 +10,7 @@ use ottla_vocabulary::NodeId;
 use super::emptied;
 use super::throttle::{self, LISTS, Owner, Present, Throttle};
 use super::world::{IN_SYNC_MIN, Responses};
+use crate::questions::without_trash;
 
 /// A cluster at one moment.
 #[derive(Clone, Debug, Default)]
@@ -43,9 +44,9 @@ pub async fn observe(admin: &mut Admin) -> Result<Observation, ClientError> {
 
     let running: BTreeSet<NodeId> = brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect();
     let (mut directories, mut silent) = (BTreeMap::new(), BTreeMap::new());
-    for (id, answer) in admin.log_directories_of(&running).await {
+    for (id, answer) in admin.log_directories_with_trash_of(&running).await {
         match answer {
-            Ok(found) => drop(directories.insert(id, found)),
+            Ok(found) => drop(directories.insert(id, Vec::from_iter(found.into_iter().map(without_trash)))),
             Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => return Err(error),
             Err(error) => drop(silent.insert(id, error.to_string())),
         }

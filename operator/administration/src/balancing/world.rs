@@ -219,6 +219,13 @@ mod tests {
     }
 
     #[test]
+    fn the_trash_does_not_make_a_directory_full() {
+        let found = LogDirectory { space: Some((1000, 100)), ..holding(600, 0.0, 0.0) };
+        let space = directory(&crate::questions::without_trash((found, 300))).space.unwrap();
+        assert_eq!((space.total_bytes, space.free_bytes), (1000, 400));
+    }
+
+    #[test]
     fn the_other_files_of_a_shared_disk_do_not_make_a_directory_full() {
         let total = |own| directory(&LogDirectory { space: Some((1000, 100)), ..holding(own, 0.0, 0.0) }).space;
         assert_eq!([10, 800].map(|own| total(own).unwrap().total_bytes), [110, 1000]);

@@ -13,8 +13,8 @@ use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::rules::removal::broker_role;
 use crate::rules::upgrade::origin::Origin;
-use crate::rules::{add_volume, client_zones, reconfigure};
-use crate::validate::{METADATA_VERSION, scale_down};
+use crate::rules::{add_volume, client_zones, growth, reconfigure};
+use crate::validate::{METADATA_VERSION, scale_down, trash};
 use crate::world::World;
 
 /// Renders the ConfigMap of a pool.
@@ -50,6 +50,9 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &
     if !pool.removed.is_empty() {
         annotations.insert(names::REMOVED_VOLUMES.to_owned(), json!(pool.removed).to_string());
     }
+    annotations.extend(records.grown.get(&pool.name).map(|sizes| (growth::GROWN.to_owned(), sizes.clone())));
+    let trash_record = pool.templates.claim.annotations.get(trash::RECORD);
+    annotations.extend(trash_record.map(|value| (trash::RECORD.to_owned(), value.clone())));
     let keys_set = reconfigure::keys_set(cluster, pool, world);
     if !keys_set.is_empty() {
         annotations.insert(names::SET_AT_RUN_TIME.to_owned(), json!(keys_set).to_string());

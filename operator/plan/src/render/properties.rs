@@ -33,11 +33,17 @@ const NODE_ID: &str = "{nodeId}";
 /// The placeholder for a node's pod in the fingerprinted text.
 const NODE_POD: &str = "{nodePodName}";
 /// Our own keys that a node reads from its file only at startup. They are not in the key table, so nothing sends them.
-const OWN_STARTUP_KEYS: [&str; 6] = [
+const OWN_STARTUP_KEYS: [&str; 12] = [
+    ottla_config::audit::ACCESS,
+    ottla_config::audit::ENABLE,
+    ottla_config::audit::RETENTION_BYTES,
+    ottla_config::audit::RETENTION_MS,
     ottla_config::ottla::JOURNAL_BYTES,
     ottla_config::memory::LIMIT,
     ottla_config::schema_validation::MODE,
     ottla_config::schema_validation::TOPIC,
+    ottla_config::trash::RETENTION,
+    ottla_config::trash::USED_PERCENT_MAX,
     "ottla.max.connection.creation.rate.per.ip",
     "ottla.move.rate.min",
 ];
@@ -60,8 +66,8 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // These never change, and a node that started without them is too old to know them.
     entries.remove(UNBOUND_NODES);
     entries.remove(RESERVED_PRINCIPALS);
-    // These change with the number of brokers, and affect only topics created later. `copies` handles those without a
-    // restart.
+    // Most of these change with the number of brokers, and affect only topics created later. `copies` handles those
+    // without a restart.
     cluster.derived.iter().for_each(|key| drop(entries.remove(key)));
     let users = cluster.config.keys().cloned().chain(cluster.listener_settings().into_keys());
     // An unresolved placeholder prevents a start. That must surface during a rolling restart, not when pods are

@@ -1,5 +1,5 @@
-//! Adjusts the replicas of the coordinators' three internal topics after the cluster has changed size. Brokers
-//! create these topics for the size at which they were started, and no resource describes them.
+//! Adjusts the replicas of the coordinators' three internal topics, and of the audit trail, after the cluster has changed size.
+//! Brokers create these topics for the size at which they were started, and no resource describes them.
 //!
 //! After a scale-up the topics get more replicas; otherwise all groups and transactions of a cluster that began with
 //! one broker would still depend on that broker. A topic that does not exist yet is created here: a running broker
@@ -40,8 +40,8 @@ struct Internal {
     name: &'static str,
     /// The broker key for its replication factor.
     factor: &'static str,
-    /// The broker key for its partition count.
-    partitions: &'static str,
+    /// The broker key for its partition count, or `None` if only brokers may create it.
+    partitions: Option<&'static str>,
     /// Its settings that are the same in every cluster.
     fixed: &'static [(&'static str, &'static str)],
     /// Its other settings, each with the broker key that provides the value.
@@ -54,7 +54,7 @@ const TOPICS: [Internal; 3] = [
     Internal {
         name: "__consumer_offsets",
         factor: "offsets.topic.replication.factor",
-        partitions: "offsets.topic.num.partitions",
+        partitions: Some("offsets.topic.num.partitions"),
         fixed: &[("cleanup.policy", "compact"), ("compression.type", "producer")],
         configured: &[("segment.bytes", "offsets.topic.segment.bytes")],
         records: &[names::OFFSETS_COPIES],
@@ -62,7 +62,7 @@ const TOPICS: [Internal; 3] = [
     Internal {
         name: "__transaction_state",
         factor: "transaction.state.log.replication.factor",
-        partitions: "transaction.state.log.num.partitions",
+        partitions: Some("transaction.state.log.num.partitions"),
         fixed: &[
             ("cleanup.policy", "compact"),
             ("compression.type", "uncompressed"),
@@ -77,7 +77,7 @@ const TOPICS: [Internal; 3] = [
     Internal {
         name: "__share_group_state",
         factor: "share.coordinator.state.topic.replication.factor",
-        partitions: "share.coordinator.state.topic.num.partitions",
+        partitions: Some("share.coordinator.state.topic.num.partitions"),
         fixed: &[
             ("cleanup.policy", "delete"),
             ("compression.type", "producer"),
@@ -92,12 +92,25 @@ const TOPICS: [Internal; 3] = [
     },
 ];
 
+/// The audit trail has as many replicas as the groups' offsets, and shares their record.
+const AUDIT: Internal = Internal {
+    name: ottla_audit::TOPIC,
+    factor: "offsets.topic.replication.factor",
+    partitions: None,
+    fixed: &[],
+    configured: &[],
+    records: &[names::OFFSETS_COPIES],
+};
+
 /// Decides the next step for `__consumer_offsets`, `__transaction_state` and `__share_group_state`. Also returns the
 /// number of replicas that every partition of each is known to have, which is 0 until it was checked after a
 /// scale-down.
 pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes) -> ([usize; 3], Steps) {
     let decided = TOPICS.map(|topic| decide_for(&topic, spec, nodes, pass.inquiry, pass.now));
-    (decided.each_ref().map(|(count, _)| *count), decided.into_iter().map(|(_, steps)| steps).collect())
+    let [offsets, transactions, share] = decided.each_ref().map(|(count, _)| *count);
+    let (audit, of_audit) = decide_for(&AUDIT, spec, nodes, pass.inquiry, pass.now);
+    let steps = decided.into_iter().map(|(_, steps)| steps).chain([of_audit]).collect();
+    ([offsets.min(audit), transactions, share], steps)
 }
 
 /// Returns whether restarts wait for the changes to these topics, whose new replicas keep groups available during a restart.
@@ -133,6 +146,9 @@ fn decide_for(topic: &Internal, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_
     };
     let Assignments { partitions, moving, .. } = assignments;
     let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
+    if own.is_empty() && topic.partitions.is_none() {
+        return (wanted, Steps::default());
+    }
     let staying: BTreeSet<NodeId> = nodes.staying_brokers().map(|node| node.id).collect();
     let Some(pod) = nodes.staying_brokers().map(|node| node.pod.clone()).next() else { return known };
     let has_arrived = |partition: &&ObservedPartition| {
@@ -171,7 +187,7 @@ fn create(topic: &Internal, spec: &Spec, replicas: usize, pod: String, access: A
     let configured = topic.configured.iter().filter_map(|(name, key)| Some((*name, setting(spec, key)?)));
     let config = topic.fixed.iter().copied().chain(configured);
     let config = config.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    let partitions = setting(spec, topic.partitions)?.parse().ok()?;
+    let partitions = setting(spec, topic.partitions?)?.parse().ok()?;
     Some(Action::CreateTopic { pod, access, name: topic.name, partitions, replicas, config })
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use ottla_config::catalogue::IMPORT_SOURCE_KEY;
 use ottla_crds::raw::KafkaTopic;
 use ottla_crds::topic::KafkaTopicStatus;
 use ottla_crds::{Condition, Status};
@@ -77,8 +78,15 @@ pub fn plan_served_topic(
         Control::Take(_) if observed.is_none() && tenant_of(&resource).is_some() => Control::Keep,
         control => control,
     };
+    let is_restoring = observed.is_some_and(|topic| topic.config.contains_key(IMPORT_SOURCE_KEY));
     match foreign.or(excess).filter(|_| plan.depends_on_topic) {
         Some((reason, message)) => refuse(&resource, &plan, reason, &message, now),
+        // The restore needs its own settings and the old partitions until it has copied everything.
+        None if is_restoring && plan.depends_on_topic => {
+            let message = "the topic is being restored, and gets the settings of this resource afterwards: if the restore \
+                           was interrupted, run it again";
+            TopicPlan { awaits_restore: true, ..refuse(&resource, &plan, "Restoring", message, now) }
+        }
         None => plan,
     }
 }

@@ -9,7 +9,8 @@ use ottla_crds::raw::KafkaTopic;
 use ottla_model::finding::Reason;
 use ottla_vocabulary::Timestamp;
 
-use super::{CLEANUP_POLICY, ObservedTopic, TopicCommand, TopicPlan, path_of, tenant, topic_name};
+use super::internal::CLEANUP_POLICY;
+use super::{ObservedTopic, TopicCommand, TopicPlan, path_of, tenant, topic_name};
 use crate::tenancy::Grant;
 
 const SEGMENT_BYTES: &str = "segment.bytes";

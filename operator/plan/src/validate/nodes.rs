@@ -17,8 +17,7 @@ use crate::layout;
 use crate::model::Pool;
 use crate::release::{Change, Release};
 use crate::rules::removal::broker_role;
-use crate::rules::{Pass, add_volume, detached};
-use crate::settings::Settings;
+use crate::rules::{Pass, add_volume, detached, growth};
 use crate::world::World;
 
 /// Enough for any known cluster, and small enough to keep planning fast.
@@ -129,10 +128,10 @@ fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: &mut Findin
 
 /// Reads the nodes of a cluster that has passed [`check`].
 pub(super) fn read(pass: &Pass<'_>, part: &Place<'_>, findings: &mut Findings) -> Vec<Pool> {
-    let Pass { kafka, pools, world, settings, .. } = *pass;
+    let Pass { kafka, pools, world, .. } = *pass;
     let mut ids = Ids::of_cluster(kafka, world);
     if pools.is_empty() {
-        let pool = read_virtual(kafka, part, &mut ids, world, settings, findings);
+        let pool = read_virtual(pass, part, &mut ids, findings);
         ids::check_adoption(kafka, &pool, &[], world, findings);
         return vec![pool];
     }
@@ -142,14 +141,8 @@ pub(super) fn read(pass: &Pass<'_>, part: &Place<'_>, findings: &mut Findings) -
     read
 }
 
-fn read_virtual(
-    kafka: &Kafka,
-    part: &Place<'_>,
-    ids: &mut Ids,
-    world: &World,
-    settings: &Settings,
-    findings: &mut Findings,
-) -> Pool {
+fn read_virtual(pass: &Pass<'_>, part: &Place<'_>, ids: &mut Ids, findings: &mut Findings) -> Pool {
+    let Pass { kafka, world, settings, .. } = *pass;
     let subject = Subject::Kafka;
     let (replicas, storage_place) = (part.field("replicas"), part.field("storage"));
     for place in [&replicas, &storage_place] {
@@ -175,6 +168,7 @@ fn read_virtual(
         wanted: 0,
         started: 0,
         storage_now: storage.clone(),
+        storage_bytes_max: None,
         storage,
         leaving,
         removed: BTreeSet::new(),
@@ -183,6 +177,7 @@ fn read_virtual(
     };
     complete(&mut pool, kafka.name(), world);
     storage::check_overrides(kafka.name(), &pool, &storage_place, &subject, world, findings);
+    pool.storage_bytes_max = growth::read_max(pass, &pool, findings);
     storage::warn_of_others(&pool, &storage_place, &subject, world, findings);
     pool
 }
@@ -226,6 +221,7 @@ fn read_pool(
         wanted: 0,
         started: 0,
         storage_now: storage.clone(),
+        storage_bytes_max: None,
         storage,
         leaving,
         removed: BTreeSet::new(),
@@ -242,6 +238,7 @@ fn read_pool(
     ids::check_adoption(kafka, &pool, resource.status.node_ids.as_deref().unwrap_or_default(), world, findings);
     keep_roles(&mut pool, kafka.name(), &subject, world, findings);
     storage::check_overrides(kafka.name(), &pool, &spec.field("storage"), &subject, world, findings);
+    pool.storage_bytes_max = growth::read_max(pass, &pool, findings);
     storage::warn_of_others(&pool, &spec.field("storage"), &subject, world, findings);
     unread::report(&document, &subject, findings);
     pool

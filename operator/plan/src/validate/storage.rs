@@ -259,7 +259,7 @@ fn warn_of_loss(wanted: &Storage, place: &Place<'_>, subject: &Subject, findings
     }
 }
 
-/// Warns about claims that differ from the spec: larger because they were resized by hand and cannot shrink, or of
+/// Warns about claims that differ from the spec: larger than both their size and their maximum, or of
 /// another class because they predate the volume.
 pub(super) fn warn_of_others(
     pool: &Pool,
@@ -287,7 +287,8 @@ pub(super) fn warn_of_others(
             );
             findings.warn(subject, Reason::KafkaStorage, message);
         }
-        let present = claim.and_then(resizing::reached);
+        let bytes_max = pool.storage_bytes_max.map(|bytes| bytes as f64);
+        let present = claim.and_then(resizing::reached).filter(|present| bytes_max < quantity::parse(present));
         if let Some(present) = present.filter(|present| quantity::larger(size, present) != size) {
             let message = format!(
                 "{} asks for {size}, and the claim {name} has {present} already: a claim cannot shrink, so it stays",

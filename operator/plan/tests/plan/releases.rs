@@ -37,7 +37,10 @@ fn render(version: &str, kafka: &Kafka, pools: &[KafkaNodePool]) -> Value {
     let mut namespace = Namespace::default();
     namespace.settings = Variables(&variable).settings().unwrap();
     version.clone_into(&mut namespace.settings.operator_version);
-    let plan = namespace.plan(kafka, pools);
+    // Only a cluster that exists can be held. A new one also gets a trash.
+    let mut kafka = kafka.clone();
+    kafka.status = json!({"operatorLastSuccessfulVersion": version}).into();
+    let plan = namespace.plan(&kafka, pools);
     assert_eq!(plan.refusals, []);
     let parts = plan.objects.iter().filter_map(|object| match object.key.kind {
         ObjectKind::StatefulSet => Some((&object.key.name, object.body["spec"]["template"].clone())),

@@ -198,6 +198,20 @@ fn a_tenant_may_be_granted_diskless_topics() {
 }
 
 #[test]
+fn a_tenant_needs_a_grant_to_change_the_protection_or_the_trash_and_never_gets_the_trail() {
+    for (key, value) in [("ottla.deletion.protection", "false"), ("ottla.trash.retention.ms", "0")] {
+        let granted = format!("[{{namespace: shop, topicConfig: [{{name: {key}}}]}}]");
+        for (tenants, expected) in [("[{namespace: shop}]", "is not granted"), (granted.as_str(), "")] {
+            let topic = resource("shop", "shop.a", &format!("{{config: {{{key}: {value}}}}}"));
+            assert_says(plan_served_topic(topic, &[], None, &controller(tenants), NOW).status, expected);
+        }
+    }
+    let trail = resource("shop", "trail", "{topicName: __ottla_audit}");
+    let plan = plan_served_topic(trail, &[], None, &controller("[{namespace: shop, allowTopicAdmin: true}]"), NOW);
+    assert!(!plan.has_changes() && plan.control == Control::Release, "{plan:?}");
+}
+
+#[test]
 fn a_tenant_cannot_remove_a_setting_that_it_could_not_set() {
     let config = names::keys([("confluent.value.schema.validation", "true"), ("retention.ms", "1")]);
     let observed = ObservedTopic { id: Uuid::default(), partitions: 1, replication_factors: [1].into(), config };

@@ -1,4 +1,4 @@
-//! Decides which topics to delete after their KafkaTopics are gone.
+//! Decides which topics to delete after their KafkaTopics are gone, and deletes them.
 //!
 //! Deleting a topic destroys its records, so every precondition is read fresh from the API server: the namespace, the
 //! Kafka resource and the CRD must still exist as before, the topic must still belong to the namespace, and no other
@@ -11,10 +11,14 @@ use std::time::Duration;
 use futures::StreamExt;
 use kube::Resource;
 use kube::api::{Api, ListParams, WatchEvent, WatchParams};
+use kube::runtime::events::EventType;
+use ottla_administration::topics;
+use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_config::catalogue::DELETION_PROTECTION_KEY;
 use ottla_crds::raw::KafkaTopic;
 use ottla_model::{names, tenancy};
 use ottla_plan::tenancy::Tenants;
-use ottla_plan::topics::{deletes_topic, topic_name};
+use ottla_plan::topics::{asks_for_protection, deletes_topic, topic_name};
 use ottla_vocabulary::TopicId;
 use serde_json::json;
 use tokio::time::sleep;
@@ -25,6 +29,7 @@ use crate::clusters::{Key, tenant_of};
 use crate::compact::{CompactKafka, CompactTopic};
 use crate::context::Context;
 use crate::error::{Attempt, Error};
+use crate::report;
 
 /// The page size for listing resources, the same as that of watches.
 const PAGE: u32 = 500;
@@ -36,8 +41,46 @@ const RECALL: Duration = Duration::from_secs(10);
 pub(super) struct Orphan {
     /// The uid of the deleted resource.
     pub(super) uid: String,
-    pub(super) id: TopicId,
-    pub(super) topic: String,
+    id: TopicId,
+    /// The resource as it was last seen.
+    last: KafkaTopic,
+}
+
+impl Orphan {
+    /// Returns whether the resource has asked that its topic is not deleted.
+    pub(super) fn is_protected(&self) -> bool {
+        asks_for_protection(&self.last)
+    }
+
+    /// Deletes the topic, unless it is protected. Returns false if that must be tried again.
+    pub(super) async fn delete(&self, context: &Context, key: &Key, admin: &mut Admin) -> Result<bool, ClientError> {
+        let topic = topic_name(&self.last);
+        // The record has only the uid of a resource that was deleted while no operator ran.
+        let name = if self.last.metadata.generation.is_some() { self.last.name() } else { self.uid.as_str() };
+        let path = format!("{}/{name}", key.0);
+        let resource = format!("KafkaTopic {path}");
+        if !self.is_protected() {
+            match topics::delete(admin, self.id, &path).await? {
+                Some(ClientError::Refused { code: ErrorCode::PolicyViolation, .. }) => {}
+                Some(error) if error.is_unknown_topic() => return Ok(true),
+                Some(error) => {
+                    tracing::warn!(namespace = key.0, cluster = key.1, %resource, %topic, %error, "a topic cannot be deleted");
+                    return Ok(false);
+                }
+                None => {
+                    tracing::info!(namespace = key.0, cluster = key.1, %resource, %topic, "deleted a topic with its KafkaTopic");
+                    return Ok(true);
+                }
+            }
+        }
+        // A retry would delete the topic as soon as somebody lifts its protection.
+        tracing::warn!(namespace = key.0, cluster = key.1, %resource, %topic, "a protected topic outlives its KafkaTopic");
+        let note = format!(
+            "the topic {topic} stays, because it has {DELETION_PROTECTION_KEY}=true; create the KafkaTopic again to manage it"
+        );
+        report::event(context, (&self.last).into(), EventType::Warning, "TopicProtected", "Delete", note, None).await;
+        Ok(true)
+    }
 }
 
 /// Reconstructs a minimal KafkaTopic from an entry of the record.
@@ -104,7 +147,7 @@ pub(super) async fn topics_to_delete(
     let (uids, others) = rivals(context, &key.0, &gone).await?;
     let orphans = gone.into_iter().filter_map(|(last, id)| {
         let uid = last.metadata.uid.clone().filter(|uid| !uids.contains(uid))?;
-        deletes_topic(&last, &others).then(|| Orphan { uid, id, topic: topic_name(&last).to_owned() })
+        deletes_topic(&last, &others).then_some(Orphan { uid, id, last })
     });
     Ok(orphans.collect())
 }

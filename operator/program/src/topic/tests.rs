@@ -3,6 +3,7 @@
 
 mod broker;
 mod lag;
+mod protection;
 mod takeover;
 
 use std::sync::atomic::AtomicBool;
@@ -357,7 +358,7 @@ async fn a_topic_stays_if_a_resource_on_a_later_page_of_the_list_claims_it() {
     record.write(&context, taken).await.unwrap();
     let gone: Vec<_> = record.entries().map(|(uid, entry)| departure::recorded(&cluster, uid, entry)).collect();
     let orphans = departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap();
-    assert_eq!(orphans.iter().map(|orphan| orphan.topic.as_str()).collect::<Vec<_>>(), ["unclaimed"]);
+    assert_eq!(orphans.iter().map(|orphan| orphan.uid.as_str()).collect::<Vec<_>>(), ["unclaimed"]);
 }
 
 #[tokio::test]

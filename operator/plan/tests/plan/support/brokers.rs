@@ -117,6 +117,7 @@ impl Namespace {
         let directory = |path: &str| ObservedDirectory {
             path: path.to_owned(),
             is_cordoned: cordoned.split(',').any(|one| one == path),
+            space: self.space.get(pod).copied(),
             replicas: names(&self.lying, path),
             arriving: names(&self.relocating, path),
             ..ObservedDirectory::default()

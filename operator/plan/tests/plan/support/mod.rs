@@ -151,6 +151,8 @@ pub struct Namespace {
     pub leaderless: BTreeSet<String>,
     /// The log directory of each replica, by pod and partition, in tests that need it.
     pub lying: BTreeMap<(String, String), String>,
+    /// The total and free bytes of the log directories, by pod.
+    pub space: BTreeMap<String, (u64, u64)>,
     /// The target directories of replicas that are moving.
     relocating: BTreeMap<(String, String), String>,
     /// The partitions that are being reassigned, with their target replicas.

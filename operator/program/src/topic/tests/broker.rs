@@ -1,7 +1,8 @@
 //! A fake broker for tests of the topic controller. It keeps topics in memory and records the requests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_config::catalogue::DELETION_PROTECTION_KEY;
 use ottla_vocabulary::Uuid;
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::delete_topics_response::DeletableTopicResult;
@@ -38,6 +39,8 @@ pub(super) struct State {
     pub(super) topics: BTreeMap<String, Topic>,
     /// The requests, in their order.
     pub(super) requests: Vec<ApiKey>,
+    /// The client ids of the requests, by API key.
+    pub(super) senders: BTreeMap<i16, BTreeSet<String>>,
     /// Whether it acknowledges configuration changes without applying them.
     pub(super) ignores_config_changes: bool,
     /// The topic that is being reassigned before and after the next Metadata response.
@@ -60,6 +63,7 @@ impl Answers for State {
         let (api, header) = RequestHeader::read_frame(&mut reader).unwrap();
         let (version, correlation) = (header.request_api_version, header.correlation_id);
         self.requests.push(api);
+        self.senders.entry(api.key()).or_default().insert(header.client_id.unwrap_or_default().into_owned());
         let framed = match api {
             ApiKey::ApiVersions => response_frame(&api_versions(&KEYS), version, correlation),
             ApiKey::Metadata => response_frame(
@@ -90,10 +94,7 @@ impl Answers for State {
             ApiKey::DeleteTopics => {
                 let request = DeleteTopicsRequest::read(&mut reader, version).unwrap();
                 let responses = request.topics.iter().map(|topic| {
-                    let before = self.topics.len();
-                    self.topics.retain(|_, present| present.id != topic.topic_id);
-                    let found = self.topics.len() < before;
-                    let error_code = if found { ErrorCode::None } else { ErrorCode::UnknownTopicId }.into();
+                    let error_code = self.delete(topic.topic_id).into();
                     DeletableTopicResult { topic_id: topic.topic_id, error_code, ..Default::default() }
                 });
                 let responses = responses.collect();
@@ -119,6 +120,15 @@ impl State {
         let mut id = [self.created; 16];
         id[..8].copy_from_slice(&(self.topics.len() as u64).to_be_bytes());
         self.topics.insert(name.to_owned(), Topic { id: Uuid(id), config });
+        ErrorCode::None
+    }
+
+    fn delete(&mut self, id: Uuid) -> ErrorCode {
+        let Some(topic) = self.topics.values().find(|topic| topic.id == id) else { return ErrorCode::UnknownTopicId };
+        if topic.config.get(DELETION_PROTECTION_KEY).is_some_and(|value| value == "true") {
+            return ErrorCode::PolicyViolation;
+        }
+        self.topics.retain(|_, topic| topic.id != id);
         ErrorCode::None
     }
 

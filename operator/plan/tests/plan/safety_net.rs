@@ -1,0 +1,139 @@
+//! The trash of new clusters, the audit trail, and the KafkaTopics of protected and restored topics.
+
+use ottla_config::catalogue::{DELETION_PROTECTION_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
+use ottla_config::{audit, trash};
+use ottla_crds::raw::KafkaTopic;
+use ottla_model::ObjectKind;
+use ottla_model::names::{self, Keys};
+use ottla_plan::model::TopicController;
+use ottla_plan::question::ObservedPartition;
+use ottla_plan::topics::tenant::plan_served_topic;
+use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic};
+use ottla_vocabulary::{NodeId, Uuid};
+use serde_json::{Value, json};
+
+use crate::support::strimzi::Strimzi;
+use crate::support::{NOW, Namespace, again, built, restarted, smallest, state, with};
+
+const DAY: &str = "86400000";
+const CONFIG: &str = "my-cluster-kafka-config";
+
+/// Returns the retention of the trash in the files of a pool.
+fn retention<'a>(namespace: &'a Namespace, config: &str) -> Option<&'a str> {
+    let files = namespace.world.named(ObjectKind::ConfigMap, config).unwrap()["data"].as_object().unwrap();
+    let mut lines = files.values().flat_map(|text| text.as_str().unwrap().lines());
+    lines.find_map(|line| line.strip_prefix("ottla.trash.retention.ms="))
+}
+
+#[test]
+fn only_a_cluster_that_was_founded_with_a_trash_has_one_even_if_it_is_recreated_on_its_claims() {
+    let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
+    for expected in [Some(DAY), None] {
+        let (mut namespace, mut kafka) = built(&smallest());
+        if expected.is_none() {
+            // Earlier operators wrote no record.
+            for key in [ObjectKind::ConfigMap.named(CONFIG), claim.clone()] {
+                namespace.edit(key, |body| {
+                    let annotations = body["metadata"]["annotations"].as_object_mut().unwrap();
+                    annotations.remove("ottla.io/founded-with-trash").unwrap();
+                });
+            }
+        }
+        let set = ObjectKind::StatefulSet.named("my-cluster-kafka");
+        let before = namespace.world.get(&set).cloned();
+        assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0]);
+        assert_eq!(namespace.world.get(&set), before.as_ref());
+        assert_eq!(retention(&namespace, CONFIG), expected);
+
+        let others = Vec::from_iter(namespace.world.iter().map(|(key, _)| key).filter(|key| **key != claim).cloned());
+        others.iter().for_each(|key| drop(namespace.world.remove(key)));
+        namespace.converge(&mut again(&kafka), &mut []);
+        assert_eq!(retention(&namespace, CONFIG), expected);
+    }
+}
+
+#[test]
+fn an_adopted_cluster_keeps_erasing() {
+    let mut cluster = Strimzi::new();
+    cluster.ask("true");
+    assert_eq!(retention(&cluster.namespace, "my-cluster-b-config"), None);
+    cluster.finish();
+    assert_eq!(retention(&cluster.namespace, "my-cluster-b-config"), None);
+}
+
+#[test]
+fn a_directory_with_a_size_limit_gets_no_trash_by_default() {
+    for (storage, expected) in
+        [(json!({"type": "ephemeral"}), Some(DAY)), (json!({"type": "ephemeral", "sizeLimit": "1Gi"}), None)]
+    {
+        let (namespace, _) = built(&with(&smallest(), "/kafka/storage", storage));
+        assert_eq!(retention(&namespace, CONFIG), expected);
+    }
+}
+
+#[test]
+fn the_settings_of_the_trash_and_the_trail_take_effect_by_a_restart() {
+    for (key, value, expected) in
+        [(trash::RETENTION, "0", "0"), (trash::USED_PERCENT_MAX, "90", DAY), (audit::ENABLE, "true", DAY)]
+    {
+        let (mut namespace, kafka) = built(&smallest());
+        let mut kafka = with(&kafka, "/kafka/config", json!({key: value}));
+        assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), ["my-cluster-kafka-0"], "{key}");
+        assert_eq!(retention(&namespace, CONFIG), Some(expected));
+    }
+}
+
+#[test]
+fn the_replicas_of_the_trail_follow_the_size_of_the_cluster() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    let name = format!("{}-0", ottla_audit::TOPIC);
+    let replicas = vec![NodeId(0)];
+    namespace.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min: 1 });
+    for count in [3, 1] {
+        kafka = with(&kafka, "/kafka/replicas", json!(count));
+        namespace.converge(&mut kafka, &mut []);
+        assert_eq!(namespace.partitions[0].replicas.len(), count);
+    }
+}
+
+/// Plans for a resource whose status has the id of an earlier topic.
+fn plan(spec: Value, config: Keys) -> TopicPlan {
+    let mut resource = KafkaTopic::new("streams", "orders", spec);
+    resource.status = json!({"topicId": Uuid([7; 16]).to_string()}).into();
+    let observed = ObservedTopic { id: Uuid::ONE, partitions: 1, replication_factors: [1].into(), config };
+    plan_served_topic(resource, &[], Some(&observed), &TopicController::default(), NOW)
+}
+
+#[test]
+fn a_topic_is_left_alone_during_its_restore_and_adopted_afterwards() {
+    let spec = json!({"partitions": 2, "replicas": 3, "config": {"retention.ms": 1}});
+    let during = plan(spec.clone(), names::keys([(IMPORT_KEY, "true"), (IMPORT_SOURCE_KEY, "an id")]));
+    assert!(during.awaits_restore && !during.has_changes(), "{during:?}");
+    assert_eq!(state(&during.status.unwrap()), "Ready Restoring");
+    // The copy of a mirror is imported for as long as the mirror runs.
+    for config in [Keys::new(), names::keys([(IMPORT_KEY, "true")])] {
+        let after = plan(spec.clone(), config);
+        assert_eq!((after.commands.len(), after.control), (2, Control::Take(Uuid::ONE)));
+    }
+    let copied = plan(json!({"config": {IMPORT_SOURCE_KEY: "an id"}}), Keys::new());
+    assert_eq!(state(&copied.status.unwrap()), "Ready InvalidResourceException");
+}
+
+#[test]
+fn only_an_explicit_false_ends_the_protection_of_a_topic() {
+    let protection = |value: &str| names::keys([(DELETION_PROTECTION_KEY, value)]);
+    assert!(plan(json!({}), protection("true")).commands.is_empty());
+    let lift = TopicCommand::Configure { set: protection("false"), remove: [].into() };
+    assert_eq!(plan(json!({"config": {DELETION_PROTECTION_KEY: false}}), protection("true")).commands, [lift]);
+    let remove = TopicCommand::Configure { set: Keys::new(), remove: [DELETION_PROTECTION_KEY.to_owned()].into() };
+    assert_eq!(plan(json!({}), protection("false")).commands, [remove]);
+}
+
+#[test]
+fn no_resource_changes_or_deletes_the_trail() {
+    let spec = json!({"topicName": ottla_audit::TOPIC, "replicas": 2, "config": {"retention.ms": 1}});
+    assert!(!deletes_topic(&KafkaTopic::new("streams", "trail", spec.clone()), &[]));
+    let refused = plan(spec, Keys::new());
+    assert!(!refused.has_changes() && refused.control == Control::Release, "{refused:?}");
+    assert_eq!(state(&refused.status.unwrap()), "Ready NotSupported");
+}

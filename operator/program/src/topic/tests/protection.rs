@@ -1,0 +1,37 @@
+//! Protected topics, and the names of resources in requests.
+
+use ottla_config::catalogue::DELETION_PROTECTION_KEY;
+
+use super::*;
+
+#[tokio::test]
+async fn a_protected_topic_is_released_with_an_event_and_each_deletion_names_its_resource() {
+    let server = Server::start().await;
+    let broker = Broker::start().await;
+    server.state().fixed.insert("POST events".to_owned(), json!({"metadata": {}}));
+    broker.state().create("by-hand", names::keys([(DELETION_PROTECTION_KEY, "true")]));
+    let specs = [
+        ("by-hand", json!({})),
+        ("declared", json!({"config": {DELETION_PROTECTION_KEY: true}})),
+        ("plain", json!({"topicName": "orders"})),
+    ];
+    specs.iter().for_each(|(name, spec)| server.state().apply(name, &json!({"spec": spec})));
+    operate(&server, &broker.address, async {
+        server.until(|state| state.resources.keys().all(|name| is_ready(state, name))).await;
+        specs.iter().for_each(|(name, _)| server.state().delete(name));
+        // Events arrive in order, so the operator has seen the deletions once this topic is ready.
+        server.state().apply("later", &json!({"spec": {}}));
+        server.until(|state| is_ready(state, "later")).await;
+        wait_for_grace().await;
+        server.until(|state| entries(state) == 1).await;
+    })
+    .await;
+    assert_eq!(server.state().count("POST events"), 2);
+    let state = broker.state();
+    assert_eq!(Vec::from_iter(state.topics.keys()), ["by-hand", "declared", "later"]);
+    let senders = |api: ApiKey| Vec::from_iter(state.senders[&api.key()].iter().cloned());
+    let named = |name: &str| format!("ottla-operator KafkaTopic {NAMESPACE}/{name}");
+    assert_eq!(senders(ApiKey::DeleteTopics), ["by-hand", "plain"].map(named));
+    assert_eq!(senders(ApiKey::CreateTopics), ["declared", "later", "plain"].map(named));
+    assert_eq!(senders(ApiKey::Metadata), ["ottla-operator"]);
+}
