@@ -12,6 +12,7 @@ mod disruptions;
 mod hibernation_and_recovery;
 mod listeners;
 mod mirror;
+mod safety_net;
 mod scenarios;
 mod tenants;
 mod tutorial;

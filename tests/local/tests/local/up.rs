@@ -6,6 +6,7 @@ mod changes;
 mod habits;
 mod healing;
 mod pools;
+mod trash;
 
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
