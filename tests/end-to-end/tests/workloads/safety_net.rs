@@ -92,7 +92,7 @@ fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     namespace.ask(&["delete", RESOURCE]).unwrap();
     let author = format!("KafkaTopic {}/shop-orders", namespace.name());
     await_output(&["topics", "list", "--deleted"], &|line: &str| line.contains("orders"));
-    await_output(&["audit", "--topic", "orders"], &|line: &str| line.contains("deleted") && line.contains(&author));
+    await_output(&["audit", "--topic", "orders"], &|line: &str| line.contains("Deleted") && line.contains(&author));
 
     namespace.apply(ORDERS).unwrap();
     namespace.wait_ready(RESOURCE).unwrap();
