@@ -8,6 +8,7 @@
 mod acls;
 mod address;
 mod adopt;
+mod audit;
 mod backup;
 mod balance;
 mod check;
@@ -108,6 +109,8 @@ enum Command {
     Status(status::Arguments),
     /// Say why a consumer group is behind.
     Why(why::Arguments),
+    /// Show who changed topics, settings, rules and users, from the audit trail.
+    Audit(audit::Arguments),
     /// Open the web console in the browser.
     Console(console::Arguments),
     /// Show the log output of a node, a Connect worker or an HTTP server.
@@ -238,6 +241,7 @@ fn main() -> ExitCode {
         Command::Check(arguments) => check::run(&arguments),
         Command::Status(arguments) => status::run(&state, &arguments),
         Command::Why(arguments) => why::run(&state, &arguments),
+        Command::Audit(arguments) => audit::run(&state, &arguments),
         Command::Console(arguments) => console::run(&state, &arguments),
         Command::Logs(arguments) => logs::run(&state, &arguments),
         Command::Get(arguments) => get::run(&state, &arguments),
@@ -307,6 +311,7 @@ fn program() -> clap::Command {
             "check" => check::EXAMPLES,
             "status" => status::EXAMPLES,
             "why" => why::EXAMPLES,
+            "audit" => audit::EXAMPLES,
             "console" => console::EXAMPLES,
             "produce" => produce::EXAMPLES,
             "consume" => consume::EXAMPLES,

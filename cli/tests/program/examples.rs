@@ -35,7 +35,7 @@ fn every_command_has_examples_that_run() {
     let help = shell.run("ottla --help");
     let listed = help.split_once("Commands:\n").unwrap().1.lines().map_while(|line| line.split_whitespace().next());
     for command in listed {
-        let known = format!("{COMMANDS} acls tokens dump-log backup restore {TESTED_ELSEWHERE}");
+        let known = format!("{COMMANDS} acls audit tokens dump-log backup restore {TESTED_ELSEWHERE}");
         let known = format!("{known} {}", crate::services::COMMANDS);
         assert!(known.split(' ').any(|one| one == command), "the examples of {command} are not run");
     }

@@ -6,6 +6,7 @@
 mod administration;
 mod adopt;
 mod advice;
+mod audit;
 mod backup;
 mod balance;
 mod check;

@@ -7,6 +7,7 @@
 //! Reading order: `report`, [`cluster`], [`group`], [`zones`], `words`.
 
 pub mod access;
+pub mod audit;
 pub mod brokers;
 pub mod changes;
 pub mod cluster;
