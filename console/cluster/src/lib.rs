@@ -35,7 +35,7 @@ pub use ottla_client::admin::delegation::Operations;
 pub use ottla_client::authorization::Operation;
 pub use ottla_observer::now;
 pub use phrase::{Period, Zone};
-pub use problem::{Problem, Tried};
+pub use problem::{Problem, Tried, sentence};
 pub use route::{Call, Reply, Verb};
 pub use view::{Freshness, GroupLag, Traffic, View};
 pub use visitor::{Visitor, WatchedGroup};

@@ -144,7 +144,7 @@ fn error_name(code: ErrorCode) -> Box<str> {
 }
 
 /// Gives a text a full stop, and a capital letter unless it begins with a name such as `retention.ms`.
-pub(crate) fn sentence(text: &str) -> String {
+pub fn sentence(text: &str) -> String {
     let mut sentence = format!("{}.", text.trim_end_matches('.'));
     let is_word = text.split(' ').next().is_some_and(|word| word.chars().all(|one| one.is_ascii_lowercase()));
     if let Some(first) = sentence.get_mut(..1).filter(|_| is_word) {

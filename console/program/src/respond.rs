@@ -14,12 +14,13 @@ use crate::{Console, guard};
 /// Anybody can send reports, so only this many are logged. The metrics count all.
 const REPORTS_LOGGED_MAX: u64 = 100;
 /// The routes of the screens, for the metrics. A screen that is missing here is counted as `other`.
-const SCREENS: [&str; 11] = [
+const SCREENS: [&str; 12] = [
     "/api/clusters/{cluster}/today",
     "/api/clusters/{cluster}/live",
     "/api/clusters/{cluster}/jump",
     "/api/clusters/{cluster}/messages",
     "/api/clusters/{cluster}/topics",
+    "/api/clusters/{cluster}/trash",
     "/api/clusters/{cluster}/groups",
     "/api/clusters/{cluster}/brokers",
     "/api/clusters/{cluster}/schemas",

@@ -1,21 +1,25 @@
-//! The Changes screen: one time line of the console's actions, the changes that it noticed, and Kubernetes' events.
+//! The Changes screen: one time line of the console's actions, the brokers' audit trail, the changes that the console
+//! noticed, and Kubernetes' events.
 //!
-//! Reading order: this file, `visible`, `put_back`.
+//! Reading order: this file, `visible`, `trail`, `put_back`.
 
 mod put_back;
+mod trail;
 mod visible;
 
 use std::collections::BTreeMap;
 
 use ottla_advice::changes::summarize;
+use ottla_audit::Action;
 use ottla_console_cluster::journal::{Contents, Difference, Entry, Subject, TOPIC, Undo};
 use ottla_console_cluster::kubernetes::Event;
-use ottla_console_cluster::{Call, Page, Problem, Refusal, Reply, Time, Verb, Window, now};
+use ottla_console_cluster::{Call, Page, Problem, Refusal, Reply, Time, Verb, View, Window, now};
 use ottla_vocabulary::Timestamp;
 use serde::Serialize;
 use ts_rs::TS;
 
 use self::put_back::PutBackInput;
+use self::trail::Audited;
 use self::visible::Sight;
 use crate::typescript::Types;
 
@@ -35,6 +39,8 @@ struct TimeLine {
     moment: Option<Time>,
     /// The time from which changes outside of the console are known.
     noticed_since: Time,
+    /// A sentence that says how much of the audit trail is shown.
+    trail: String,
     /// Sentences about changes that may be missing or not stored.
     warnings: Vec<String>,
     /// The reason why nothing can be put back.
@@ -50,6 +56,8 @@ struct ChangeRow {
     source: ChangeSource,
     /// The principal of an action, or the object of an event.
     who: Option<String>,
+    /// The author's address and client id, from the audit trail.
+    origin: Option<String>,
     what: String,
     is_warning: bool,
     /// The screen and the name of the subject's page, if it still has one.
@@ -64,12 +72,15 @@ struct ChangeRow {
     /// The time at which it was put back.
     put_back_at: Option<Time>,
     is_unsaved: bool,
+    /// The name of a deleted topic that may be in the trash.
+    deleted_topic: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "kebab-case")]
 enum ChangeSource {
     Console,
+    Audit,
     Cluster,
     Kubernetes,
 }
@@ -77,6 +88,7 @@ enum ChangeSource {
 enum Item<'a> {
     /// An entry, and whether it is unsaved.
     Entry(&'a Entry, bool),
+    Audited(&'a Audited),
     Event(&'a Event),
 }
 
@@ -96,23 +108,29 @@ async fn time_line(call: &Call) -> Result<Reply, Problem> {
     let (mut window, moment) = (call.window(&["time"])?, moment(call)?);
     let (view, contents) = (call.view().await?, call.cluster.journal().read().await);
     let sight = Sight::observe(call, &view, contents.entries.iter().map(|(entry, _)| &**entry)).await;
+    let trail = trail::observe(call, &view).await;
     let facts = call.cluster.platform().filter(|_| view.may_describe_cluster()).map(|platform| platform.facts());
     let shown = contents.entries.iter().filter(|(entry, _)| sight.shows(&entry.change));
     let mut actions: Vec<&Entry> =
         shown.clone().map(|(entry, _)| &**entry).filter(|entry| entry.who.is_some()).collect();
     actions.sort_by_key(|action| action.at);
-    let entries =
-        shown.filter(|(entry, _)| !is_echo(entry, &actions)).map(|(entry, unsaved)| Item::Entry(entry, *unsaved));
+    let entries = shown.filter(|(entry, _)| !is_echo(entry, &actions) && !trail.explains(entry));
+    let entries = entries.map(|(entry, unsaved)| Item::Entry(entry, *unsaved));
     let mut items: Vec<Item<'_>> =
         entries.chain(facts.iter().flat_map(|facts| &facts.events).map(Item::Event)).collect();
+    items.extend(trail.events.iter().rev().map(|event| Item::Audited(event)));
     items.sort_by_key(|item| std::cmp::Reverse(item.at()));
     let times: Vec<Timestamp> = items.iter().map(Item::at).collect();
     let label = moment.map(|at| without_seconds(&call.zone.show(at)));
     // Entries of one millisecond get consecutive times, which may be slightly ahead of the clock.
     let until = moment.unwrap_or_else(|| times.first().copied().unwrap_or_default().max(now()));
     let sentence = summarize(&times, until, label.as_deref(), Timestamp(contents.noticed_since));
-    let is_console_only = call.query("source") == Some("console");
-    items.retain(|item| item.matches(&window) && (!is_console_only || item.source() == ChangeSource::Console));
+    let source = match call.query("source") {
+        Some("console") => Some(ChangeSource::Console),
+        Some("audit") => Some(ChangeSource::Audit),
+        _ => None,
+    };
+    items.retain(|item| item.matches(&window) && source.is_none_or(|source| item.source() == source));
     if let Some(moment) = moment.filter(|_| call.query("start").is_none()) {
         window.start = items.partition_point(|item| moment < item.at()).saturating_sub(LATER_ROWS);
     }
@@ -125,14 +143,28 @@ async fn time_line(call: &Call) -> Result<Reply, Problem> {
     let page = window.cut(items.into_iter().enumerate()).map(|(place, item)| match item {
         Item::Entry(entry, is_unsaved) => {
             let put_back_at = put_back.get(entry.id.as_str()).copied().map(Time);
-            ChangeRow { put_back_at, is_unsaved, ..entry_row(call, entry, &sight) }
+            ChangeRow { put_back_at, is_unsaved, ..entry_row(call, entry, &view, sight.shows_values(&entry.change)) }
         }
+        Item::Audited(event) => ChangeRow {
+            source: ChangeSource::Audit,
+            origin: event.origin.clone(),
+            is_warning: event.action == Action::Gap,
+            ..entry_row(call, &event.entry, &view, true)
+        },
         Item::Event(event) => event_row(place, event),
     });
     let mut warnings = warnings(call, &contents, sight.is_partial);
     warnings.extend(facts.iter().flat_map(|facts| &facts.gaps).map(|gap| format!("Events may be missing: {gap}")));
-    let (moment, noticed_since) = (moment.map(Time::from), Time(contents.noticed_since));
-    Ok(Reply::json(&TimeLine { sentence, moment, noticed_since, warnings, refusal: Refusal::of_read_only(call), page }))
+    warnings.extend(trail.warning);
+    Ok(Reply::json(&TimeLine {
+        sentence,
+        moment: moment.map(Time::from),
+        noticed_since: Time(contents.noticed_since),
+        trail: trail.extent,
+        warnings,
+        refusal: Refusal::of_read_only(call),
+        page,
+    }))
 }
 
 fn moment(call: &Call) -> Result<Option<Timestamp>, Problem> {
@@ -158,17 +190,18 @@ fn is_echo(noticed: &Entry, actions: &[&Entry]) -> bool {
     let differences = &noticed.change.differences;
     noticed.who.is_none()
         && near.any(|action| {
-            // An action that removes a topic's own value does not know the value that is then inherited.
-            let is_listed = |one: &Difference| {
-                let mut listed = action.differences.iter();
-                listed.any(|own| own.name == one.name && (own.after.is_none() || own.after == one.after))
-            };
             let has_same_words = action.what.starts_with(noticed.change.what.trim_end_matches('.'));
-            // The image has no key `cleanup.policy`, only its effect.
-            let sets_policy = action.differences.iter().any(|own| own.name == "cleanup.policy");
-            let is_explained = |one: &Difference| is_listed(one) || (sets_policy && one.name == "compaction");
+            let is_explained = |one: &Difference| action.differences.iter().any(|own| causes(own, one));
             if differences.is_empty() { has_same_words } else { differences.iter().all(is_explained) }
         })
+}
+
+/// Returns whether a change of a value explains a difference that the console has noticed.
+fn causes(made: &Difference, noticed: &Difference) -> bool {
+    // An action that removes a topic's own value does not know the value that is then inherited.
+    let is_same = made.name == noticed.name && (made.after.is_none() || made.after == noticed.after);
+    // The image has no key `cleanup.policy`, only its effect.
+    is_same || (made.name == "cleanup.policy" && noticed.name == "compaction")
 }
 
 fn warnings(call: &Call, contents: &Contents, is_partial: bool) -> Vec<String> {
@@ -190,12 +223,13 @@ fn warnings(call: &Call, contents: &Contents, is_partial: bool) -> Vec<String> {
     [unsaved, unread, dropped, partial].into_iter().flatten().collect()
 }
 
-fn entry_row(call: &Call, entry: &Entry, sight: &Sight<'_>) -> ChangeRow {
-    let (change, shows_values) = (&entry.change, sight.shows_values(&entry.change));
+fn entry_row(call: &Call, entry: &Entry, view: &View, shows_values: bool) -> ChangeRow {
+    let change = &entry.change;
+    let may_be_in_trash = entry.who.is_some() && change.what.starts_with("Deleted topic ");
     let has_old_values = !matches!(change.undo, Undo::Nothing | Undo::Impossible { .. });
     let page = match &change.subject {
-        Subject::Topic(name) => sight.view.topic(name).ok().map(|_| ("topics", name.clone())),
-        Subject::Group(id) => sight.view.group(id).ok().map(|_| ("groups", id.clone())),
+        Subject::Topic(name) => view.topic(name).ok().map(|_| ("topics", name.clone())),
+        Subject::Group(id) => view.group(id).ok().map(|_| ("groups", id.clone())),
         Subject::Broker(_) => Some(("brokers", String::new())),
         Subject::Cluster | Subject::Access(_) | Subject::Schema(_) | Subject::Connector(_) => None,
     };
@@ -204,6 +238,7 @@ fn entry_row(call: &Call, entry: &Entry, sight: &Sight<'_>) -> ChangeRow {
         at: Time(entry.at),
         source: Item::Entry(entry, false).source(),
         who: entry.who.clone(),
+        origin: None,
         what: change.what.clone(),
         is_warning: false,
         page: page.map(|(screen, name)| (screen.to_owned(), name)),
@@ -214,6 +249,7 @@ fn entry_row(call: &Call, entry: &Entry, sight: &Sight<'_>) -> ChangeRow {
         lasting: if let Undo::Impossible { reason } = &change.undo { Some(reason.clone()) } else { None },
         put_back_at: None,
         is_unsaved: false,
+        deleted_topic: change.topics().next().filter(|_| may_be_in_trash).map(str::to_owned),
     }
 }
 
@@ -223,6 +259,7 @@ fn event_row(place: usize, event: &Event) -> ChangeRow {
         at: event.at.into(),
         source: ChangeSource::Kubernetes,
         who: Some(format!("{}/{}", event.kind.to_lowercase(), event.name)),
+        origin: None,
         what: format!("{}: {}", event.reason, event.message),
         is_warning: event.is_warning,
         page: None,
@@ -233,6 +270,7 @@ fn event_row(place: usize, event: &Event) -> ChangeRow {
         lasting: None,
         put_back_at: None,
         is_unsaved: false,
+        deleted_topic: None,
     }
 }
 
@@ -240,6 +278,7 @@ impl Item<'_> {
     fn at(&self) -> Timestamp {
         match self {
             Item::Entry(entry, _) => Timestamp(entry.at),
+            Item::Audited(event) => Timestamp(event.entry.at),
             Item::Event(event) => event.at,
         }
     }
@@ -248,6 +287,7 @@ impl Item<'_> {
         match self {
             Item::Entry(Entry { who: Some(_), .. }, _) => ChangeSource::Console,
             Item::Entry(..) => ChangeSource::Cluster,
+            Item::Audited(_) => ChangeSource::Audit,
             Item::Event(_) => ChangeSource::Kubernetes,
         }
     }
@@ -258,6 +298,10 @@ impl Item<'_> {
             Item::Entry(entry, _) => {
                 let texts = entry.who.as_deref().into_iter().chain([entry.change.what.as_str()]);
                 texts.chain(entry.change.topics()).any(|text| window.admits(text))
+            }
+            Item::Audited(event) => {
+                Item::Entry(&event.entry, false).matches(window)
+                    || event.origin.as_deref().is_some_and(|text| window.admits(text))
             }
             Item::Event(event) => [&event.name, &event.reason, &event.message].iter().any(|text| window.admits(text)),
         }

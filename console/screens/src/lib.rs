@@ -17,6 +17,7 @@ mod schemas;
 mod through_resource;
 mod today;
 mod topics;
+mod trash;
 pub mod typescript;
 
 use ottla_console_cluster::{Call, Problem, Reply};
@@ -49,6 +50,7 @@ async fn dispatch(call: &Call) -> Result<Reply, Problem> {
     let result = match call.screen.as_str() {
         "today" => Box::pin(today::route(call)).await,
         "topics" => Box::pin(topics::route(call)).await,
+        "trash" => Box::pin(trash::route(call)).await,
         "brokers" => Box::pin(brokers::route(call)).await,
         "groups" => Box::pin(groups::route(call)).await,
         "changes" => Box::pin(changes::route(call)).await,
@@ -68,6 +70,7 @@ pub fn types() -> Types {
     let mut types = Types::shared();
     today::types(&mut types);
     topics::types(&mut types);
+    trash::types(&mut types);
     brokers::types(&mut types);
     groups::types(&mut types);
     changes::types(&mut types);

@@ -25,7 +25,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// The rights of one visitor on the subjects of some entries.
 pub(super) struct Sight<'a> {
-    pub(super) view: &'a View,
+    view: &'a View,
     asked: BTreeMap<Subject, Operations>,
     /// True if some rights are not known.
     pub(super) is_partial: bool,

@@ -17,6 +17,9 @@ use super::draft::{Draft, topic_command};
 use super::logs::{self, PREVIEW_WAIT};
 
 const IRREVERSIBLE: &str = "Deleted messages cannot be put back.";
+/// Brokers do not report their default of `ottla.trash.retention.ms`, and a full disk empties the trash early.
+const ONLY_FROM_TRASH: &str = "The topic cannot be put back, unless the brokers keep it in their trash.";
+const PROTECTION: &str = "ottla.deletion.protection";
 
 /// The input of `topics/delete`.
 #[derive(Debug, Deserialize, TS)]
@@ -59,7 +62,12 @@ pub(super) async fn topic(call: &Call) -> Result<Reply, Problem> {
     let usage = logs::usage(call, &view, topic, PREVIEW_WAIT).await;
     draft.explain(of_deletion(&usage, now()));
     draft.explain(logs::hidden_readers(&view, topic));
-    draft.explain([(Severity::Look, "This cannot be put back.".to_owned())]);
+    draft.explain([(Severity::Look, ONLY_FROM_TRASH.to_owned())]);
+    // Otherwise the KafkaTopic would be deleted, and its topic would stay.
+    let protection = call.visitor.admin().await?.topic_values(&[name], PROTECTION).await.unwrap_or_default();
+    if protection.get(name).is_some_and(|value| value.trim().eq_ignore_ascii_case("true")) {
+        draft = draft.invalid("This topic is protected from deletion.", format!("First set `{PROTECTION}` to false."));
+    }
     let facts = call.cluster.platform().map(|platform| platform.facts());
     if facts.is_some_and(|facts| facts.topics.contains_key(name) && facts.shared_topics.contains(name)) {
         let reason = "Several KafkaTopics name this topic, so the operator would keep it.";
@@ -78,7 +86,7 @@ pub(super) async fn topic(call: &Call) -> Result<Reply, Problem> {
     let entry = Change::new(Subject::Topic(name.to_owned()), format!("Deleted topic {name}."))
         .with_differences([Difference::new("partitions", Some(topic.partitions.len()), None)])
         .with_differences([Difference::new("messages", usage.messages, None)])
-        .irreversible(IRREVERSIBLE);
+        .irreversible(ONLY_FROM_TRASH);
     draft.record(call, entry).await;
     Ok(draft.preview.done(done, ()))
 }

@@ -131,7 +131,7 @@ pub(super) fn argument(key: &str, value: &str) -> String {
 }
 
 /// Returns a command of `ottla topics`. A topic's name may begin with a hyphen, and would then be read as an option.
-pub(super) fn topic_command(verb: &str, topic: &str, options: Vec<String>) -> String {
+pub(crate) fn topic_command(verb: &str, topic: &str, options: Vec<String>) -> String {
     let name = if topic.starts_with('-') { format!("--topic={topic}") } else { topic.to_owned() };
     command(["ottla".to_owned(), "topics".to_owned(), verb.to_owned(), name].into_iter().chain(options))
 }

@@ -49,6 +49,7 @@ fn facts() -> Facts {
     let items = [
         object("KafkaTopic", "managed", json!({})),
         object("KafkaTopic", "guarded", json!({})),
+        object("KafkaTopic", "protected", json!({})),
         object("KafkaTopic", "synced", json!({"argocd.argoproj.io/tracking-id": "shop:x"})),
         object("Pod", "shop-node-1", json!({})),
     ];
@@ -131,6 +132,8 @@ async fn a_resource_is_written_only_if_no_tool_owns_it_and_the_brokers_agree() {
     for name in ["managed", "guarded", "synced"] {
         admin.create_topic(&NewTopic { name: name.to_owned(), ..NewTopic::default() }).await.unwrap();
     }
+    let config = [("ottla.deletion.protection".to_owned(), "true".to_owned())].into();
+    admin.create_topic(&NewTopic { name: "protected".to_owned(), config, ..NewTopic::default() }).await.unwrap();
     restrict(&mut admin, ResourceType::Topic, "guarded").await;
     let platform = Arc::new(Recorder { facts: Arc::new(facts()), written: Mutex::default() });
     let settings = ClusterSettings { platform: Some(platform.clone()), ..ClusterSettings::default() };
@@ -152,6 +155,7 @@ async fn a_resource_is_written_only_if_no_tool_owns_it_and_the_brokers_agree() {
         check(path, input("synced"), "This topic is managed by Argo CD (shop)").await;
         check(path, input("guarded"), "You lack the right").await;
     }
+    check("topics/delete", json!({"topic": "protected"}), "This topic is protected").await;
     check("topics/settings", json!({"topic": "managed", "values": {"retention.ms": "soon"}}), "Invalid value").await;
     assert_eq!(admin.topic("managed").await.unwrap().unwrap().partitions.len(), 1);
     assert_eq!(admin.topic_config("managed").await.unwrap()["retention.ms"].source, ConfigSource::Inherited);

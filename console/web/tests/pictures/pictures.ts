@@ -19,6 +19,7 @@ const WELL = [
   "topics/orders",
   "topics/orders?tab=partitions",
   "topics/orders?tab=settings",
+  "topics?show=trash",
   "groups/billing",
   "schemas/orders-value",
   "access?q=orders",

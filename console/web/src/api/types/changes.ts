@@ -8,7 +8,11 @@ export type ChangeRow = { id: string, at: Time, source: ChangeSource,
 /**
  * The principal of an action, or the object of an event.
  */
-who: string | null, what: string, isWarning: boolean,
+who: string | null,
+/**
+ * The author's address and client id, from the audit trail.
+ */
+origin: string | null, what: string, isWarning: boolean,
 /**
  * The screen and the name of the subject's page, if it still has one.
  */
@@ -24,9 +28,13 @@ lasting: string | null,
 /**
  * The time at which it was put back.
  */
-putBackAt: Time | null, isUnsaved: boolean, };
+putBackAt: Time | null, isUnsaved: boolean,
+/**
+ * The name of a deleted topic that may be in the trash.
+ */
+deletedTopic: string | null, };
 
-export type ChangeSource = "console" | "cluster" | "kubernetes";
+export type ChangeSource = "console" | "audit" | "cluster" | "kubernetes";
 
 /**
  * The values that would be written.
@@ -54,6 +62,10 @@ moment: Time | null,
  * The time from which changes outside of the console are known.
  */
 noticedSince: Time,
+/**
+ * A sentence that says how much of the audit trail is shown.
+ */
+trail: string,
 /**
  * Sentences about changes that may be missing or not stored.
  */

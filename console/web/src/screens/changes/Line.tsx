@@ -94,6 +94,7 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
             {row.command && <Command label="As it was recorded">{row.command}</Command>}
           </Details>
         )}
+        {row.source === "audit" && <p className="soft small">Audit trail{row.origin && <bdi>, {row.origin}</bdi>}</p>}
         {row.lasting && (
           <p className="soft small">
             {row.lasting.includes("put back") ? row.lasting : `Cannot be put back. ${row.lasting}`}
@@ -101,8 +102,17 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
         )}
         {row.isUnsaved && <Mark state="look">Not stored yet</Mark>}
       </div>
-      <span className={styles.who}>{row.who ? <Name>{row.who}</Name> : <Soft>outside the console</Soft>}</span>
+      <span className={styles.who}>
+        {row.who ? (
+          <Name>{row.who}</Name>
+        ) : (
+          <Soft>{row.source === "audit" ? "no author recorded" : "outside the console"}</Soft>
+        )}
+      </span>
       <span className={styles.act}>
+        {row.deletedTopic && (
+          <Link to={to("topics", { show: "trash", filter: row.deletedTopic })}>Find in the trash</Link>
+        )}
         {row.putBackAt ? (
           <span className="soft small">
             Put back <Time at={row.putBackAt} precision="minute" />

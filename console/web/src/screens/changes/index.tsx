@@ -12,6 +12,7 @@ import {
   Loaded,
   Notice,
   Page,
+  Prose,
   Row,
   Section,
   Sentence,
@@ -33,6 +34,7 @@ const COUNT = 50;
 const SOURCES = [
   { value: "", label: "Everything" },
   { value: "console", label: "Actions here" },
+  { value: "audit", label: "Audit trail" },
 ] as const;
 
 export default function Changes() {
@@ -55,7 +57,7 @@ export default function Changes() {
                 detail={
                   <>
                     Actions in the console are kept for up to 30 days. Other changes to topics and brokers are known
-                    since <Time at={line.noticedSince} precision="minute" />.
+                    since <Time at={line.noticedSince} precision="minute" />. <Prose>{line.trail}</Prose>
                   </>
                 }
               >

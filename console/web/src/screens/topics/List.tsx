@@ -97,18 +97,25 @@ export function List() {
       <Loaded query={list.query}>
         {(answer) => {
           const { opening, unfiltered, createRefusal } = answer;
-          const create = (
-            <Button kind={unfiltered ? "plain" : "primary"} forbidden={createRefusal} onClick={() => setAct("create")}>
-              New topic
-            </Button>
+          const buttons = (
+            <>
+              <Button to={to("topics", { show: "trash" })}>Trash</Button>
+              <Button
+                kind={unfiltered ? "plain" : "primary"}
+                forbidden={createRefusal}
+                onClick={() => setAct("create")}
+              >
+                New topic
+              </Button>
+            </>
           );
           const toggle = 0 < answer.internal && (
             <Checkbox label="Show internal topics" checked={internal !== ""} onChange={showInternal} />
           );
-          if (unfiltered === 0) return <NoTopics answer={answer} create={create} toggle={toggle} />;
+          if (unfiltered === 0) return <NoTopics answer={answer} buttons={buttons} toggle={toggle} />;
           return (
             <>
-              <Sentence detail={opening.detail} actions={create}>
+              <Sentence detail={opening.detail} actions={buttons}>
                 {opening.summary}
               </Sentence>
               <Section
@@ -156,7 +163,7 @@ function Readers({ row: { slowest, readers } }: { row: TopicRow }) {
   );
 }
 
-function NoTopics({ answer, create, toggle }: { answer: TopicList; create: ReactNode; toggle: ReactNode }) {
+function NoTopics({ answer, buttons, toggle }: { answer: TopicList; buttons: ReactNode; toggle: ReactNode }) {
   const sample = (close: () => void) => (
     <ActionDialog<string>
       title="Create a sample topic"
@@ -172,7 +179,7 @@ function NoTopics({ answer, create, toggle }: { answer: TopicList; create: React
       <Opener forbidden={answer.createRefusal} dialog={sample}>
         Try a sample topic
       </Opener>
-      {create}
+      {buttons}
     </>
   );
   return (

@@ -1,10 +1,13 @@
-// The screen Topics: the list, or the page of one topic.
+// The screen Topics: the list, the trash, or the page of one topic.
 
-import { useAddress } from "../../parts";
+import { useAddress, useParams } from "../../parts";
 import { List } from "./List";
 import { Topic } from "./Topic";
+import { Trash } from "./Trash";
 
 export default function Topics() {
   const [name] = useAddress().rest;
-  return name ? <Topic key={name} name={name} /> : <List />;
+  const { show } = useParams();
+  if (name) return <Topic key={name} name={name} />;
+  return show === "trash" ? <Trash /> : <List />;
 }
