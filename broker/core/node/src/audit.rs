@@ -1,4 +1,7 @@
 //! Keeps the audit topic: creates it, and brings this broker's queued events to its leader, which runs the `writer`.
+//!
+//! A client can pose as a broker where they share a listener without an authorizer. So the leader takes events only after
+//! their sender has confirmed them at its registered address.
 
 mod writer;
 
@@ -6,7 +9,7 @@ use std::sync::Arc;
 
 use ottla_audit::TOPIC;
 use ottla_metadata::Image;
-use ottla_peers::{PeerError, Peers};
+use ottla_peers::PeerError;
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::fetch_request::ReplicaState;
@@ -20,13 +23,19 @@ use crate::broker::{Broker, Stage};
 const INTERVAL: Duration = Duration::from_millis(200);
 /// The pause after a failure, and the timeout of a request to the leader.
 const BACKOFF: Duration = Duration::from_secs(5);
+/// The timeout of a confirmation. It ends before the sender gives up and offers its events again.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
+/// The most bytes in a request. A portion of the queue, and the largest event, have less than half of it.
+const REQUEST_BYTES_MAX: usize = 128 << 10;
+/// The first character of a request that asks for the confirmation of the events after it.
+const QUESTION: char = '?';
 /// The time between two reports of dropped events.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of intervals for which a stop waits for queued events.
 const STOP_INTERVALS_MAX: usize = 5;
 /// The number of intervals after which the topic is requested despite missing brokers, so that the log explains it.
 const CREATION_INTERVALS_MAX: usize = 300;
-/// The `DeliveryState` of accepted events. A broker that does not know them answers with 0.
+/// The `DeliveryState` of accepted or confirmed events. A broker that does not know them answers with 0.
 const ACCEPTED: i8 = 1;
 
 /// The topic's stored settings. Only Kafka's keys are among them, and a broker that lacks the trail deletes nothing.
@@ -40,10 +49,14 @@ const SETTINGS: [(&str, &str); 6] = [
 ];
 
 impl Node {
-    /// Takes over another broker's audit events, if this one leads the audit topic.
-    pub fn accept_audit_events(&self, lines: &[u8]) -> FetchResponse<'static> {
-        let leads = leader_of(&self.image()) == Some(self.identity().node_id);
-        let is_accepted = leads && str::from_utf8(lines).is_ok_and(|lines| self.view().audit.accept(lines));
+    /// Takes over the audit events that another broker offers, or confirms those of this one.
+    pub async fn on_audit_events(&self, sender: NodeId, bytes: &[u8]) -> FetchResponse<'static> {
+        let text = str::from_utf8(bytes).ok().filter(|text| text.len() <= REQUEST_BYTES_MAX);
+        let Some(text) = text else { return FetchResponse::default() };
+        let is_accepted = match text.strip_prefix(QUESTION) {
+            Some(lines) => self.view().audit.starts_with(lines),
+            None => self.broker.take_audit_events(sender, text).await,
+        };
         FetchResponse { delivery_state: if is_accepted { ACCEPTED } else { 0 }, ..FetchResponse::default() }
     }
 }
@@ -100,7 +113,6 @@ impl Broker {
     }
 
     async fn export_audit_events(self: Arc<Self>) {
-        let peers = self.heartbeat_peers.another();
         while self.stage() < Stage::ShuttingDown {
             let leader = leader_of(&self.view.image());
             if leader == Some(self.view.identity.node_id) {
@@ -110,7 +122,7 @@ impl Broker {
                     self.disks.sleep(BACKOFF).await;
                 }
             } else if let Some(leader) = leader
-                && let Err(error) = self.send_audit_events(&peers, leader).await
+                && let Err(error) = self.send_audit_events(leader).await
             {
                 tracing::debug!(leader = leader.0, "cannot send audit events, will retry: {error}");
             }
@@ -119,23 +131,40 @@ impl Broker {
     }
 
     /// Sends queued events until none is left, or the leader takes no more.
-    async fn send_audit_events(&self, peers: &Peers, leader: NodeId) -> Result<(), PeerError> {
+    async fn send_audit_events(&self, leader: NodeId) -> Result<(), PeerError> {
         while 0 < self.view.audit.queued() {
-            let address = self.view.address_of(leader).ok_or(PeerError::Refused(ErrorCode::LeaderNotAvailable))?;
             let events = self.view.audit.oldest();
-            let request = FetchRequest {
-                replica_state: ReplicaState { replica_id: self.view.identity.node_id.0, ..ReplicaState::default() },
-                audit_events: events.join("\n").into_bytes().into(),
-                ..FetchRequest::default()
-            };
-            let answer = peers.send(&address, &request, BACKOFF).await?;
-            let response: FetchResponse<'_> = answer.read()?;
-            if response.delivery_state != ACCEPTED {
-                return ottla_peers::accepted(response.error_code).map_err(PeerError::Refused);
+            if !self.send_audit_text(leader, events.join("\n"), BACKOFF).await? {
+                break;
             }
             self.view.audit.remove(events.len());
         }
         Ok(())
+    }
+
+    /// Queues events if this broker leads the topic, and their sender confirms them.
+    async fn take_audit_events(&self, sender: NodeId, lines: &str) -> bool {
+        let own = self.view.identity.node_id;
+        if sender == own || leader_of(&self.view.image()) != Some(own) {
+            return false;
+        }
+        let question = format!("{QUESTION}{lines}");
+        let confirmed = self.send_audit_text(sender, question, CONFIRMATION_TIMEOUT).await;
+        confirmed.unwrap_or(false) && self.view.audit.accept(lines)
+    }
+
+    /// Returns whether the other broker has accepted or confirmed the events.
+    async fn send_audit_text(&self, to: NodeId, text: String, timeout: Duration) -> Result<bool, PeerError> {
+        let address = self.view.address_of(to).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
+        let request = FetchRequest {
+            replica_state: ReplicaState { replica_id: self.view.identity.node_id.0, ..ReplicaState::default() },
+            audit_events: text.into_bytes().into(),
+            ..FetchRequest::default()
+        };
+        let answer = self.audit_peers.send(&address, &request, timeout).await?;
+        let response: FetchResponse<'_> = answer.read()?;
+        ottla_peers::accepted(response.error_code).map_err(PeerError::Refused)?;
+        Ok(response.delivery_state == ACCEPTED)
     }
 }
 

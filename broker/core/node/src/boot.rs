@@ -285,7 +285,6 @@ fn assemble(
     identity: Identity,
 ) -> Result<Arc<Node>, BootError> {
     let Setup { files, config, seed, volumes, store, network, .. } = setup;
-
     // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
     let incarnation = entropy.uuid();
@@ -342,6 +341,7 @@ fn assemble(
         coordinators,
         telemetry: Telemetry::new(entropy),
         heartbeat_peers: peers.another(),
+        audit_peers: peers.another(),
         disks,
     });
     let budget = broker.view.config().memory_budget(Part::FetchSessions);

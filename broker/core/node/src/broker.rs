@@ -84,6 +84,7 @@ pub(crate) struct Broker {
     /// The connection for registration and heartbeats. The controller treats its loss as a sign that the broker died,
     /// so no other request may use it and cause it to be dropped.
     pub(crate) heartbeat_peers: Peers,
+    pub(crate) audit_peers: Peers,
     pub(crate) disks: Disks,
 }
 

@@ -174,11 +174,17 @@ impl Trail {
         }
     }
 
-    /// Queues another broker's events, one in each line. Returns false if they are invalid, or must be offered again.
+    /// Queues another broker's events, one in each line. Returns false if they must be offered again.
     pub fn accept(&self, lines: &str) -> bool {
-        let is_valid = |line: &str| Event::from_json(line.as_bytes()).is_some_and(|one| one.metadata_offset.is_none());
-        let may_fit = self.is_queued && lines.len() as u64 <= self.bytes_max;
-        may_fit && lines.lines().all(is_valid) && self.push(lines, self.bytes_max / 2)
+        self.is_queued && self.push(lines, self.bytes_max / 2)
+    }
+
+    /// Returns whether these lines are the oldest queued events.
+    pub fn starts_with(&self, lines: &str) -> bool {
+        self.queue.with(|queue| {
+            let mut events = queue.events.iter();
+            lines.lines().all(|line| events.next().is_some_and(|event| event == line))
+        })
     }
 
     /// Returns the number of queued events.

@@ -322,6 +322,10 @@ impl Replicas {
         work: Work,
         now: Now,
     ) -> Option<Result<Option<Appended>, NotWritten>> {
+        // A stand-in's delivery bypasses the checks of the Produce handler.
+        if partition.name.topic.as_str() == ottla_audit::TOPIC {
+            return Some(Err(ErrorCode::InvalidTopicException.into()));
+        }
         if work != Work::Decompress && options.expansion.is_slow(partition, batch) {
             return None;
         }

@@ -3,8 +3,9 @@
 use ottla_audit::{Action, Author, Event, Kind, TOPIC};
 use ottla_simulation::cluster::{Client, Cluster, Death, Layout, THREE};
 use ottla_vocabulary::{PartitionIndex, Principal};
+use ottla_wire::fetch_request::ReplicaState;
 use ottla_wire::metadata_request::MetadataRequestTopic;
-use ottla_wire::{ErrorCode, MetadataRequest};
+use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, MetadataRequest};
 
 use crate::configs::{BROKER, set};
 
@@ -108,4 +109,22 @@ fn changes_that_the_metadata_log_no_longer_has_become_a_gap() {
     let gap = events.iter().position(|event| event.action == Action::Gap).unwrap();
     let later = events[gap..].iter().flat_map(|event| &event.changes).filter(|change| change.key == "padding").count();
     assert!((8..=12).contains(&later), "{later} changes follow the gap");
+}
+
+#[test]
+fn a_client_with_the_rights_of_a_node_cannot_add_an_event() {
+    let mut cluster = started();
+    let asked = leader(&cluster);
+    let forged = Event::new(0, Action::Delete, Kind::Group, "forged").to_json();
+    for replica_id in 4..=6 {
+        let request = FetchRequest {
+            replica_state: ReplicaState { replica_id, ..Default::default() },
+            audit_events: forged.as_bytes().into(),
+            ..Default::default()
+        };
+        let bytes = cluster.ask_as(&Client::named("till"), asked, &request, 17, 5000).unwrap().unwrap();
+        let response: FetchResponse<'_> = cluster.read(&bytes, 17).unwrap();
+        assert_eq!((response.error_code, response.delivery_state), (0, 0));
+    }
+    assert!(events(&mut cluster).iter().all(|event| event.name != "forged"));
 }

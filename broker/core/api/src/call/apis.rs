@@ -28,7 +28,7 @@ use super::zones::ZoneTraffic;
 pub struct Apis {
     pub(crate) node: Arc<Node>,
     pub(crate) hooks: Hooks,
-    /// The requests that may have to be handled again once the policy has ruled.
+    /// The requests that may have to be handled again once the policy has ruled, and unconfirmed audit events.
     pub(crate) undecided: Arc<Backlog>,
     pub(crate) metadata_cache: MetadataCache,
     /// The topics that are being created automatically.

@@ -29,7 +29,12 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &FetchReq
         return refuse(ErrorCode::BrokerIdNotRegistered);
     }
     if !request.audit_events.is_empty() {
-        return context.head.encode(&apis.node.accept_audit_events(&request.audit_events)).map(now);
+        let Some(events) = apis.undecided.hold_request(&request.audit_events) else {
+            return refuse(ErrorCode::RequestTimedOut);
+        };
+        let node = Arc::clone(&apis.node);
+        let response = async move { node.on_audit_events(sender, &events).await };
+        return Ok(apis.answer_later(context, response, |context, response| context.head.encode(&response)));
     }
     let Some(stand_ins) = &apis.node.stand_ins else { return refuse(ErrorCode::InvalidRequest) };
     let lengths =

@@ -2,7 +2,9 @@
 
 use ottla_audit::{Action, Author, Event, TOPIC};
 use ottla_config::memory::Part;
-use ottla_vocabulary::Principal;
+use ottla_replicas::partition::{Acks, Admission};
+use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
+use ottla_vocabulary::{Duration, PartitionIndex, Principal, TopicId};
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -183,6 +185,27 @@ fn no_client_can_edit_the_trail() {
         assert_eq!(delete(&mut world, TOPIC), code);
     }
     assert_eq!([TOPIC, "__ottla.audit"].map(|name| world.create(name, 1)), [ErrorCode::InvalidRequest.code(); 2]);
+}
+
+#[test]
+fn a_batch_that_a_stand_in_delivers_does_not_reach_the_trail() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "");
+    let options = ProduceOptions {
+        version: 13,
+        principal: None,
+        acks: Acks::All,
+        timeout: Duration::from_secs(1),
+        admission: Admission::Unchecked,
+        expansion: Expansion::new(false),
+        is_routed: true,
+        relayed: None,
+    };
+    let id = TopicId(world.topic_id(TOPIC));
+    let produced = world.node.replicas.produce(id, PartitionIndex(0), &batch(&["{}"], None), &options, world.now);
+    let outcomes = world.runtime.start(Produced::outcomes(vec![produced]));
+    world.pass(100);
+    assert_eq!(outcomes.take().unwrap().remove(0).unwrap_err().code, ErrorCode::InvalidTopicException);
 }
 
 #[test]
