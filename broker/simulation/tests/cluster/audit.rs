@@ -10,7 +10,12 @@ use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, MetadataRequest};
 use crate::configs::{BROKER, set};
 
 fn started() -> Cluster {
+    started_with("")
+}
+
+fn started_with(of_controllers: &str) -> Cluster {
     let mut cluster = Cluster::new(Layout { is_combined: false, ..THREE }, 3);
+    (0..3).for_each(|place| cluster.configure(place, of_controllers));
     (3..6).for_each(|place| cluster.configure(place, "ottla.audit.enable=true"));
     cluster.start_all();
     await_in_sync(&mut cluster);
@@ -38,6 +43,14 @@ fn events(cluster: &mut Cluster) -> Vec<Event> {
     cluster.pass(3000).unwrap();
     let stored = cluster.stored(leader(cluster), &format!("{TOPIC}-0"));
     stored.iter().map(|record| Event::from_json(&record.value).unwrap()).collect()
+}
+
+fn ask_for_orders(cluster: &mut Cluster, asked: usize) {
+    let client = Client { principal: Principal::new("User", "shop"), address: [10, 0, 0, 7], ..Client::named("till") };
+    let topic = MetadataRequestTopic { name: Some("orders".into()), ..Default::default() };
+    let request =
+        MetadataRequest { topics: Some(vec![topic].into()), allow_auto_topic_creation: true, ..Default::default() };
+    cluster.ask_as(&client, asked, &request, 12, 5000).unwrap().unwrap();
 }
 
 #[test]
@@ -71,11 +84,7 @@ fn each_change_has_exactly_one_event_across_failovers() {
 fn an_automatic_creation_names_the_client_and_a_followers_event_reaches_the_leader() {
     let mut cluster = started();
     let asked = follower(&cluster);
-    let client = Client { principal: Principal::new("User", "shop"), address: [10, 0, 0, 7], ..Client::named("till") };
-    let topic = MetadataRequestTopic { name: Some("orders".into()), ..Default::default() };
-    let request =
-        MetadataRequest { topics: Some(vec![topic].into()), allow_auto_topic_creation: true, ..Default::default() };
-    cluster.ask_as(&client, asked, &request, 12, 5000).unwrap().unwrap();
+    ask_for_orders(&mut cluster, asked);
     let own = Event::new(0, Action::Delete, Kind::Group, "billing");
     cluster.node(asked).unwrap().view().audit.record(own, cluster.now().instant);
 
@@ -85,6 +94,16 @@ fn an_automatic_creation_names_the_client_and_a_followers_event_reaches_the_lead
     };
     assert_eq!(named("orders"), [(Some(Author::new("User:shop", "10.0.0.7", "till", "CreateTopics")), None)]);
     assert_eq!(named("billing"), [(None, Some(asked as i32 + 1))]);
+}
+
+#[test]
+fn a_client_that_only_the_broker_authorizes_gets_its_topic_in_the_brokers_name() {
+    let mut cluster = started_with(
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS",
+    );
+    ask_for_orders(&mut cluster, 3);
+    let creation = events(&mut cluster).into_iter().find(|event| event.name == "orders").unwrap();
+    assert_eq!(creation.author.unwrap().client_id, "ottla-4");
 }
 
 #[test]

@@ -12,9 +12,11 @@ use ottla_quotas::Kind;
 use ottla_vocabulary::TopicName;
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::frame::request_frame;
-use ottla_wire::{ApiKey, CreateTopicsRequest, CreateTopicsResponse, Message, Reader, ResponseHeader, WireError};
+use ottla_wire::{
+    ApiKey, CreateTopicsRequest, CreateTopicsResponse, ErrorCode, Message, Reader, ResponseHeader, WireError,
+};
 
-use crate::call::{Answer, Apis, Context, Failure, Submit};
+use crate::call::{Answer, Apis, Close, Context, Failure, Submit};
 
 /// The timeout of a CreateTopics request to another controller.
 const TIMEOUT_MS: i32 = 30_000;
@@ -84,13 +86,27 @@ pub(crate) fn create_for_client(
         spawn_creation(apis, Some(context.author()), topics);
         return Ok(());
     }
-    create_as_client(apis, context, topics, submit, |answer| {
-        if let Answer::Reply(reply) = answer
-            && let Ok(response) = read_response(&reply.bytes)
-        {
-            log_creation_failures(response.topics.iter());
+    let this = Arc::clone(apis);
+    let asked = topics.clone();
+    create_as_client(apis, context, topics, submit, move |answer| on_forwarded(&this, asked, &answer))
+}
+
+/// Logs failures. A controller that does not accept the client is asked again in this broker's name: the broker has
+/// authorized the client, and a separate controller may lack its `super.users` or its policy.
+fn on_forwarded(apis: &Apis, mut topics: Vec<CreatableTopic<'static>>, answer: &Answer) {
+    match answer {
+        Answer::Reply(reply) => {
+            let Ok(response) = read_response(&reply.bytes) else { return };
+            let (denied, others): (Vec<_>, Vec<_>) =
+                response.topics.iter().partition(|one| one.error_code == ErrorCode::TopicAuthorizationFailed.code());
+            log_creation_failures(others.into_iter());
+            topics.retain(|topic| denied.iter().any(|one| one.name == topic.name));
+            create_in_background(apis, topics);
         }
-    })
+        Answer::Close(Close::Refused(_)) => create_in_background(apis, topics),
+        Answer::Close(close) => tracing::warn!("cannot auto-create topics: {close}"),
+        Answer::Silent { .. } => {}
+    }
 }
 
 /// Sends CreateTopics in the background with the client's permissions and quota, and passes the answer to `then`. The
@@ -108,8 +124,9 @@ pub(crate) fn create_as_client(
     let frame = frame.map_err(Failure::Unwritable)?.into_bytes();
     let answer = submit(apis, context.now, context.peer, &frame[4..]);
     apis.node.runtime().spawn(Box::pin(async move {
-        then(answer.get().await);
+        let answer = answer.get().await;
         drop(reservation);
+        then(answer);
     }));
     Ok(())
 }
