@@ -53,7 +53,7 @@ struct Filter {
     /// Only events before this time.
     #[arg(long, value_name = "TIME", value_parser = values::time)]
     until: Option<Timestamp>,
-    /// Include reads and writes, if the brokers record them.
+    /// Include logins, reads and writes, if the brokers record them.
     #[arg(long)]
     access: bool,
 }
@@ -125,7 +125,7 @@ impl Filter {
         }
         let principal = event.author.as_ref().map_or("", |author| author.principal.as_str());
         let is_author = |wanted: &str| principal == wanted || principal.strip_prefix("User:") == Some(wanted);
-        (self.access || !matches!(event.action, Action::Read | Action::Write))
+        (self.access || !event.action.is_access())
             && self.since.is_none_or(|since| since.0 <= event.time_ms)
             && self.until.is_none_or(|until| event.time_ms < until.0)
             && self.principal.as_deref().is_none_or(is_author)

@@ -83,6 +83,7 @@ impl Security {
         peer.node_ids = node_ids(&stream)?;
         if !self.has_logins {
             check_unreserved(shell, &peer)?;
+            shell.apis.on_login(shell.clocks.now(), &peer, None);
             return Ok(Some(Admitted { stream, peer, session: None }));
         }
         // Boxed, so that connections do not reserve memory for a login.
@@ -91,6 +92,7 @@ impl Security {
                 peer.principal = session.principal().clone();
                 peer.proof = session.proof();
                 check_unreserved(shell, &peer)?;
+                shell.apis.on_login(shell.clocks.now(), &peer, Some(session.mechanism()));
                 Ok(Some(Admitted { stream, peer, session: Some(session).filter(Session::is_limited) }))
             }
             Ok(None) => Ok(None),

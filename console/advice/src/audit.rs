@@ -17,6 +17,8 @@ pub fn describe(event: &Event) -> String {
         Action::SetOffsets => "Set offsets of",
         Action::DeleteOffsets => "Deleted offsets of",
         Action::Purge => "Purged deleted",
+        Action::EndTransaction => "Ended a transaction in",
+        Action::Login => "Logged in as",
         Action::Read => "Read from",
         Action::Write => "Wrote to",
         Action::Gap => return "Events are missing from the audit trail".to_owned(),

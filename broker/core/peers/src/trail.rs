@@ -116,8 +116,8 @@ impl Trail {
     /// Logs and queues an event that is no change of metadata.
     pub fn record(&self, mut event: Event, now: Instant) {
         event.node = Some(self.node.0);
-        // Reads and writes must not displace changes. Their counts already bound their lines.
-        let bytes_max = if matches!(event.action, Action::Read | Action::Write) {
+        // Logins, reads and writes must not displace changes. Their counts already bound their lines.
+        let bytes_max = if event.action.is_access() {
             Trail::log(&event, None);
             self.bytes_max / 2
         } else {
@@ -153,8 +153,17 @@ impl Trail {
         })
     }
 
+    /// Counts an access, and returns whether it is the first of its kind in this hour.
+    pub fn is_first(&self, key: impl Hash, now: Instant) -> bool {
+        let count = self.count(key, now);
+        if count.is_none() {
+            self.on_dropped(now);
+        }
+        count == Some(1)
+    }
+
     /// Counts an event for which there is no room.
-    pub fn on_dropped(&self, now: Instant) {
+    fn on_dropped(&self, now: Instant) {
         self.unreported.fetch_add(1, Ordering::Relaxed);
         let count = self.meters.dropped.fetch_add(1, Ordering::Relaxed) + 1;
         self.warnings

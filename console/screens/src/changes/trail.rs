@@ -138,7 +138,7 @@ impl Latest {
             return;
         }
         for stored in events {
-            if self.next <= stored.offset.0 && !matches!(stored.event.action, Action::Read | Action::Write) {
+            if self.next <= stored.offset.0 && !stored.event.action.is_access() {
                 self.bytes += stored.json.len();
                 self.events.push_back(Arc::new(audited(stored)));
             }

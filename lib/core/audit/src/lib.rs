@@ -46,7 +46,7 @@ pub struct Author {
     pub address: String,
     /// The client id, which the client chooses freely.
     pub client_id: String,
-    /// The name of the API.
+    /// The name of the API. Like the client id, it is empty for a login.
     pub api: String,
 }
 
@@ -108,8 +108,12 @@ names! {
         SetOffsets = "set_offsets",
         /// A group's offsets were deleted.
         DeleteOffsets = "delete_offsets",
+        /// An administrator ended a transaction in a topic's partitions.
+        EndTransaction = "end_transaction",
         /// A deleted topic was erased from the trash.
         Purge = "purge",
+        /// A client authenticated.
+        Login = "login",
         /// A client was allowed to read.
         Read = "read",
         /// A client was allowed to write.
@@ -144,6 +148,13 @@ names! {
         ClientMetrics = "client_metrics",
         /// The cluster.
         Cluster = "cluster",
+    }
+}
+
+impl Action {
+    /// Returns whether this is a use of the cluster, which brokers record only with `ottla.audit.access.enable`.
+    pub fn is_access(self) -> bool {
+        matches!(self, Action::Login | Action::Read | Action::Write)
     }
 }
 

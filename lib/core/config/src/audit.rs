@@ -17,7 +17,7 @@ pub struct AuditConfig {
     /// True to keep events in the audit topic. Only an explicit false lets a controller delete that topic, because a
     /// separate controller may lack the brokers' settings.
     pub enable: Option<bool>,
-    /// True to record allowed reads and writes.
+    /// True to record logins, and allowed reads and writes.
     pub records_access: bool,
     /// The topic's retention by size. It has none by default, because a flood of events would displace the evidence.
     pub retention_bytes: i64,

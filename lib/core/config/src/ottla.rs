@@ -120,7 +120,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         audit::ACCESS,
         "true, false",
         "false",
-        "Whether the [audit trail](../audit.md) also records allowed reads and writes.",
+        "Whether the [audit trail](../audit.md) also records logins, and allowed reads and writes.",
     ),
     (
         audit::ENABLE,
@@ -364,10 +364,7 @@ impl OttlaConfig {
         let text = |key| properties.get(key).map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned);
         (config.metrics_rules_file, config.metrics_allow_list) = (text(METRICS_RULES_FILE), text(METRICS_ALLOW_LIST));
         if let Some(text) = properties.get(RATE_PER_IP) {
-            match text.trim().parse() {
-                Ok(rate) => config.connection_rate_per_ip_max = Some(rate),
-                Err(_) => refuse(RATE_PER_IP, text),
-            }
+            config.connection_rate_per_ip_max = text.trim().parse().inspect_err(|_| refuse(RATE_PER_IP, text)).ok();
         }
         config.journal_bytes = journal_bytes(file, &mut refuse);
         config.schemas = SchemaConfig::read(properties, &mut refuse);

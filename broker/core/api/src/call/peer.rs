@@ -112,3 +112,9 @@ pub enum ListenerRole {
     /// Brokers and other controllers.
     Controller,
 }
+
+/// Returns whether this is the client id of one of our nodes or of Kafka's.
+pub(crate) fn is_node_client_id(id: &str) -> bool {
+    let rest = id.strip_prefix("ottla-").or(id.strip_prefix("broker-"));
+    rest.is_some_and(|rest| rest.starts_with(|first: char| first.is_ascii_digit()))
+}

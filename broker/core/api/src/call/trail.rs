@@ -1,15 +1,18 @@
-//! The audit events of requests that change no metadata: reads and writes, and changes of offsets and groups.
+//! The audit events of requests that change no metadata: logins, reads, writes, and changes of offsets, groups and transactions.
 
 use std::sync::Arc;
 
 use ottla_audit::{Action, Author, Change, Event, Kind};
 use ottla_metadata::audit::kind_of;
 use ottla_peers::Trail;
-use ottla_vocabulary::{GroupId, Now, Offset, PartitionIndex, TopicName};
+use ottla_transactions::Outcome;
+use ottla_vocabulary::{GroupId, Now, Offset, PartitionIndex, Principal, ProducerId, SaslMechanism, TopicName};
 use ottla_wire::{ApiKey, ErrorCode};
 
+use super::apis::Apis;
 use super::authorizer::{Operation, Resource};
 use super::context::Context;
+use super::peer::Peer;
 
 /// The most partitions in one event, which bounds its size.
 const PARTITIONS_MAX: usize = 50;
@@ -23,7 +26,14 @@ pub(crate) struct Target {
     pub(crate) group: Option<GroupId>,
     pub(crate) topic: Option<TopicName>,
     pub(crate) index: Option<PartitionIndex>,
-    pub(crate) offset: Option<Offset>,
+    pub(crate) value: Option<Value>,
+}
+
+/// The value that a request gives to a partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Value {
+    Offset(Offset),
+    Marker(Outcome, ProducerId),
 }
 
 /// The changes that a request has begun. They are recorded even if this is dropped, so that a client cannot avoid the
@@ -38,12 +48,27 @@ pub(crate) struct Attempt {
     targets: Vec<Target>,
 }
 
+impl Apis {
+    /// Records a new connection's login, once in an hour. Without a mechanism, a certificate has named the principal.
+    pub fn on_login(&self, now: Now, peer: &Peer, mechanism: Option<SaslMechanism>) {
+        if !self.node.config().ottla.audit.records_access || peer.principal == Principal::anonymous() {
+            return;
+        }
+        let trail = &self.node.view().audit;
+        let key = (Action::Login, &peer.principal, peer.address.ip(), &peer.listener.name, mechanism);
+        if trail.is_first(key, now.instant) {
+            let event = Event::new(now.wall.0, Action::Login, Kind::User, peer.principal.name())
+                .with("listener", None, Some(&peer.listener.name))
+                .with("mechanism", None, Some(mechanism.map_or("certificate", SaslMechanism::name)));
+            trail.record(Event { author: Some(author_of(peer, "", "")), ..event }, now.instant);
+        }
+    }
+}
+
 impl Context<'_> {
     /// Returns the sender of the request. For a forwarded request, that is the client.
     pub(crate) fn author(&self) -> Author {
-        let principal = self.peer.principal.to_string();
-        let address = self.peer.address.ip().to_canonical().to_string();
-        Author::new(&principal, &address, self.client_id.unwrap_or_default(), self.head.api.name())
+        author_of(self.peer, self.client_id.unwrap_or_default(), self.head.api.name())
     }
 
     /// Returns an event with this request's time and author.
@@ -63,18 +88,22 @@ impl Context<'_> {
     }
 
     /// Records an allowed read or write, once in an hour.
-    pub(crate) fn record_access(&self, operation: Operation, resource: Resource<'_>) {
+    pub(super) fn record_access(&self, operation: Operation, resource: Resource<'_>) {
         let action = match operation {
             Operation::Read => Action::Read,
             Operation::Write => Action::Write,
             _ => return,
         };
-        let key = (action, &self.peer.principal, self.peer.address.ip(), resource);
-        match self.view.trail.count(key, self.now.instant) {
-            Some(1) => self.record(self.event(action, kind_of(resource.kind()), resource.name())),
-            Some(_) => {}
-            None => self.view.trail.on_dropped(self.now.instant),
+        if let Some(event) = self.first_access(action, resource) {
+            self.record(event);
         }
+    }
+
+    /// Counts an access, and returns its event unless this hour has had one.
+    pub(crate) fn first_access(&self, action: Action, resource: Resource<'_>) -> Option<Event> {
+        let key = (action, &self.peer.principal, self.peer.address.ip(), resource);
+        let is_first = self.view.trail.is_first(key, self.now.instant);
+        is_first.then(|| self.event(action, kind_of(resource.kind()), resource.name()))
     }
 }
 
@@ -86,13 +115,23 @@ impl Target {
         index: PartitionIndex,
         offset: Option<Offset>,
     ) -> Target {
-        Target { group: group.cloned(), topic: Some(topic.clone()), index: Some(index), offset }
+        Target {
+            group: group.cloned(),
+            topic: Some(topic.clone()),
+            index: Some(index),
+            value: offset.map(Value::Offset),
+        }
     }
 
     fn change(&self) -> Option<Change> {
         let topic = self.topic.as_ref()?;
         let key = self.index.map_or_else(|| topic.to_string(), |index| format!("{topic}-{index}"));
-        Some(Change::new(&key, None, self.offset.map(|offset| offset.0.to_string()).as_deref()))
+        let value = self.value.map(|value| match value {
+            Value::Offset(offset) => offset.0.to_string(),
+            Value::Marker(Outcome::Abort, producer) => format!("abort:{}", producer.0),
+            Value::Marker(Outcome::Commit, producer) => format!("commit:{}", producer.0),
+        });
+        Some(Change::new(&key, None, value.as_deref()))
     }
 }
 
@@ -104,7 +143,10 @@ impl Attempt {
             match code_of(position) {
                 ErrorCode::None => done.push(target),
                 // The change may take effect all the same.
-                ErrorCode::RequestTimedOut | ErrorCode::CoordinatorNotAvailable | ErrorCode::KafkaStorageError => {
+                ErrorCode::RequestTimedOut
+                | ErrorCode::CoordinatorNotAvailable
+                | ErrorCode::KafkaStorageError
+                | ErrorCode::NotEnoughReplicasAfterAppend => {
                     self.targets.push(target);
                 }
                 _ => {}
@@ -138,4 +180,8 @@ impl Drop for Attempt {
     fn drop(&mut self) {
         self.record(&self.targets, false);
     }
+}
+
+fn author_of(peer: &Peer, client_id: &str, api: &str) -> Author {
+    Author::new(&peer.principal.to_string(), &peer.address.ip().to_canonical().to_string(), client_id, api)
 }

@@ -3,6 +3,7 @@
 use ottla_config::memory::FETCHED_PARTITION_BYTES;
 use ottla_wire::{ApiKey, FetchRequest, Message, Reader, RequestHeader};
 
+use crate::call::is_node_client_id;
 use crate::handlers::fetch::replica_id;
 
 /// The APIs that list parts of the metadata image. None of them waits for a disk, so one can wait for another.
@@ -68,8 +69,7 @@ pub fn has_node_client_id(frame: &[u8]) -> bool {
     let Ok((_, RequestHeader { client_id: Some(id), .. })) = RequestHeader::read_frame(&mut Reader::new(frame)) else {
         return false;
     };
-    let rest = id.strip_prefix("ottla-").or(id.strip_prefix("broker-"));
-    rest.is_some_and(|rest| rest.starts_with(|first: char| first.is_ascii_digit()))
+    is_node_client_id(&id)
 }
 
 /// Returns `None` for a follower, which may share a listener with clients and must not wait for them.

@@ -4,14 +4,18 @@ use ottla_audit::{Action, Author, Event, TOPIC};
 use ottla_config::memory::Part;
 use ottla_replicas::partition::{Acks, Admission};
 use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
-use ottla_vocabulary::{Duration, PartitionIndex, Principal, TopicId};
+use ottla_vocabulary::{Duration, PartitionIndex, Principal, SaslMechanism, TopicId};
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_wire::frame::request_frame;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_wire::trash::{PURGE, READ};
+use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_wire::{
     CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse, DeleteGroupsRequest, DeleteRecordsRequest,
-    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode, OffsetCommitRequest,
+    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest, ErrorCode,
+    OffsetCommitRequest, WriteTxnMarkersRequest,
 };
 
 use crate::configs::{alter, is_fine};
@@ -165,6 +169,52 @@ fn access_is_recorded_once_and_a_flood_leaves_a_gap_but_displaces_no_change() {
     world.pass(11_000);
     let actions = Vec::from_iter(events(&mut world).iter().map(|event| event.action));
     assert!(actions.contains(&Action::Gap) && actions.contains(&Action::DeleteRecords));
+}
+
+#[test]
+fn a_login_is_recorded_once_and_only_on_request() {
+    let logins = ["PLAIN", "certificate"].map(|way| format!("login user deploy listener:>PLAINTEXT mechanism:>{way}"));
+    for (settings, count) in [("", 0), ("ottla.audit.access.enable=true", 2)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = audited(&folder, settings);
+        for mechanism in [Some(SaslMechanism::Plain), Some(SaslMechanism::Plain), None] {
+            world.apis.on_login(world.now, &world.peer, mechanism);
+        }
+        world.peer.principal = Principal::anonymous();
+        world.apis.on_login(world.now, &world.peer, None);
+        assert_eq!(lines(&mut world)[..], logins[..count]);
+    }
+}
+
+#[test]
+fn an_administrators_marker_is_recorded_and_a_coordinators_is_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "");
+    assert_eq!(world.create("t", 1), 0);
+    for (producer_id, client_id) in [(7, "ottla-2"), (8, "broker-2-txn-marker-sender"), (9, "ottla-console")] {
+        // The second partition does not exist.
+        let topics = vec![WritableTxnMarkerTopic { name: "t".into(), partition_indexes: vec![0, 1].into() }].into();
+        let markers = vec![WritableTxnMarker { producer_id, topics, ..Default::default() }].into();
+        let frame = request_frame(&WriteTxnMarkersRequest { markers }, 1, 5, Some(client_id)).unwrap().into_bytes();
+        world.send_frame(&frame[4..]);
+    }
+    assert_eq!(lines(&mut world)[1..], ["end_transaction topic t t-0:>abort:9"]);
+}
+
+#[test]
+fn a_read_and_a_purge_of_the_trash_name_the_topic() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "ottla.audit.access.enable=true\nottla.trash.retention.ms=3600000");
+    assert_eq!(world.create("t", 1), 0);
+    world.produce("t", &batch(&["a"], None), -1);
+    let trash_topic_id = world.topic_id("t");
+    assert_eq!(delete(&mut world, "t"), ErrorCode::None);
+    for trash_action in [READ, READ, PURGE, PURGE] {
+        world.pass(1000);
+        let trash_log_dir = folder.path().display().to_string().into();
+        world.send(&DescribeLogDirsRequest { trash_action, trash_topic_id, trash_log_dir, ..Default::default() }, 4);
+    }
+    assert_eq!(lines(&mut world)[3..], ["read topic t", "purge topic t"]);
 }
 
 #[test]

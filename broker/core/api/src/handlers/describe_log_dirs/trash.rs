@@ -34,12 +34,15 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
             return Ok(apis.answer_later(context, purge(Arc::clone(&apis.node), id, event), answer_listed));
         }
         READ => {
-            if context.view.config.ottla.audit.records_access {
-                context.record_access(Operation::Read, Resource::Topic(&id.to_string()));
-            }
             let key = (id, PartitionIndex(request.trash_partition));
             let read = replicas.read_trash(&request.trash_log_dir, key, Offset(request.trash_offset));
-            return Ok(apis.answer_later(context, read, answer_read));
+            let node = Arc::clone(&apis.node);
+            return Ok(apis.answer_later(context, read, move |context, read| {
+                if read.is_ok() && context.view.config.ottla.audit.records_access {
+                    record_read(node, context, id);
+                }
+                answer_read(context, read)
+            }));
         }
         _ => return refuse(context, ErrorCode::InvalidRequest).map(now),
     };
@@ -49,14 +52,38 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
 /// Records the purge before it begins, so that a client cannot avoid the event by closing its connection.
 async fn purge(node: Arc<Node>, id: TopicId, event: Event) -> Vec<ListedDirectory> {
     let listed = node.replicas.ask_trash(TrashAction::Describe(id)).await;
-    let name = listed.iter().flat_map(ListedDirectory::topics).next().map(|topic| topic.name.into_owned());
-    if name.is_none() && listed.iter().all(|directory| directory.code == ErrorCode::None) {
-        return listed;
-    }
-    node.view()
-        .audit
-        .record(Event { name: name.unwrap_or_else(|| id.to_string()), ..event }, node.runtime().now().instant);
+    let name = match name_in(&listed, id) {
+        Some(name) => Some(name),
+        None if listed.iter().all(|directory| directory.code == ErrorCode::None) => return listed,
+        // A description also reads the saved offsets, which may be the cause of the error.
+        None if listed.iter().all(|directory| directory.code != ErrorCode::RequestTimedOut) => {
+            name_in(&node.replicas.ask_trash(TrashAction::List).await, id)
+        }
+        None => None,
+    };
+    let event = match name {
+        Some(name) => Event { name, ..event },
+        None => Event { name: id.to_string(), ..event }.with("outcome", None, Some("unknown")),
+    };
+    node.view().audit.record(event, node.runtime().now().instant);
     node.replicas.ask_trash(TrashAction::Purge(id)).await
+}
+
+/// Records a read under the topic's name. The response does not wait for the other directories.
+fn record_read(node: Arc<Node>, context: &Context<'_>, id: TopicId) {
+    let Some(event) = context.first_access(Action::Read, Resource::Topic(&id.to_string())) else { return };
+    let runtime = Arc::clone(node.runtime());
+    runtime.spawn(Box::pin(async move {
+        let listed = node.replicas.ask_trash(TrashAction::List).await;
+        let name = name_in(&listed, id).unwrap_or_else(|| id.to_string());
+        let event = Event { name, ..event }.with("id", Some(&id.to_string()), None);
+        node.view().audit.record(event, node.runtime().now().instant);
+    }));
+}
+
+fn name_in(listed: &[ListedDirectory], id: TopicId) -> Option<String> {
+    let found = listed.iter().flat_map(ListedDirectory::topics).find(|topic| topic.topic_id == id.0);
+    found.map(|topic| topic.name.into_owned())
 }
 
 fn response<'r>(context: &Context<'_>) -> DescribeLogDirsResponse<'r> {

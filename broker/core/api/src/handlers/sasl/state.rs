@@ -69,6 +69,11 @@ impl Session {
         &self.principal
     }
 
+    /// Returns the mechanism of the login.
+    pub fn mechanism(&self) -> SaslMechanism {
+        self.mechanism
+    }
+
     /// Returns how the client authenticated.
     pub fn proof(&self) -> Proof {
         if self.delegation_token.is_some() {

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use ottla_audit::Action;
 use ottla_peers::{PeerAnswer, PeerError};
 use ottla_replicas::partition::Marker;
 use ottla_transactions::{Outcome, Producer, TransactionVersion};
@@ -17,7 +18,8 @@ use ottla_wire::write_txn_markers_response::{
 use ottla_wire::{Budget, ErrorCode, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 use crate::call::{
-    Answered, Apis, Context, Encoded, Failure, Operation, Referral, Referrals, Resource, TopicWork, topics,
+    Answered, Apis, Context, Encoded, Failure, Operation, Referral, Referrals, Resource, Target, TopicWork, Value,
+    is_node_client_id, topics,
 };
 
 /// A topic of a marker, with its error if it was refused before reaching the partitions.
@@ -67,16 +69,33 @@ pub(crate) fn handle(
         }
         asked.push((entry.producer_id, of_marker));
     }
+    let is_audited = !is_from_broker(context);
     context.ensure_decided()?;
+    let attempt = is_audited.then(|| context.attempt(Action::EndTransaction, markers.iter().map(target).collect()));
     let (transactions, referred) = (apis.node.transactions.clone(), referrals.ask(request));
     let written = async move {
         let mut codes = transactions.write_markers(markers).await;
         if let Some(referred) = referred {
             referred.await.into_iter().for_each(|(place, code)| codes[place] = code);
         }
+        if let Some(attempt) = attempt {
+            attempt.finish(|position| codes[position]);
+        }
         codes
     };
     Ok(apis.answer_later(context, written, |context, codes| answer(context, asked, codes)))
+}
+
+/// Tells a coordinator or a stand-in from an administrator. Where both have the rights of a node, only the client id differs.
+fn is_from_broker(context: &Context<'_>) -> bool {
+    context.is_between_nodes()
+        && context.client_id.is_some_and(is_node_client_id)
+        && context.allows_quietly(Operation::ClusterAction, Resource::Cluster)
+}
+
+fn target((marker, name): &(Marker, TopicPartition)) -> Target {
+    let value = Some(Value::Marker(marker.outcome, marker.producer.id));
+    Target { value, ..Target::partition(None, &name.topic, name.partition, None) }
 }
 
 impl Referral for WriteTxnMarkersRequest<'_> {

@@ -14,7 +14,7 @@ use ottla_wire::alter_share_group_offsets_response::{
 use ottla_wire::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, Budget, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now, topics};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, Value, now, topics};
 
 /// A topic of the request. Each partition has its error if it was refused before reaching the coordinator.
 struct Topic {
@@ -57,7 +57,7 @@ pub(crate) fn handle(
     let places: Vec<(TopicId, PartitionIndex)> = starts.keys().copied().collect();
     let targets = starts.iter().map(|((id, index), start)| {
         let topic = context.view.image.topics.get(*id).map(|topic| topic.name.clone());
-        Target { group: Some(group.clone()), topic, index: Some(*index), offset: Some(*start) }
+        Target { group: Some(group.clone()), topic, index: Some(*index), value: Some(Value::Offset(*start)) }
     });
     let attempt = context.attempt(Action::SetOffsets, targets.collect());
     let reply = apis.call_share_group(context, &request.group_id, Request::AlterOffsets(starts));
