@@ -272,6 +272,7 @@ impl Partition {
             let log_start = state.log.partition_start();
             if let Some(client) = client {
                 if origin == Origin::Client {
+                    self.check_not_importing()?;
                     state.admit_producer(&batch.header, client.principal, role.replicas, now.instant)?;
                 }
                 self.check_opened(&state.log, &batch.header, client, (role, acks), now)?;
@@ -317,6 +318,12 @@ impl Partition {
             self.queue_sync(disks);
         }
         Ok(appended)
+    }
+
+    /// Checks again under the log's lock, because a restore may have closed the topic while a batch was validated. That
+    /// batch would take the offsets of restored records.
+    fn check_not_importing(&self) -> Result<(), NotWritten> {
+        if self.settings.load().imports { Err(import::mismatch(&self.name.topic, true)) } else { Ok(()) }
     }
 
     /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another broker.
