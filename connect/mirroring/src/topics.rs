@@ -55,7 +55,9 @@ fn decide_key<'a>(
 ) -> Option<Option<&'a str>> {
     let is_guarded = !settings.forces_target_defaults && affects_retention(key);
     match origin {
-        _ if [IMPORT, IMPORT_SOURCE, DISKLESS, PROTECTION].contains(&key) || settings.excluded_configs.matches(key) => None,
+        _ if [IMPORT, IMPORT_SOURCE, DISKLESS, PROTECTION].contains(&key) || settings.excluded_configs.matches(key) => {
+            None
+        }
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Dynamic => Some(Some(value)),

@@ -73,6 +73,8 @@ pub struct Replicas {
     pub(crate) directories: Vec<Arc<Directory>>,
     /// One entry for each directory, which cannot own the partitions that refer to it.
     pub(crate) trash_readers: Vec<Readers>,
+    /// Set once the task that sends the trash's tombstones runs.
+    pub(crate) is_announcing: AtomicBool,
     table: Table,
     /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
@@ -145,6 +147,7 @@ impl Replicas {
             has_rack_consumers: AtomicBool::new(false),
             directories: directories.collect(),
             trash_readers,
+            is_announcing: AtomicBool::new(false),
             decompressors: Shelves::new(disks.runtime().processors()),
             files,
             volumes,

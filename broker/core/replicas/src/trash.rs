@@ -3,14 +3,16 @@
 //!
 //! Each log directory has its own [`Trash`]. A topic has one folder there, with a `note` and its groups' `offsets`, and
 //! each of its replicas keeps its folder and gets a note too. `admit` fills the trash, `expire` empties it, and clients
-//! `list` and `read` it.
+//! `list` and `read` it. Erased topics leave `tombstones`, which brokers `announce` to each other.
 
 mod admit;
+mod announce;
 mod expire;
 mod list;
 mod note;
 mod offsets;
 mod read;
+mod tombstones;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -29,6 +31,8 @@ use self::note::Note;
 use self::offsets::Unsaved;
 pub(crate) use self::read::Readers;
 pub use self::read::TrashedRecords;
+pub use self::tombstones::Erased;
+use self::tombstones::{Tombstone, Tombstones};
 
 /// The time that a request waits for a disk or the object store. A purge waits twice, and clients give up after 30 seconds.
 const WAIT_MAX: Duration = Duration::from_secs(10);
@@ -48,10 +52,15 @@ pub struct Trash {
     index: Mutex<BTreeMap<TopicId, Option<Note>>>,
     /// The topics whose offsets each coordinator has yet to save.
     unsaved: Mutex<BTreeMap<PartitionIndex, Vec<Unsaved>>>,
+    tombstones: Mutex<Tombstones>,
+    /// The stray folders with their topics, once a tombstone has needed them.
+    strays: Mutex<Option<Vec<(TopicId, String)>>>,
     /// Held during I/O.
     contents: Lock<Contents>,
     /// Set once the notes that were found at startup have been read.
     is_loaded: AtomicBool,
+    /// Set once the log has said that the volume is too full for a trash.
+    has_warned: AtomicBool,
     /// The size of the segments that an eviction would free.
     pub bytes: AtomicU64,
     /// The number of replicas.
@@ -74,7 +83,7 @@ struct KeptTopic {
     deleted_at_ms: i64,
     expires_at_ms: i64,
     pinned_until_ms: i64,
-    /// The broker has not seen the deletion, so the replicas are strays, which only a purge erases.
+    /// The broker has not seen the deletion, so the replicas are strays, which only a purge or a tombstone erases.
     is_stray: bool,
     /// The topic's folder has files whose names are not durable.
     is_unsynced: bool,
@@ -100,8 +109,11 @@ impl Trash {
             past_incarnations: directory.past_incarnations().clone(),
             index: Mutex::new(ids.map(|id| (id, None)).collect()),
             unsaved: Mutex::default(),
+            tombstones: Mutex::new(Tombstones::new(usage.charge(0))),
+            strays: Mutex::default(),
             contents: Lock::new(ranks::LOG, contents),
             is_loaded: AtomicBool::new(false),
+            has_warned: AtomicBool::new(false),
             bytes: AtomicU64::new(0),
             replicas: AtomicU64::new(0),
             evictions: AtomicU64::new(0),
@@ -197,6 +209,9 @@ impl Trash {
             let replicas = self.take_replicas(contents, id);
             if let Some(topic) = contents.topics.remove(&id) {
                 contents.resize(contents.memory_bytes - TOPIC_BYTES - topic.note.memory_bytes());
+                if !topic.is_stray {
+                    self.add_tombstone(id, Tombstone { is_purged: false, at_ms: topic.kept_until_ms() });
+                }
             }
             self.index.lock().remove(&id);
             self.unsaved.lock().values_mut().for_each(|topics| topics.retain(|topic| topic.id != id));

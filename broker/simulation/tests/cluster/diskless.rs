@@ -13,10 +13,11 @@ mod zones;
 use ottla_simulation::cluster::{Cluster, Death};
 use ottla_simulation::store::{Bucket, Damage, Requests};
 use ottla_wire::alter_client_quotas_request::{EntityData, EntryData, OpData};
-use ottla_wire::{AlterClientQuotasRequest, ErrorCode};
+use ottla_wire::{AlterClientQuotasRequest, DeleteTopicsRequest, ErrorCode};
 
 use self::zones::{ANY_PARCEL, BROKERS, Flow, LAG_MS_MAX, Zones};
 use crate::configs::{TOPIC, set};
+use crate::tiered::trash;
 
 const APART: [&str; 3] = ["a", "b", "c"];
 
@@ -100,6 +101,25 @@ fn the_parcels_of_a_killed_broker_are_swept_after_two_hours() {
         zones.cluster.set_clock(2, minutes * 60_000);
         zones.cluster.pass(35_000).unwrap();
         assert_eq!(zones.store.bucket().parcels().next().is_some(), are_left, "after {minutes} minutes");
+    }
+}
+
+#[test]
+fn every_copy_in_the_trash_has_the_acknowledged_records_without_the_store() {
+    let mut zones = Zones::start(APART, 1, &format!("{ANY_PARCEL}\nottla.trash.retention.ms=600000"));
+    let id = zones.cluster.image(0).unwrap().topics.by_text("diskless").unwrap().id.0;
+    zones.produce(&[LIGHT], 2000);
+    // The last parcels are still on their way.
+    let request =
+        DeleteTopicsRequest { topic_names: vec!["diskless".into()].into(), timeout_ms: 5000, ..Default::default() };
+    zones.cluster.ask(1, &request, 5, 6000).unwrap().unwrap();
+    let (_, last) = zones.outcome("diskless").acknowledged.into_keys().next_back().unwrap();
+    zones.cluster.pass(2000).unwrap();
+    assert!(0 < zones.store.bucket().parcel_requests.gets);
+    zones.store.bucket().failing_percent = 100;
+    for place in BROKERS {
+        let (offsets, was_in_sync) = trash::read(&mut zones.cluster, place, id);
+        assert!(was_in_sync && offsets.start == 0 && last < offsets.end, "{offsets:?} at {place}");
     }
 }
 

@@ -6,7 +6,7 @@ mod compacted;
 mod defaults;
 mod outcomes;
 mod progress;
-mod trash;
+pub(crate) mod trash;
 
 use ottla_config::memory::Part;
 use ottla_records::{BatchOptions, batches};

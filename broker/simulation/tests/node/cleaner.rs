@@ -16,17 +16,17 @@ use ottla_wire::{DeleteTopicsRequest, ErrorCode, IncrementalAlterConfigsRequest}
 use crate::world::{World, produced};
 
 /// Two surveys: the first may only roll the active segment.
-const SURVEYS_MS: u64 = 32_000;
+pub(crate) const SURVEYS_MS: u64 = 32_000;
 
 impl World {
     /// Creates a compacted topic in which each record is due after a second.
-    fn create_compacted(&self, topic: &str) {
+    pub(crate) fn create_compacted(&self, topic: &str) {
         let configs = [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "1000")];
         self.create(topic, &configs).take().expect("it is made at once");
     }
 
     /// Writes `count` records of a kilobyte, under `keys` different keys.
-    fn fill(&self, topic: &str, count: u8, keys: u8) {
+    pub(crate) fn fill(&self, topic: &str, count: u8, keys: u8) {
         for number in 0..count {
             let mut builder = BatchBuilder::new(BatchOptions::default());
             builder.push(self.runtime.now().wall, Some(&[number % keys]), Some(&[number; 1000]), &[]);

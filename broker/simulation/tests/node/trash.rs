@@ -7,9 +7,10 @@ use ottla_config::memory::Part;
 use ottla_records::batches;
 use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_vocabulary::{TopicId, Uuid};
-use ottla_wire::trash::{DESCRIBE, LIST, PIN, PURGE, READ};
+use ottla_wire::trash::{DESCRIBE, ERASED, LIST, PIN, PURGE, READ};
 use ottla_wire::{DeleteTopicsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
+use crate::cleaner::SURVEYS_MS;
 use crate::world::{Coming, World, batch, produced, read};
 
 const KEY: &str = "ottla.trash.retention.ms";
@@ -43,6 +44,27 @@ fn ask(world: &World, trash_action: i8, trash_topic_id: Uuid) -> Coming {
         ..Default::default()
     };
     world.send(&request, 4)
+}
+
+/// Reports a topic as another broker would, and returns the directory's answer.
+fn announce(world: &World, id: Uuid, is_purged: bool) -> ErrorCode {
+    let request = DescribeLogDirsRequest {
+        trash_action: ERASED,
+        trash_purged: is_purged.then_some(id).into_iter().collect(),
+        trash_expired: vec![id].into(),
+        ..Default::default()
+    };
+    let answer = world.send(&request, 4).take().unwrap();
+    ErrorCode::from_code(read::<DescribeLogDirsResponse<'_>>(&answer, 4).trash.iter().next().unwrap().error_code)
+}
+
+/// Starts a node that finds the folder of an unknown topic.
+fn start_with_stray(id: Uuid) -> World {
+    let world = start(SimulatedDisk::new(1), "");
+    fill(&world, "flights", &[], 10);
+    let disk = world.disk.after_kill(1);
+    partition_metadata::write(&disk, Path::new("/data/flights-0"), TopicId(id)).unwrap();
+    start(disk, "")
 }
 
 /// Returns the names of the topics that have a replica in the trash.
@@ -181,17 +203,13 @@ fn the_trash_counts_as_memory_and_stays_within_its_share() {
 }
 
 #[test]
-fn the_folder_of_an_unknown_topic_is_readable_and_only_a_purge_erases_it() {
+fn the_folder_of_an_unknown_topic_is_readable_and_time_alone_does_not_erase_it() {
     for (action, folders_left) in [(LIST, 1), (PURGE, 0)] {
-        let world = start(SimulatedDisk::new(1), "");
-        fill(&world, "flights", &[], 10);
-        let disk = world.disk.after_kill(1);
         let id = Uuid([9; 16]);
-        partition_metadata::write(&disk, Path::new("/data/flights-0"), TopicId(id)).unwrap();
-        let after = start(disk, "");
+        let after = start_with_stray(id);
         assert_eq!(batch_count(&after, id), Ok(3));
         ask(&after, action, id).take().unwrap();
-        after.pass(25_000);
+        after.pass(30_000);
         assert_eq!((listed(&after).as_str(), folder_count(&after)), ("", folders_left));
     }
 }
@@ -204,4 +222,71 @@ fn a_start_recovers_no_log_in_the_trash() {
     let after = start(world.disk.after_power_loss(1), "");
     assert!(after.disk.bytes_read() < 200_000, "{}", after.disk.bytes_read());
     assert_eq!(listed(&after), "flights");
+}
+
+#[test]
+fn an_expiry_on_another_broker_erases_a_stray_once_its_pin_has_ended() {
+    let id = Uuid([9; 16]);
+    let world = start_with_stray(id);
+    ask(&world, PIN, id).take().unwrap();
+    assert_eq!((announce(&world, id, false), batch_count(&world, id)), (ErrorCode::RequestTimedOut, Ok(3)));
+    world.pass(45_000);
+    assert_eq!((announce(&world, id, false), folder_count(&world)), (ErrorCode::None, 0));
+}
+
+#[test]
+fn another_broker_erases_a_known_topic_only_after_its_deletion_and_a_purge() {
+    let world = start(SimulatedDisk::new(1), "");
+    let id = fill(&world, "flights", &[], 10);
+    assert_eq!(announce(&world, id, true), ErrorCode::RequestTimedOut);
+    delete(&world, "flights");
+    assert_eq!((announce(&world, id, false), batch_count(&world, id)), (ErrorCode::None, Ok(3)));
+    assert_eq!((announce(&world, id, true), folder_count(&world)), (ErrorCode::None, 0));
+}
+
+#[test]
+fn a_topic_that_is_deleted_from_a_full_volume_is_listed_as_evicted() {
+    for (percent, was_evicted) in [(70, false), (85, true)] {
+        let world = start(SimulatedDisk::new(1), "");
+        fill(&world, "flights", &[], 200_000);
+        world.disk.set_capacity(Some(world.disk.used() * 100 / percent));
+        delete(&world, "flights");
+        world.pass(1500);
+        world.disk.set_capacity(None);
+        let after = start(world.disk.after_power_loss(1), "");
+        let answer = ask(&after, LIST, Uuid::ZERO).take().unwrap();
+        let directory = read::<DescribeLogDirsResponse<'_>>(&answer, 4).trash.iter().next().unwrap();
+        let topic = directory.topics.iter().next().unwrap();
+        assert_eq!((topic.was_evicted, topic.replicas.is_empty()), (was_evicted, was_evicted));
+    }
+}
+
+#[test]
+fn a_compacted_topic_keeps_its_gaps_and_is_compacted_no_further() {
+    let world = World::start_with(SimulatedDisk::new(1), &format!("log.dirs=/data\n{KEY}=600000")).unwrap();
+    world.create_compacted("table");
+    let trash_topic_id = world.apis.node().image().topics.by_text("table").unwrap().id.0;
+    world.fill("table", 20, 2);
+    world.pass(SURVEYS_MS);
+    world.fill("table", 3, 1);
+    delete(&world, "table");
+    let after = start(world.disk.after_power_loss(1), "");
+    let mut request = DescribeLogDirsRequest {
+        trash_action: READ,
+        trash_topic_id,
+        trash_log_dir: "/data".into(),
+        ..Default::default()
+    };
+    let mut offsets = Vec::new();
+    for _ in 0..3 {
+        let answer = after.send(&request, 4).take().unwrap();
+        let response = read::<DescribeLogDirsResponse<'_>>(&answer, 4);
+        assert_eq!(response.error_code, 0);
+        for stored in batches(&response.trash_records).map(Result::unwrap) {
+            offsets.extend((0 < stored.header().records_count).then_some(stored.header().base_offset.0));
+            request.trash_offset = stored.header().next_offset().0;
+        }
+        after.pass(SURVEYS_MS);
+    }
+    assert_eq!(offsets, [18, 19, 20, 21, 22]);
 }

@@ -10,3 +10,5 @@ pub const READ: i8 = 3;
 pub const PIN: i8 = 4;
 /// Erases one topic.
 pub const PURGE: i8 = 5;
+/// Reports `TrashPurged` and `TrashExpired`. Only brokers send it.
+pub const ERASED: i8 = 6;

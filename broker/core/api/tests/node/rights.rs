@@ -125,6 +125,7 @@ const ROWS: &[Row] = &[
     row("DescribeLogDirs", log_dirs, &["Describe Cluster"], "NONE NONE", &[CLUSTER]),
     row("DescribeLogDirs that lists the trash", trash::list, &["Describe Cluster"], "NONE NONE", &[CLUSTER]),
     row("DescribeLogDirs that uses the trash", trash::act, &["Alter Cluster"], "NONE NONE LOG_DIR_NOT_FOUND INVALID_REQUEST", &[CLUSTER]),
+    row("DescribeLogDirs with tombstones", trash::announce, &["ClusterAction Cluster"], "NONE NONE", &[CLUSTER]),
     row("AlterReplicaLogDirs", alter_log_dirs, &["Alter Cluster"], "LOG_DIR_NOT_FOUND", &[CLUSTER]),
     row("ElectLeaders", elect, &["Alter Cluster"], "NONE ELECTION_NOT_NEEDED", &["CLUSTER_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED"]),
     row("AlterPartitionReassignments", reassign, &["Alter Cluster"], "NONE NO_REASSIGNMENT_IN_PROGRESS", &["CLUSTER_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED"]),

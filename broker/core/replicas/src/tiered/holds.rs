@@ -25,7 +25,7 @@ pub(crate) enum Hold {
 }
 
 impl Replicas {
-    /// Notes a hold for [`Replicas::store_holds`]. Until it is stored, this broker does not sweep the topic.
+    /// Notes a hold for [`Replicas::store_holds`]. This broker's sweeps obey it at once.
     pub(crate) fn hold_objects(&self, id: TopicId, hold: Hold) {
         if let Some(tier) = self.tier.as_ref().filter(|_| self.view.config().roles.broker) {
             tier.holds.lock().entry(id).and_modify(|known| *known = hold.max(*known)).or_insert(hold);
@@ -46,9 +46,15 @@ impl Tier {
         if names.iter().any(|name| name == PURGED) || !names.iter().any(|name| name == KEPT) {
             return Ok(false);
         }
-        let until = self.kept_until(id).await?;
+        Ok(self.kept_until(id).await?.is_some_and(|until| self.is_in_force(Hold::Extended(until))))
+    }
+
+    pub(super) fn is_in_force(&self, hold: Hold) -> bool {
         let now = self.now();
-        Ok(until.is_some_and(|until| now.wall.0 < until || !self.wall_clock.is_trusted(now)))
+        match hold {
+            Hold::Initial(until) | Hold::Extended(until) => now.wall.0 < until || !self.wall_clock.is_trusted(now),
+            Hold::Released => false,
+        }
     }
 
     async fn kept_until(&self, id: TopicId) -> Result<Option<i64>, StoreError> {

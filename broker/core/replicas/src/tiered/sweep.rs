@@ -12,7 +12,7 @@ use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 
 use super::Tier;
-use super::holds::{KEPT, PURGED};
+use super::holds::{Hold, KEPT, PURGED};
 use crate::diskless;
 
 pub(super) const MARK: &str = "exists";
@@ -74,9 +74,11 @@ impl Tier {
         let image = self.view.image();
         let config = self.view.config();
         let absent_before = std::mem::take(absent);
-        // A hold is noted before the image that lacks its topic is published.
+        // A hold is noted before the image that lacks its topic is published. A full store never accepts it.
         let unstored = self.holds.lock().clone();
-        let is_absent = |id: &TopicId| image.topics.get(*id).is_none() && !unstored.contains_key(id);
+        let is_absent = |id: &TopicId| {
+            image.topics.get(*id).is_none() && unstored.get(id).is_none_or(|hold| !self.is_in_force(*hold))
+        };
         let names = self.store.list(&self.root).await?;
         let mut swept = Ok(());
         let topics = self.topics.lock().clone();
@@ -91,7 +93,8 @@ impl Tier {
             // A controller may not know the brokers' trash. A broker may have missed the deletion, so it leaves the others
             // time to store their hold.
             if config.roles.broker && (config.ottla.trash.retention_ms == 0 || absent_before.contains(&id)) {
-                swept = swept.and(self.sweep_topic(id, image.end).await);
+                let is_purged = unstored.get(&id) == Some(&Hold::Released);
+                swept = swept.and(self.sweep_topic(id, image.end, is_purged).await);
             }
         }
         let are_elsewhere = config.tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
@@ -102,15 +105,17 @@ impl Tier {
     }
 
     /// Deletes the objects of a topic that is absent at a metadata offset, if it existed before.
-    async fn sweep_topic(&self, id: TopicId, absent: Offset) -> Result<(), StoreError> {
+    async fn sweep_topic(&self, id: TopicId, absent: Offset, is_purged: bool) -> Result<(), StoreError> {
         let folder = format!("{}/{id}", self.root);
         let mark = self.store.get(&format!("{folder}/{MARK}")).await?;
-        let existed = mark.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
-        if existed.is_none_or(|existed| absent < Offset(existed)) {
+        let existed: Option<i64> = mark.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
+        if existed.is_some_and(|existed| absent < Offset(existed)) {
             return Ok(());
         }
         let names = self.store.list(&folder).await?;
-        if self.is_held(id, &names).await? {
+        // A hold that is written after a sweep has no mark beside it.
+        let has_only_holds = !names.is_empty() && names.iter().all(|name| name == KEPT || name == PURGED);
+        if (existed.is_none() && !has_only_holds) || (!is_purged && self.is_held(id, &names).await?) {
             return Ok(());
         }
         let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;

@@ -17,7 +17,7 @@ use ottla_vocabulary::{LeaderEpoch, Offset, TopicId, TopicName, TopicPartition};
 use ottla_waiting::Work;
 use ottla_wire::describe_log_dirs_response::{TrashedConfig, TrashedOpenTransaction, TrashedReplica, TrashedTopic};
 
-use super::{Note, Trash, Unsaved};
+use super::{Note, Tombstone, Trash, Unsaved};
 use crate::directory::Directory;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
@@ -75,6 +75,11 @@ impl Replicas {
         let id = known.topic.id;
         let indexes = known.topic.partitions.keys();
         if !self.admit(id, &known.topic.name, removal.or(Some(known))) {
+            // A broker that misses the topic's own retention of 0 would apply the brokers' default.
+            if 0 < self.view.config().ottla.trash.retention_ms {
+                let tombstone = Tombstone { is_purged: false, at_ms: self.wall_ms() };
+                self.trashes().for_each(|(_, trash)| trash.add_tombstone(id, tombstone));
+            }
             return indexes.for_each(|index| self.delete(id, *index));
         }
         if let Some(offsets) = removal.and_then(|removal| removal.offsets_topic.as_ref()) {
@@ -305,6 +310,8 @@ impl Replicas {
     pub(crate) fn load_trash(self: &Arc<Self>, place: usize, folders: Vec<String>) {
         let directory = self.directory(place);
         let Some(trash) = directory.trash.clone() else { return };
+        // The directory's maintenance repeats this after a failure, and reports it.
+        drop(trash.load_tombstones(&self.view.image()));
         if trash.is_empty() {
             folders
                 .into_iter()

@@ -1,13 +1,16 @@
 //! Empties the trash: topics expire, and the oldest ones go early when the disk or the memory is short. All of this runs
 //! on a directory's maintenance thread, like pins and purges, so none overtakes another.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::layout::trash_folder;
+use ottla_audit::{Action, Event, Kind};
+use ottla_commit_log::layout::{TRASH_NOTE, trash_folder};
 use ottla_commit_log::{FileError, FileFault};
 use ottla_vocabulary::{Now, TopicId};
+use ottla_wire::describe_log_dirs_response::TrashedTopic;
 
-use super::Trash;
+use super::{Note, Trash};
 use crate::replicas::Replicas;
 
 /// Above this use of a volume, pins and saved offsets yield too.
@@ -28,10 +31,15 @@ struct Candidate {
 
 impl Replicas {
     /// Does the work that is due in a directory's trash. Without `expires`, the wall clock is not trusted.
-    pub(crate) fn maintain_trash(&self, place: usize, expires: bool, now: Now) {
+    pub(crate) fn maintain_trash(self: &Arc<Self>, place: usize, expires: bool, now: Now) {
         let directory = &self.directories[place];
         let Some(trash) = directory.usable_trash() else { return };
-        if trash.is_empty() || !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
+        self.warn_if_full(trash, directory.used_percent());
+        let is_idle = trash.is_empty() && trash.tombstones.lock().is_stored();
+        if !trash.tombstones.lock().by_topic.is_empty() {
+            self.start_announcing();
+        }
+        if is_idle || !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
             return;
         }
         self.trash_readers[place].close_idle(now.instant);
@@ -41,8 +49,29 @@ impl Replicas {
             self.free_space(place, trash, now),
             self.free_memory(place, trash, now),
             self.finish_writes(place, trash),
+            trash.store_tombstones(&self.view.image()),
         ];
         outcomes.into_iter().filter_map(Result::err).for_each(|error| directory.on_trash_error(&error));
+    }
+
+    /// Tells the owner before a deletion that it could not be undone.
+    fn warn_if_full(&self, trash: &Trash, used_percent: Option<u8>) {
+        let config = self.view.config();
+        let percent_max = config.ottla.trash.used_percent_max;
+        let Some(used) = used_percent.filter(|_| config.roles.broker && 0 < config.ottla.trash.retention_ms) else {
+            return;
+        };
+        if used < percent_max {
+            trash.has_warned.store(false, Ordering::Relaxed);
+        } else if percent_max < used
+            && trash.bytes.load(Ordering::Relaxed) == 0
+            && !trash.has_warned.swap(true, Ordering::Relaxed)
+        {
+            tracing::warn!(
+                directory = %trash.path.display(),
+                "ottla.trash.disk.used.percent.max: deleted topics are kept only on volumes that are at most {percent_max}% full (got {used}%); free space or raise the limit"
+            );
+        }
     }
 
     fn expire(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
@@ -52,7 +81,7 @@ impl Replicas {
         for id in expired {
             let topic = trash.name_of(id);
             tracing::info!(topic, "erasing a deleted topic whose time in the trash is over");
-            self.erase(place, trash, id, false)?;
+            self.erase(place, trash, id)?;
         }
         Ok(())
     }
@@ -74,7 +103,7 @@ impl Replicas {
         let candidates = trash.candidates(now);
         for topic in candidates.iter().filter(|topic| topic.has_replicas) {
             if is_urgent(free) || (is_above(percent_max, free) && !topic.is_pinned) {
-                trash.report_eviction(topic.id, "the volume is too full; see ottla.trash.disk.used.percent.max");
+                self.report_eviction(trash, topic.id, "the volume is too full; see ottla.trash.disk.used.percent.max");
                 let replicas = trash.contents.with(|contents| trash.take_replicas(contents, topic.id));
                 self.trash_readers[place].close(topic.id);
                 for replica in replicas {
@@ -83,11 +112,12 @@ impl Replicas {
                     free += replica.bytes;
                     self.remove(place, replica.folder);
                 }
+                trash.mark_evicted(topic.id).unwrap_or_else(|error| self.directories[place].on_trash_error(&error));
             }
         }
         for topic in candidates.iter().filter(|_| is_urgent(free)) {
-            trash.report_eviction(topic.id, "the volume is nearly full");
-            self.erase(place, trash, topic.id, false)?;
+            self.report_eviction(trash, topic.id, "the volume is nearly full");
+            self.erase(place, trash, topic.id)?;
         }
         Ok(())
     }
@@ -101,8 +131,8 @@ impl Replicas {
             return Ok(());
         }
         for topic in trash.candidates(now).iter().take_while(|_| is_short()) {
-            trash.report_eviction(topic.id, "the trash has used up its share of the memory limit");
-            self.erase(place, trash, topic.id, false)?;
+            self.report_eviction(trash, topic.id, "the trash has used up its share of the memory limit");
+            self.erase(place, trash, topic.id)?;
         }
         Ok(())
     }
@@ -119,8 +149,8 @@ impl Replicas {
                 Ok(Some(true)) => self.files.sync_folder(&trash.folder(id))?,
                 Ok(_) => {}
                 Err(error) if error.fault == FileFault::Full => {
-                    trash.report_eviction(id, "the volume is full");
-                    self.erase(place, trash, id, false)?;
+                    self.report_eviction(trash, id, "the volume is full");
+                    self.erase(place, trash, id)?;
                 }
                 Err(error) => return Err(error),
             }
@@ -128,12 +158,21 @@ impl Replicas {
         Ok(())
     }
 
-    /// Removes a topic from a directory. Its strays stay on the disk, except in a purge.
-    pub(super) fn erase(&self, place: usize, trash: &Trash, id: TopicId, is_purge: bool) -> Result<(), FileError> {
+    /// Removes a topic from a directory. Its strays stay on the disk.
+    pub(super) fn erase(&self, place: usize, trash: &Trash, id: TopicId) -> Result<(), FileError> {
         let folders = trash.forget(id)?.into_iter().map(|replica| replica.folder).chain([trash_folder(id)]);
         self.trash_readers[place].close(id);
-        folders.filter(|folder| is_purge || folder.ends_with("-delete")).for_each(|folder| self.remove(place, folder));
+        folders.filter(|folder| folder.ends_with("-delete")).for_each(|folder| self.remove(place, folder));
         Ok(())
+    }
+
+    fn report_eviction(&self, trash: &Trash, id: TopicId, reason: &str) {
+        trash.evictions.fetch_add(1, Ordering::Relaxed);
+        let topic = trash.name_of(id);
+        let now = self.disks.runtime().now();
+        let event = Event::new(now.wall.0, Action::Purge, Kind::Topic, &topic).with("id", Some(&id.to_string()), None);
+        self.view.audit.record(event.with("reason", None, Some(reason)), now.instant);
+        tracing::warn!(topic, directory = %trash.path.display(), reason, "erasing a deleted topic from the trash early");
     }
 }
 
@@ -152,13 +191,17 @@ impl Trash {
         candidates
     }
 
-    fn report_eviction(&self, id: TopicId, reason: &str) {
-        self.evictions.fetch_add(1, Ordering::Relaxed);
-        let topic = self.name_of(id);
-        tracing::warn!(topic, directory = %self.path.display(), reason, "erasing a deleted topic from the trash early");
+    /// Notes that a topic has lost its replicas, so that a listing can say why they are missing.
+    fn mark_evicted(&self, id: TopicId) -> Result<(), FileError> {
+        let marked = self.with_topic(id, |topic| {
+            let note = Note::new(&TrashedTopic { was_evicted: true, ..topic.note.read() });
+            topic.note = note;
+            topic.note.store(&*self.files, &self.folder(id).join(TRASH_NOTE))
+        });
+        marked.map(drop)
     }
 
-    fn name_of(&self, id: TopicId) -> String {
+    pub(super) fn name_of(&self, id: TopicId) -> String {
         let name =
             self.contents.with(|contents| contents.topics.get(&id).map(|topic| topic.note.read().name.into_owned()));
         name.unwrap_or_else(|| id.to_string())

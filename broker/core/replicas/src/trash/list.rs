@@ -10,12 +10,12 @@ use ottla_waiting::{BoxFuture, Work, all, before};
 use ottla_wire::describe_log_dirs_response::TrashedTopic;
 use ottla_wire::{Array, ErrorCode};
 
-use super::{KeptTopic, Note, Trash, WAIT_MAX};
+use super::{Erased, KeptTopic, Note, Trash, WAIT_MAX};
 use crate::replicas::Replicas;
 use crate::tiered::Hold;
 
-/// A client's request to all directories.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A request to all directories.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TrashAction {
     /// Lists all topics.
     List,
@@ -25,6 +25,8 @@ pub enum TrashAction {
     Pin(TopicId, i64),
     /// Lists a topic, and erases it.
     Purge(TopicId),
+    /// Applies a broker's tombstones. A directory reports an error until it has applied them all.
+    Erased(Arc<Erased>),
 }
 
 /// The answer of one directory.
@@ -75,9 +77,10 @@ impl ListedTopic {
 impl Replicas {
     /// Carries out an action in all directories of `log.dirs`.
     pub fn ask_trash(self: &Arc<Self>, action: TrashAction) -> BoxFuture<Vec<ListedDirectory>> {
-        let asked = self.directories.iter().filter(|directory| directory.keeps_partitions).map(|directory| {
+        let asked = self.directories.iter().filter(|directory| directory.keeps_partitions).map(move |directory| {
             let path = directory.path.display().to_string();
-            let answer = before(self.disks.sleep(WAIT_MAX), Arc::clone(self).ask_directory(directory.place, action));
+            let answer =
+                before(self.disks.sleep(WAIT_MAX), Arc::clone(self).ask_directory(directory.place, action.clone()));
             Box::pin(async move {
                 match answer.await.unwrap_or(Err(ErrorCode::RequestTimedOut)) {
                     Ok(topics) => ListedDirectory { path, code: ErrorCode::None, topics },
@@ -91,6 +94,13 @@ impl Replicas {
     async fn ask_directory(self: Arc<Self>, place: usize, action: TrashAction) -> Result<Vec<ListedTopic>, ErrorCode> {
         let directory = self.directory(place);
         let trash = directory.usable_trash().cloned().ok_or(ErrorCode::KafkaStorageError)?;
+        if let TrashAction::Erased(erased) = &action {
+            let image = self.view.image();
+            // This broker has yet to learn of a deletion.
+            if erased.purged.iter().chain(&erased.expired).any(|id| image.topics.get(*id).is_some()) {
+                return Err(ErrorCode::RequestTimedOut);
+            }
+        }
         // The replicas of a topic that was just deleted may still be on their way. A cancellable job could overtake them.
         self.disks.later(directory.disk, Work::Arrange, || ()).await;
         let this = Arc::clone(&self);
@@ -98,16 +108,26 @@ impl Replicas {
             if !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
                 return Err(ErrorCode::RequestTimedOut);
             }
-            let listed = this.act_on_trash(place, &trash, action);
-            listed.inspect_err(|error| directory.on_trash_error(error)).map_err(|_| ErrorCode::KafkaStorageError)
+            let listed = this.act_on_trash(place, &trash, &action).inspect_err(|error| directory.on_trash_error(error));
+            this.store_holds();
+            listed.map_err(|_| ErrorCode::KafkaStorageError)?.ok_or(ErrorCode::RequestTimedOut)
         });
         answer.await
     }
 
-    fn act_on_trash(&self, place: usize, trash: &Trash, action: TrashAction) -> Result<Vec<ListedTopic>, FileError> {
-        let listed = match action {
+    /// Returns `None` if the action must be repeated later.
+    fn act_on_trash(
+        &self,
+        place: usize,
+        trash: &Trash,
+        action: &TrashAction,
+    ) -> Result<Option<Vec<ListedTopic>>, FileError> {
+        let listed = match *action {
+            TrashAction::Erased(ref erased) => return Ok(self.on_erased(place, trash, erased)?.then(Vec::new)),
             TrashAction::List => {
-                return Ok(trash.contents.with(|contents| contents.topics.values().map(ListedTopic::of).collect()));
+                return Ok(Some(
+                    trash.contents.with(|contents| contents.topics.values().map(ListedTopic::of).collect()),
+                ));
             }
             TrashAction::Describe(id) => trash.with_topic(id, |topic| {
                 Ok(ListedTopic { offsets: Some(trash.load_offsets(id)?), ..ListedTopic::of(topic) })
@@ -123,14 +143,10 @@ impl Replicas {
             })?,
             TrashAction::Purge(id) => {
                 let listed = trash.contents.with(|contents| contents.topics.get(&id).map(ListedTopic::of));
-                if trash.contains(id) {
-                    self.hold_objects(id, Hold::Released);
-                    self.erase(place, trash, id, true)?;
-                }
+                self.purge(place, trash, id)?;
                 listed
             }
         };
-        self.store_holds();
-        Ok(listed.into_iter().collect())
+        Ok(Some(listed.into_iter().collect()))
     }
 }

@@ -1,16 +1,17 @@
 //! DescribeLogDirs with our tagged field `TrashAction`: lists, reads, pins and purges the deleted topics of this broker.
 //!
 //! Listing needs Describe on the cluster, and shows names and sizes like any DescribeLogDirs. All else needs Alter on the
-//! cluster. Rights on the topic do not count, because its name may have a new owner.
+//! cluster. Rights on the topic do not count, because its name may have a new owner. Brokers need ClusterAction to report
+//! the topics that they have erased.
 
 use std::sync::Arc;
 
 use ottla_audit::{Action, Event, Kind};
 use ottla_node::Node;
-use ottla_replicas::trash::{ListedDirectory, TrashAction, TrashedRecords};
+use ottla_replicas::trash::{Erased, ListedDirectory, TrashAction, TrashedRecords};
 use ottla_vocabulary::{Offset, PartitionIndex, TopicId};
 use ottla_wire::describe_log_dirs_response::{TrashDirectory, TrashedAbortedTransaction};
-use ottla_wire::trash::{DESCRIBE, LIST, PIN, PURGE, READ};
+use ottla_wire::trash::{DESCRIBE, ERASED, LIST, PIN, PURGE, READ};
 use ottla_wire::{DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
@@ -19,7 +20,11 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 const PIN_MS_MAX: i32 = 86_400_000;
 
 pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &DescribeLogDirsRequest<'_>) -> Answered {
-    let right = if request.trash_action == LIST { Operation::Describe } else { Operation::Alter };
+    let right = match request.trash_action {
+        LIST => Operation::Describe,
+        ERASED => Operation::ClusterAction,
+        _ => Operation::Alter,
+    };
     if !context.allows(right, Resource::Cluster) {
         return refuse(context, ErrorCode::ClusterAuthorizationFailed).map(now);
     }
@@ -29,6 +34,10 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
         LIST => TrashAction::List,
         DESCRIBE => TrashAction::Describe(id),
         PIN if (1..=PIN_MS_MAX).contains(&request.trash_pin_ms) => TrashAction::Pin(id, request.trash_pin_ms.into()),
+        ERASED => TrashAction::Erased(Arc::new(Erased {
+            purged: request.trash_purged.iter().map(TopicId).collect(),
+            expired: request.trash_expired.iter().map(TopicId).collect(),
+        })),
         PURGE => {
             let event = context.event(Action::Purge, Kind::Topic, "").with("id", Some(&id.to_string()), None);
             return Ok(apis.answer_later(context, purge(Arc::clone(&apis.node), id, event), answer_listed));

@@ -1,6 +1,6 @@
 //! The requests for deleted topics.
 
-use ottla_wire::trash::{DESCRIBE, LIST, PIN, PURGE, READ};
+use ottla_wire::trash::{DESCRIBE, ERASED, LIST, PIN, PURGE, READ};
 use ottla_wire::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
 use super::{answer, codes};
@@ -8,6 +8,10 @@ use crate::world::{World, read};
 
 pub(super) fn list(world: &mut World) -> String {
     ask(world, LIST)
+}
+
+pub(super) fn announce(world: &mut World) -> String {
+    ask(world, ERASED)
 }
 
 /// Tries all other actions on a missing topic and directory, and an unknown action. Equal results appear once.

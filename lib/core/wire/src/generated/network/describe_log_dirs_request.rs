@@ -25,6 +25,10 @@ pub struct DescribeLogDirsRequest<'a> {
     pub trash_partition: i32,
     /// Versions 2+, tag 10006 in 2+, ignorable.
     pub trash_offset: i64,
+    /// Versions 2+, tag 10007 in 2+, ignorable.
+    pub trash_purged: Array<'a, Uuid>,
+    /// Versions 2+, tag 10008 in 2+, ignorable.
+    pub trash_expired: Array<'a, Uuid>,
 }
 
 impl Default for DescribeLogDirsRequest<'_> {
@@ -38,6 +42,8 @@ impl Default for DescribeLogDirsRequest<'_> {
             trash_log_dir: Cow::Borrowed(""),
             trash_partition: 0,
             trash_offset: 0,
+            trash_purged: Array::default(),
+            trash_expired: Array::default(),
         }
     }
 }
@@ -53,6 +59,8 @@ impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
             trash_log_dir: Cow::Borrowed(""),
             trash_partition: 0,
             trash_offset: 0,
+            trash_purged: Array::default(),
+            trash_expired: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
@@ -64,6 +72,8 @@ impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
                     10004 => value.trash_log_dir = reader.string(form)?,
                     10005 => value.trash_partition = reader.int32()?,
                     10006 => value.trash_offset = reader.int64()?,
+                    10007 => value.trash_purged = reader.array(form)?,
+                    10008 => value.trash_expired = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -114,6 +124,12 @@ impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
                     writer.int64(self.trash_offset);
                     Ok(())
                 })?;
+            }
+            if !self.trash_purged.is_empty() {
+                tags.field(10007, |writer| writer.array(&self.trash_purged, form))?;
+            }
+            if !self.trash_expired.is_empty() {
+                tags.field(10008, |writer| writer.array(&self.trash_expired, form))?;
             }
         }
         Ok(())

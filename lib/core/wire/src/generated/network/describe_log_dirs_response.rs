@@ -448,6 +448,8 @@ pub struct TrashedTopic<'a> {
     /// Versions 2+.
     pub pinned_until_ms: i64,
     /// Versions 2+.
+    pub was_evicted: bool,
+    /// Versions 2+.
     pub coordinator_count: i32,
     /// Versions 2+.
     pub saved_coordinators: Array<'a, i32>,
@@ -469,6 +471,7 @@ impl<'a> Element<'a> for TrashedTopic<'a> {
             deleted_at_ms: reader.int64()?,
             expires_at_ms: reader.int64()?,
             pinned_until_ms: reader.int64()?,
+            was_evicted: reader.bool()?,
             coordinator_count: reader.int32()?,
             saved_coordinators: reader.array(form)?,
             configs: reader.array(form)?,
@@ -487,6 +490,7 @@ impl<'a> Element<'a> for TrashedTopic<'a> {
         writer.int64(self.deleted_at_ms);
         writer.int64(self.expires_at_ms);
         writer.int64(self.pinned_until_ms);
+        writer.bool(self.was_evicted);
         writer.int32(self.coordinator_count);
         writer.array(&self.saved_coordinators, form)?;
         writer.array(&self.configs, form)?;

@@ -1,0 +1,107 @@
+//! Sends this broker's tombstones to every broker, and again after each of its registrations. That includes this broker,
+//! whose other directories may have been offline. Without a tombstone, nothing runs.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ottla_peers::{PeerError, accepted};
+use ottla_vocabulary::{BrokerEpoch, Duration, NodeId};
+use ottla_waiting::{BoxFuture, all};
+use ottla_wire::trash::ERASED;
+use ottla_wire::{Array, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
+
+use super::{Erased, TrashAction, WAIT_MAX};
+use crate::replicas::Replicas;
+
+/// The time between two rounds. A broker that returns lists a purged topic for about this long.
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// A broker's registration, with the tombstones that it has applied.
+type Progress = ((NodeId, BrokerEpoch), Arc<Erased>);
+
+impl Replicas {
+    /// Starts the task, unless it runs.
+    pub(super) fn start_announcing(self: &Arc<Self>) {
+        if !self.is_announcing.swap(true, Ordering::AcqRel) {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_announcing()));
+        }
+    }
+
+    async fn keep_announcing(self: Arc<Self>) {
+        let mut applied = BTreeMap::new();
+        loop {
+            let calls = self.begin_round(&applied);
+            applied = all(calls).await.into_iter().collect();
+            self.disks.sleep(INTERVAL).await;
+        }
+    }
+
+    fn begin_round(
+        self: &Arc<Self>,
+        applied: &BTreeMap<(NodeId, BrokerEpoch), Arc<Erased>>,
+    ) -> Vec<BoxFuture<Progress>> {
+        let due = Arc::new(self.due_tombstones());
+        let image = self.view.image();
+        let calls = image.cluster.brokers.values().filter(|broker| !broker.fenced).map(|broker| {
+            let key = (broker.id, broker.epoch);
+            let known = applied.get(&key).cloned().unwrap_or_default();
+            let news = Erased { purged: &due.purged - &known.purged, expired: &due.expired - &known.expired };
+            let due = Arc::clone(&due);
+            let this = Arc::clone(self);
+            Box::pin(async move {
+                match this.announce(key.0, news).await {
+                    Ok(()) => (key, due),
+                    Err(error) => {
+                        tracing::debug!("tell broker {} of erased topics: {error}", key.0);
+                        (key, known)
+                    }
+                }
+            }) as BoxFuture<Progress>
+        });
+        calls.collect()
+    }
+
+    /// Leaves out the topics that were evicted here, until their retention is over.
+    fn due_tombstones(&self) -> Erased {
+        let now = self.disks.runtime().now();
+        let is_trusted = self.wall_clock.is_trusted(now);
+        let mut due = Erased::default();
+        for trash in self.directories.iter().filter_map(|directory| directory.trash.as_ref()) {
+            let tombstones = trash.tombstones.lock();
+            for (id, tombstone) in &tombstones.by_topic {
+                if tombstone.is_purged {
+                    due.purged.insert(*id);
+                } else if is_trusted && tombstone.at_ms <= now.wall.0 {
+                    due.expired.insert(*id);
+                }
+            }
+        }
+        due
+    }
+
+    /// Succeeds once all directories of a broker have applied the tombstones.
+    async fn announce(self: Arc<Self>, broker: NodeId, news: Erased) -> Result<(), PeerError> {
+        if news.purged.is_empty() && news.expired.is_empty() {
+            return Ok(());
+        }
+        if broker == self.view.identity.node_id {
+            let directories = self.ask_trash(TrashAction::Erased(Arc::new(news))).await;
+            return directories.iter().try_for_each(|one| accepted(one.code.code())).map_err(PeerError::Refused);
+        }
+        let address = self.view.address_of(broker).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
+        let request = DescribeLogDirsRequest {
+            topics: Some(Array::default()),
+            trash_action: ERASED,
+            trash_purged: news.purged.into_iter().map(|id| id.0).collect(),
+            trash_expired: news.expired.into_iter().map(|id| id.0).collect(),
+            ..DescribeLogDirsRequest::default()
+        };
+        // A kept connection would fail just when a broker has returned.
+        let peers = self.peers.another();
+        let answer = peers.send(&address, &request, WAIT_MAX).await?;
+        let response: DescribeLogDirsResponse<'_> = answer.read()?;
+        let mut codes = response.trash.iter().map(|one| one.error_code).chain([response.error_code]);
+        codes.try_for_each(accepted).map_err(PeerError::Refused)
+    }
+}

@@ -1,0 +1,191 @@
+//! Remembers the topics that have left a directory's trash, and erases those that other brokers report.
+//!
+//! A broker that was down has missed a purge, and cannot tell whether a stray's topic was deleted or lost with the
+//! metadata. The tombstones of the others settle both; `announce` sends them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_commit_log::files::{Durability, read_whole, replace_whole};
+use ottla_commit_log::layout::trash_folder;
+use ottla_commit_log::{FileError, partition_metadata};
+use ottla_metadata::Image;
+use ottla_vocabulary::TopicId;
+use ottla_waiting::Charge;
+
+use super::Trash;
+use crate::replicas::Replicas;
+use crate::tiered::Hold;
+
+/// Each line has a topic id, a time, and whether the topic was purged. Kafka ignores the file.
+const FILE: &str = ".ottla_erased";
+/// The number of tombstones in a directory. Each change rewrites them all.
+const COUNT_MAX: usize = 5000;
+/// An upper bound for one tombstone, in memory and in the file.
+const TOMBSTONE_BYTES: u64 = 64;
+
+/// Topics that a broker has erased.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Erased {
+    /// A client has purged these, so all their copies must go.
+    pub purged: BTreeSet<TopicId>,
+    /// These were deleted and their retention is over, so their strays must go.
+    pub expired: BTreeSet<TopicId>,
+}
+
+/// A greater tombstone supersedes a lesser one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Tombstone {
+    pub(super) is_purged: bool,
+    /// The time of the purge, or the end of the retention.
+    pub(super) at_ms: i64,
+}
+
+#[derive(Debug)]
+pub(super) struct Tombstones {
+    pub(super) by_topic: BTreeMap<TopicId, Tombstone>,
+    is_loaded: bool,
+    is_changed: bool,
+    charge: Charge,
+}
+
+impl Tombstones {
+    pub(super) fn new(charge: Charge) -> Tombstones {
+        Tombstones { by_topic: BTreeMap::new(), is_loaded: false, is_changed: false, charge }
+    }
+
+    pub(super) fn is_stored(&self) -> bool {
+        self.is_loaded && !self.is_changed
+    }
+
+    fn insert(&mut self, id: TopicId, tombstone: Tombstone) {
+        self.by_topic.entry(id).and_modify(|known| *known = tombstone.max(*known)).or_insert(tombstone);
+        if COUNT_MAX < self.by_topic.len()
+            && let Some(oldest) = self.by_topic.iter().min_by_key(|(_, one)| one.at_ms).map(|(id, _)| *id)
+        {
+            self.by_topic.remove(&oldest);
+        }
+        self.charge.resize(self.by_topic.len() as u64 * TOMBSTONE_BYTES);
+    }
+
+    /// Returns the file's new content, if it has changed.
+    fn take_changed(&mut self) -> Option<String> {
+        let lines = self.by_topic.iter().map(|(id, one)| format!("{id} {} {}\n", one.at_ms, one.is_purged));
+        std::mem::take(&mut self.is_changed).then(|| lines.collect())
+    }
+}
+
+impl Trash {
+    /// Adds a tombstone, which the next maintenance stores. Never blocks.
+    pub(super) fn add_tombstone(&self, id: TopicId, tombstone: Tombstone) {
+        let mut tombstones = self.tombstones.lock();
+        tombstones.insert(id, tombstone);
+        tombstones.is_changed = true;
+    }
+
+    /// Reads the tombstones of earlier processes, once.
+    pub(super) fn load_tombstones(&self, image: &Image) -> Result<(), FileError> {
+        if self.tombstones.lock().is_loaded {
+            return Ok(());
+        }
+        let bytes = read_whole(&*self.files, &self.path.join(FILE), COUNT_MAX as u64 * TOMBSTONE_BYTES)?;
+        let bytes = bytes.unwrap_or_default();
+        let mut tombstones = self.tombstones.lock();
+        for (id, tombstone) in String::from_utf8_lossy(&bytes).lines().filter_map(parse) {
+            // A loss of metadata can undo a deletion.
+            if image.topics.get(id).is_some() {
+                tombstones.is_changed = true;
+            } else {
+                tombstones.insert(id, tombstone);
+            }
+        }
+        tombstones.is_loaded = true;
+        Ok(())
+    }
+
+    /// Stores the tombstones if they have changed. Runs only on the maintenance thread.
+    pub(super) fn store_tombstones(&self, image: &Image) -> Result<(), FileError> {
+        self.load_tombstones(image)?;
+        let Some(text) = self.tombstones.lock().take_changed() else { return Ok(()) };
+        let stored = replace_whole(&*self.files, &self.path.join(FILE), text.as_bytes(), Durability::Synced);
+        self.tombstones.lock().is_changed |= stored.is_err();
+        stored
+    }
+
+    fn find_strays(&self) -> Result<Vec<(TopicId, String)>, FileError> {
+        let mut strays = Vec::new();
+        for entry in self.files.list(&self.path)? {
+            if entry.is_folder
+                && entry.name.ends_with("-stray")
+                && let Some(id) = partition_metadata::read(&*self.files, &self.path.join(&entry.name))?
+            {
+                strays.push((id, entry.name));
+            }
+        }
+        Ok(strays)
+    }
+}
+
+impl Replicas {
+    /// Erases a topic from a directory and from the store, if the directory's trash has it.
+    pub(super) fn purge(&self, place: usize, trash: &Trash, id: TopicId) -> Result<(), FileError> {
+        if !trash.contains(id) {
+            return Ok(());
+        }
+        let topic = trash.name_of(id);
+        tracing::info!(topic, directory = %trash.path.display(), "erasing a deleted topic that was purged");
+        let image = self.view.image();
+        trash.add_tombstone(id, Tombstone { is_purged: true, at_ms: self.wall_ms() });
+        // The tombstone completes a purge after a crash, but a full disk has room for it only afterwards.
+        let stored = trash.store_tombstones(&image);
+        stored.unwrap_or_else(|error| self.directories[place].on_trash_error(&error));
+        self.hold_objects(id, Hold::Released);
+        self.erase(place, trash, id)?;
+        self.erase_strays(place, trash, |stray| *stray == id)?;
+        trash.store_tombstones(&image)
+    }
+
+    /// Applies a broker's tombstones to a directory. Returns false if a pin still keeps a stray.
+    pub(super) fn on_erased(&self, place: usize, trash: &Trash, erased: &Erased) -> Result<bool, FileError> {
+        erased.purged.iter().try_for_each(|id| self.purge(place, trash, *id))?;
+        let mut pinned = Vec::new();
+        for &id in &erased.expired {
+            // All other copies expire by this broker's own clock.
+            match trash.with_topic(id, |topic| Ok(topic.is_stray.then_some(topic.pinned_until_ms)))?.flatten() {
+                Some(until) if self.wall_ms() < until => pinned.push(id),
+                Some(_) => self.erase(place, trash, id)?,
+                None => {}
+            }
+        }
+        let is_due = |id: &TopicId| (erased.purged.contains(id) || erased.expired.contains(id)) && !pinned.contains(id);
+        self.erase_strays(place, trash, is_due)?;
+        Ok(pinned.is_empty())
+    }
+
+    /// Removes the stray folders of some topics, also if the trash has never listed them.
+    fn erase_strays(&self, place: usize, trash: &Trash, is_due: impl Fn(&TopicId) -> bool) -> Result<(), FileError> {
+        let known = trash.strays.lock().take();
+        let mut strays = known.map_or_else(|| trash.find_strays(), Ok)?;
+        for (_, stray) in strays.extract_if(.., |(id, _)| is_due(id)) {
+            let path = trash.path.join(&stray);
+            if self.files.facts(&path)?.is_none() {
+                continue;
+            }
+            tracing::info!(directory = %path.display(), "erasing a stray folder of a deleted topic");
+            // A half-removed stray may have lost its topic id. Under this name, the next start removes the rest.
+            let folder = trash_folder(TopicId(self.unique()));
+            trash.remove_note(&stray)?;
+            self.files.rename(&path, &trash.path.join(&folder))?;
+            self.files.sync_folder(&trash.path)?;
+            self.remove(place, folder);
+        }
+        *trash.strays.lock() = Some(strays);
+        Ok(())
+    }
+}
+
+fn parse(line: &str) -> Option<(TopicId, Tombstone)> {
+    let mut words = line.split(' ');
+    let id = TopicId(words.next()?.parse().ok()?);
+    let at_ms = words.next()?.parse().ok()?;
+    Some((id, Tombstone { is_purged: words.next()?.parse().ok()?, at_ms }))
+}
