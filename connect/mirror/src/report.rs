@@ -179,6 +179,11 @@ impl Report {
         }
     }
 
+    /// Returns whether the failure with this subject has become a problem.
+    pub(crate) fn is_problem(&self, subject: &str) -> bool {
+        self.state.lock().failures.get(subject).is_some_and(|ongoing| ongoing.is_problem)
+    }
+
     /// Records the result of an attempt, and returns its value.
     pub(crate) fn outcome<T>(&self, subject: &str, result: Result<T, Failure>) -> Option<T> {
         result.inspect(|_| self.resolve(subject)).map_err(|failure| self.fail(subject, failure)).ok()

@@ -124,6 +124,12 @@ pub fn witness(stored: Stored, logs: Logs, source_end: Offset) -> Option<Run> {
     })
 }
 
+/// Returns whether records were mirrored from an earlier source topic of the same name, which a restore may bring back.
+pub fn is_source_replaced(stored: Stored, ids: TopicIds) -> bool {
+    let Stored::Cursor(cursor) = stored else { return false };
+    Offset::ZERO < cursor.position && !is_same_topic(cursor.ids.source, ids.source)
+}
+
 /// Continues after a [`witness`] that both logs have.
 pub fn after_restore(stored: Stored, record: Run, logs: Logs, producer: ProducerId) -> Progress {
     let progress = begin_run(Some(record.source_end()), logs.target_end.0, logs, producer);

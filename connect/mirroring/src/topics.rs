@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::identical::IMPORT;
 use crate::settings::{Settings, list};
 
 /// The keys that decide how long records are kept. A copy that will replace its source must not take them from the target.
@@ -14,11 +13,9 @@ const COMPACTION_KEYS: [&str; 2] = ["delete.retention.ms", "min.compaction.lag.m
 /// The key of diskless topics. It is never copied: the target may lack racks or a store, refuses it during an import, and
 /// gives it another storage format if it implements KIP-1150.
 const DISKLESS: &str = "diskless.enable";
-/// Apache Kafka refuses a topic with this key.
-const PROTECTION: &str = "ottla.deletion.protection";
 
-/// The key that marks a topic during its restore. A copy would keep it forever.
-const IMPORT_SOURCE: &str = "ottla.import.source";
+/// The prefix of the keys for imports, the trash and protection. Each cluster sets its own, and Apache Kafka refuses them.
+const OWN_PREFIX: &str = "ottla.";
 
 /// The keys that turn on schema validation. The target would refuse records whose ids or subjects its registry lacks, so they
 /// are copied only with identical offsets: an import is not validated.
@@ -55,9 +52,7 @@ fn decide_key<'a>(
 ) -> Option<Option<&'a str>> {
     let is_guarded = !settings.forces_target_defaults && affects_retention(key);
     match origin {
-        _ if [IMPORT, IMPORT_SOURCE, DISKLESS, PROTECTION].contains(&key) || settings.excluded_configs.matches(key) => {
-            None
-        }
+        _ if key == DISKLESS || key.starts_with(OWN_PREFIX) || settings.excluded_configs.matches(key) => None,
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Dynamic => Some(Some(value)),

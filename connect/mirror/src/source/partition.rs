@@ -400,6 +400,12 @@ impl Partition {
                 self.check_ids();
             }
             Err(failure) => {
+                // A wait for records may never end, so it must not prolong the problem of the missing topic.
+                for side in [&mut self.source, &mut self.target] {
+                    if failure.grace == Duration::MAX && context.report.is_problem(&side.attempt) {
+                        side.resolve(context);
+                    }
+                }
                 self.source.report(context, failure);
                 self.wait(stored, reason, RECOVERY_PAUSE_STEP);
             }

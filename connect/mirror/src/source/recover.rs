@@ -18,7 +18,8 @@ use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::recovery::{
-    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, after_restore, decide_recovery, fingerprint, refill, witness,
+    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, after_restore, decide_recovery, fingerprint, is_source_replaced,
+    refill, witness,
 };
 use ottla_mirroring::runs::{Run, TopicIds};
 use ottla_mirroring::translation::Pages;
@@ -41,6 +42,8 @@ const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
 const TAIL_SEARCH_BYTES_MAX: usize = 4 << 30;
 /// With identical offsets, how many of a killed task's last offsets are compared. Some may be markers, or compacted.
 const COMPARED_OFFSETS: i64 = 100;
+/// The topic key that a restore into a running cluster sets until it has finished.
+const IMPORT_SOURCE: &str = "ottla.import.source";
 
 /// Why a partition is recovered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +90,8 @@ pub(super) struct Facts {
     group_offsets: Offsets,
     /// The source topics from which compaction may remove records.
     compacted: BTreeSet<String>,
+    /// The source topics that a restore is filling.
+    restoring: BTreeSet<String>,
     /// For identical offsets, whether each target topic accepts imports.
     importing: Answers<bool>,
     /// Whether each source topic does.
@@ -190,6 +195,7 @@ impl Recoverer {
             source_ends: self.source.edges(sources, Edge::End, isolation(context)).await,
             target_ends,
             importing,
+            restoring: restoring_topics(&policies),
             importing_sources: importing_topics(policies),
             group_offsets,
             producer: self.target.new_producer_id().await.map_err(on_target)?,
@@ -237,6 +243,12 @@ impl Recoverer {
             let start = self.start_identical(request.stored, (source, target), (logs, standing), facts.producer).await;
             let start = start.map_err(|error| Failure::of(format_args!("{reading}, or its copy"), &error))?;
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
+        }
+        // Only its records tell a restored topic from a recreated one. A failback has its own rules for empty topics.
+        let is_unfilled = facts.restoring.contains(topic) || (source_end == Offset::ZERO && self.opposite.is_none());
+        if is_unfilled && is_source_replaced(request.stored, ids) {
+            let text = format!("waiting to {reading}: the topic was recreated, and is empty or still being restored");
+            return Err(Failure::transient(text).logged());
         }
         // A group's offset continues an earlier mirror, so the target's records are copies and not foreign.
         let stored = committed.copied().map_or(request.stored, Stored::Position);
@@ -453,6 +465,15 @@ fn adjust(
     if progress.cursor().producer != facts.producer {
         progress.fence(facts.producer);
     }
+}
+
+fn restoring_topics(configs: &Answers<BTreeMap<String, ConfigEntry>>) -> BTreeSet<String> {
+    let restoring = configs.iter().filter_map(|(topic, config)| {
+        let config = config.as_ref().ok()?;
+        let source = config.get(IMPORT_SOURCE)?.value.as_deref()?;
+        (imports(config) && !source.is_empty()).then(|| topic.clone())
+    });
+    restoring.collect()
 }
 
 fn importing_topics(configs: Answers<BTreeMap<String, ConfigEntry>>) -> Answers<bool> {

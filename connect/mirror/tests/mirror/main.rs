@@ -267,3 +267,24 @@ async fn a_restored_topic_is_not_mirrored_again() {
     let _task = pair.task(Kind::Source, keys);
     pair.wait_until_equal("logs", 1).await;
 }
+
+#[tokio::test]
+async fn a_running_task_waits_for_the_records_of_a_recreated_source() {
+    let mut pair = Pair::start("").await;
+    let send = async |bootstrap: &[String], partition, numbers| {
+        let mut producer = Producer::connect(bootstrap, Default::default()).await.unwrap();
+        producer.send("logs", &records(partition, numbers, 10)).await.unwrap();
+    };
+    pair.source.create("logs", 2, &[FOREVER]).await;
+    send(&pair.source.bootstrap, 0, 0..20).await;
+    let keys = pair.connector(Kind::Source).first_task().await;
+    let _task = pair.task(Kind::Source, keys);
+    until("the cursor", async || pair.store.offset("logs", 0).filter(|last| *last == 19)).await;
+    pair.source.admin.delete_topic("logs").await.unwrap();
+    pair.source.create("logs", 2, &[FOREVER]).await;
+    send(&pair.source.bootstrap, 1, 0..1).await;
+    until("the task has seen the new topic", async || pair.target.read("a.logs", 2).await?[1].pop()).await;
+    // One batch stands for the restore and five later records.
+    send(&pair.source.bootstrap, 0, 0..25).await;
+    pair.wait_until_equal("logs", 2).await;
+}

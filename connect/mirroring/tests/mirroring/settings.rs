@@ -115,6 +115,20 @@ fn each_cluster_decides_which_of_its_topics_are_diskless() {
 }
 
 #[test]
+fn the_trash_the_protection_and_the_audit_trail_stay_with_their_cluster() {
+    let settings = Settings::parse(&config("topics.exclude=none")).unwrap();
+    assert!(settings.selects("__ottla_audit"));
+    assert_eq!(settings.mirrored_name("__ottla_audit"), None);
+    for key in ["ottla.deletion.protection", "ottla.import.source", "ottla.trash.retention.ms"] {
+        for origin in [Origin::Dynamic, Origin::Default] {
+            let source = [(key.to_owned(), ("1".to_owned(), origin))].into();
+            let target = [(key.to_owned(), "2".to_owned())].into();
+            assert_eq!(plan_config(&settings, &source, &target, &config("")), BTreeMap::new(), "{key}");
+        }
+    }
+}
+
+#[test]
 fn a_copy_with_identical_offsets_keeps_its_records_as_long_as_the_source() {
     let settings = Settings::parse(&config("ottla.identical.offsets=true")).unwrap();
     for origin in [Origin::Static, Origin::Default] {
