@@ -86,6 +86,8 @@ pub(super) async fn restore(cluster: &Cluster, arguments: Restore, output: Outpu
     };
     let plan = Box::pin(undelete::plan(cluster, deleted.id, &options)).await?;
     check(&plan.verdict, arguments.accept_loss)?;
+    // Some warnings need action before the topic is opened.
+    warn(&plan.verdict.warnings);
     let (sentence, warnings) = if arguments.dry_run {
         let losses = plan.verdict.losses.iter().map(Loss::to_string);
         (
@@ -102,7 +104,7 @@ pub(super) async fn restore(cluster: &Cluster, arguments: Restore, output: Outpu
         bar.finish_and_clear();
         outcome.map(|outcome| (outcome.summary, outcome.warnings))?
     };
-    warn(&warnings);
+    warn(warnings.strip_prefix(plan.verdict.warnings.as_slice()).unwrap_or(&warnings));
     let details = json!({
         "topic": plan.name,
         "restored": !arguments.dry_run,

@@ -45,7 +45,9 @@ struct Readers {
 pub(super) async fn run(admin: &mut Admin, period: Duration, output: Output) -> Result<()> {
     let mut readers = readers(admin).await?;
     let mut topics = admin.topics().await?;
-    topics.retain(|topic| !topic.is_internal && !readers.assigned.contains(&topic.name));
+    topics.retain(|topic| {
+        !topic.is_internal && topic.name != ottla_audit::TOPIC && !readers.assigned.contains(&topic.name)
+    });
     let mut since = values::ago(period);
     // Negative times have special meanings in ListOffsets.
     since.0 = since.0.max(0);

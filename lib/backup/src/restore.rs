@@ -12,7 +12,7 @@ use ottla_archive::manifest::{Config, Manifest, Topic, Topics};
 use ottla_archive::point;
 use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ConfigChange, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
-use ottla_config::catalogue::{DISKLESS_KEY, IMPORT_KEY};
+use ottla_config::catalogue::{DISKLESS_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 
 use crate::cluster::{edges, logs, retry};
 use crate::lease::Lease;
@@ -279,6 +279,12 @@ async fn finish(admin: &mut Admin, plan: &Manifest, marker: &Marker, options: &O
     for (name, topic) in &plan.topics {
         let config = topic.config.clone().into_iter().chain(topic.overrides(&inherited, now)).collect();
         retry(async || open(admin, name, &config).await).await.with_context(|| format!("cannot open topic {name}"))?;
+        if topic.config.contains_key(IMPORT_SOURCE_KEY) {
+            warnings.push(format!(
+                "topic {name} was backed up during its own restore, so it is incomplete and closed to producers; delete it, \
+                 and run `ottla restore --topic {name}`"
+            ));
+        }
     }
     warnings.extend(retry(async || Box::pin(set_diskless(admin, plan)).await).await?);
     retry(async || open(admin, &marker.topic(), &Config::new()).await).await?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail};
 use ottla_archive::cut::Transactions;
-use ottla_archive::manifest::{Config, Group, Manifest};
+use ottla_archive::manifest::{Config, Group, Manifest, Topic};
 use ottla_archive::verdict::{Loss, Verdict, Wanted};
 use ottla_client::{Admin, ErrorCode, Offset, Offsets};
 use ottla_config::catalogue::IMPORT_SOURCE_KEY;
@@ -70,7 +70,7 @@ async fn run(
     let own = logs(&plan.topics).filter(|(name, _)| name.0 == options.topic);
     let expected = Offsets::from_iter(own.map(|(name, log)| (name, Offset(log.end))));
     let groups = groups_at(&plan, &transactions, options, &expected);
-    let mut verdict = retry(async || Box::pin(target.examine(admin, &groups)).await).await?;
+    let mut verdict = target.examine(admin, &groups).await?;
     let repeating = plan.repeating_groups(&transactions).into_iter().filter(|id| groups.contains_key(*id));
     verdict.losses.extend(repeating.cloned().map(Loss::PendingOffsets));
     verdict.warnings.extend_from_slice(&plan.warnings);
@@ -81,7 +81,7 @@ async fn run(
     let mut warnings = verdict.warnings;
     warnings.extend(verdict.losses.iter().map(Loss::to_string));
     let watcher = cluster.admin().await?;
-    retry(async || Box::pin(target.close(admin)).await).await?;
+    target.close(admin).await?;
     let unfinished = target.unfinished();
     let filling = async {
         let inherited = retry(async || defaults::inherited(admin, &options.name).await).await?;
@@ -114,16 +114,17 @@ async fn choose_time(admin: &mut Admin, archive: &Archive<'_>, options: &Options
     if let Some(time) = options.time.or(begun) {
         return Ok(time);
     }
-    // The backups after a deletion lack the topic, or have the empty one that a KafkaTopic has recreated.
-    let mut unused = None;
+    // The backups after a deletion lack the topic, or have it recreated and empty, or partly restored.
+    let is_whole = |topic: &Topic| !topic.config.contains_key(IMPORT_SOURCE_KEY);
+    let mut fallback = None;
     for time in archive.times().await?.into_iter().rev() {
         match archive.manifest(time).await?.topics.get(&options.topic) {
-            Some(topic) if topic.logs.iter().any(|log| 0 < log.end) => return Ok(time),
-            Some(_) => unused = unused.or(Some(time)),
+            Some(topic) if is_whole(topic) && topic.logs.iter().any(|log| 0 < log.end) => return Ok(time),
+            Some(_) => fallback = fallback.or(Some(time)),
             None => {}
         }
     }
-    unused.with_context(|| format!("no backup has a topic {}", options.topic))
+    fallback.with_context(|| format!("no backup has a topic {}", options.topic))
 }
 
 fn wanted(plan: &Manifest, options: &Options) -> Result<Wanted> {

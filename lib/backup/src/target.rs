@@ -52,6 +52,10 @@ impl<'a> Target<'a> {
 
     /// Returns the findings about the cluster. It changes nothing.
     pub(crate) async fn examine(&self, admin: &mut Admin, groups: &BTreeMap<String, Group>) -> Result<Verdict> {
+        retry_if(may_pass, async || Box::pin(self.examine_once(admin, groups)).await).await
+    }
+
+    async fn examine_once(&self, admin: &mut Admin, groups: &BTreeMap<String, Group>) -> Result<Verdict> {
         let existing = Box::pin(self.observe(admin)).await?;
         let brokers = admin.registered_brokers().await?.len();
         let mut destination = Destination { existing, brokers, ..Destination::default() };
@@ -74,7 +78,7 @@ impl<'a> Target<'a> {
             admin.check_new_topic(&self.new_topic(brokers)).await
         };
         match accepted {
-            Err(error) if !error.is_retriable() => verdict.obstacles.push(Obstacle::Refused(error.to_string())),
+            Err(error) if !may_pass(&error) => verdict.obstacles.push(Obstacle::Refused(error.to_string())),
             accepted => accepted?,
         }
         Ok(verdict)
@@ -82,25 +86,7 @@ impl<'a> Target<'a> {
 
     /// Creates the topic or takes it over, so that it accepts only this restore's records.
     pub(crate) async fn close(&self, admin: &mut Admin) -> Result<()> {
-        let Wanted { name, source, sizes, .. } = &self.wanted;
-        let Some(existing) = Box::pin(self.observe(admin)).await? else {
-            let new = self.new_topic(admin.registered_brokers().await?.len());
-            admin.create_topic(&new).await.with_context(|| format!("cannot create topic {name}"))?;
-            return self.await_source(admin, Some(source.as_str())).await;
-        };
-        if let Some(obstacle) = self.wanted.conflict(&existing) {
-            return Err(obstacle.into());
-        }
-        if existing.source.as_ref() == Some(source) {
-            return Ok(());
-        }
-        if existing.placement.len() < sizes.len() {
-            // The error means that the topic has enough partitions.
-            unless(ErrorCode::InvalidPartitions, admin.create_partitions(name, sizes.len() as i32).await)?;
-        }
-        Box::pin(self.shut_out_producers(admin)).await?;
-        self.alter(admin, &changes(self.importing(), &KEYS)).await?;
-        self.await_source(admin, Some(source.as_str())).await
+        retry_if(may_pass, async || Box::pin(self.close_once(admin)).await).await
     }
 
     /// Gives the closed topic these settings too, now and when it is opened.
@@ -152,6 +138,31 @@ impl<'a> Target<'a> {
         )
     }
 
+    async fn close_once(&self, admin: &mut Admin) -> Result<()> {
+        let Wanted { name, source, sizes, .. } = &self.wanted;
+        let Some(existing) = Box::pin(self.observe(admin)).await? else {
+            let new = self.new_topic(admin.registered_brokers().await?.len());
+            admin.create_topic(&new).await.with_context(|| format!("cannot create topic {name}"))?;
+            return self.await_source(admin, Some(source.as_str())).await;
+        };
+        if let Some(obstacle) = self.wanted.conflict(&existing) {
+            return Err(obstacle.into());
+        }
+        if existing.source.as_ref() == Some(source) {
+            // The user may have added a longer retention, which must apply before more records arrive.
+            return self.alter(admin, &changes(self.importing(), &[])).await;
+        }
+        Box::pin(self.shut_out_producers(admin, existing.placement.len())).await?;
+        // Growth cannot be undone, so it waits until no producer can take the topic.
+        if existing.placement.len() < sizes.len() {
+            let grown = admin.create_partitions(name, sizes.len() as i32).await;
+            // This error means that the topic has enough partitions.
+            unless(ErrorCode::InvalidPartitions, grown).with_context(|| self.unfinished())?;
+        }
+        self.alter(admin, &changes(self.importing(), &KEYS)).await.with_context(|| self.unfinished())?;
+        self.await_source(admin, Some(source.as_str())).await
+    }
+
     async fn observe(&self, admin: &mut Admin) -> Result<Option<Existing>> {
         let name = &self.wanted.name;
         let Some(topic) = admin.topic(name).await? else { return Ok(None) };
@@ -171,7 +182,7 @@ impl<'a> Target<'a> {
     }
 
     /// Closes an existing topic. Opens it again and fails if a producer was faster, whose record has taken an offset.
-    async fn shut_out_producers(&self, admin: &mut Admin) -> Result<()> {
+    async fn shut_out_producers(&self, admin: &mut Admin, partitions: usize) -> Result<()> {
         let name = &self.wanted.name;
         let closed = [(IMPORT_KEY, "true"), (IMPORT_SOURCE_KEY, PENDING)];
         let closed = Config::from(closed.map(|(key, value)| (key.to_owned(), value.to_owned())));
@@ -181,7 +192,7 @@ impl<'a> Target<'a> {
         let probe = import::encode_end(import::END_MAX, Offset(import::END_MAX.0 - 1));
         let is_open = |error: &ClientError| error.code() == Some(ErrorCode::PolicyViolation);
         let mut relay = Relay::new(&self.cluster.bootstrap, self.cluster.settings.clone());
-        for number in 0..self.wanted.sizes.len() as i32 {
+        for number in 0..partitions as i32 {
             let partition = (name.clone(), number);
             retry_if(is_open, async || {
                 Ok(unless(ErrorCode::OutOfOrderSequenceNumber, relay.import(&partition, probe.clone()).await)?)
@@ -244,6 +255,11 @@ impl<'a> Target<'a> {
 pub(crate) async fn own_config(admin: &mut Admin, name: &str) -> Result<Config, ClientError> {
     let own = admin.topic_config(name).await?.into_iter().filter(|(_, entry)| entry.source == ConfigSource::Topic);
     Ok(own.filter_map(|(key, entry)| Some((key, entry.value?))).collect())
+}
+
+/// Returns whether an attempt is worth repeating. A KafkaTopic or a client may create the topic at any moment.
+fn may_pass(error: &ClientError) -> bool {
+    error.is_retriable() || error.code() == Some(ErrorCode::TopicAlreadyExists)
 }
 
 /// Returns the changes that set `config`, and remove each of the `others` that it lacks.

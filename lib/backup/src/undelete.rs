@@ -11,7 +11,7 @@ use ottla_archive::trash::Replica;
 pub use ottla_archive::trash::{Deleted, Options, Plan, Trash};
 pub use ottla_archive::verdict::{Loss, Obstacle, Verdict};
 use ottla_client::relay::{Relay, TrashRequest};
-use ottla_client::{ClientError, ErrorCode, NodeId, Offsets, TopicId};
+use ottla_client::{Admin, ClientError, ErrorCode, NodeId, Offsets, TopicId};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::{retry, retry_if};
@@ -57,10 +57,13 @@ pub async fn plan(cluster: &Cluster, id: TopicId, options: &Options) -> Result<P
     let mut plan = topics.pop().with_context(|| format!("the trash has no topic with the id {id}"))?.plan(options);
     let admin = &mut cluster.admin().await?;
     let target = Target::new(cluster, plan.wanted(), Some(&plan.deleted)).await?;
-    let found = retry(async || Box::pin(target.examine(admin, &plan.groups)).await).await?;
+    let found = target.examine(admin, &plan.groups).await?;
     plan.verdict.obstacles.extend(found.obstacles);
     plan.verdict.losses.extend(found.losses);
     plan.verdict.warnings.extend(found.warnings.into_iter().chain(silence(&silent)));
+    if !options.skips_groups {
+        plan.verdict.warnings.extend(Box::pin(share_groups(admin)).await);
+    }
     Ok(plan)
 }
 
@@ -68,7 +71,7 @@ pub async fn plan(cluster: &Cluster, id: TopicId, options: &Options) -> Result<P
 pub async fn restore(cluster: &Cluster, plan: &Plan, progress: Progress<'_>) -> Result<Outcome> {
     let admin = &mut cluster.admin().await?;
     let target = Target::new(cluster, plan.wanted(), Some(&plan.deleted)).await?;
-    let found = retry(async || Box::pin(target.examine(admin, &plan.groups)).await).await?;
+    let found = target.examine(admin, &plan.groups).await?;
     if let Some(obstacle) = plan.verdict.obstacles.first().or(found.obstacles.first()) {
         return Err(obstacle.clone().into());
     }
@@ -79,7 +82,7 @@ pub async fn restore(cluster: &Cluster, plan: &Plan, progress: Progress<'_>) -> 
     let pinned = retry(async || Box::pin(trash::ask(cluster, pin)).await).await?;
     ensure!(!pinned.topics.is_empty(), "topic {} has just left the trash", plan.deleted.name);
     let watcher = cluster.admin().await?;
-    retry(async || Box::pin(target.close(admin)).await).await?;
+    target.close(admin).await?;
     let ends = target.ends(admin).await.with_context(|| target.unfinished())?;
     let copied = tokio::select! {
         copied = Box::pin(copy(cluster, plan, &ends, progress)) => copied,
@@ -130,6 +133,24 @@ async fn describe(cluster: &Cluster, id: TopicId) -> Result<Trash> {
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Returns a warning unless the cluster has no share groups. The deletion has erased which of them had read the topic.
+async fn share_groups(admin: &mut Admin) -> Option<String> {
+    let candidates = match admin.groups().await {
+        Ok(mut groups) => {
+            groups.retain(|_, group| group.kind == "share");
+            if groups.is_empty() {
+                return None;
+            }
+            format!("the cluster has {}", some_of(&Vec::from_iter(groups.into_keys())))
+        }
+        Err(error) => format!("cannot list them: {error}"),
+    };
+    Some(format!(
+        "the trash lacks the state of share groups ({candidates}); if one has read this topic, reset its offsets before \
+         its consumers start, or it skips or repeats records"
+    ))
 }
 
 /// Imports the records into partitions that have reached `ends`. Returns the bytes that it has read.

@@ -1,7 +1,8 @@
 //! Single topics return to a running cluster, from the trash and from backups.
 
-use ottla_backup::undelete;
-use ottla_client::{GroupConsumer, Settings};
+use ottla_backup::store::Store;
+use ottla_backup::{Outcome, Progress, single, undelete};
+use ottla_client::{Admin, GroupConsumer, Offset, Settings};
 use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape, until};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -51,6 +52,21 @@ fn delete(shell: &Shell, topic: &str) {
     shell.run(&format!("ottla topics delete {topic}"));
     let is_gone = || shell.cells("ottla topics list", "topic").split("; ").all(|name| name != topic);
     until("the topic is gone", || Ok(is_gone().then_some(()))).unwrap();
+}
+
+fn endpoint(shell: &Shell) -> ottla_backup::Cluster {
+    ottla_backup::Cluster { bootstrap: vec![shell.bootstrap.clone()], settings: Settings::default() }
+}
+
+/// Drops a restore once it has written its first records.
+async fn interrupt(restore: impl AsyncFnOnce(Progress<'_>) -> anyhow::Result<Outcome>) {
+    let begun = Notify::new();
+    let progress = |_: u64, _: u64| begun.notify_one();
+    tokio::select! {
+        biased;
+        () = begun.notified() => {}
+        outcome = Box::pin(restore(&progress)) => panic!("not interrupted: {outcome:?}"),
+    }
 }
 
 #[test]
@@ -158,18 +174,12 @@ fn a_recreated_topic_is_filled_only_if_unused_and_across_an_interruption() {
     shell.fails("ottla topics restore orders", "choose one with --id");
 
     shell.run("ottla topics create orders -c retention.ms=1");
-    let cluster = ottla_backup::Cluster { bootstrap: vec![shell.bootstrap.clone()], settings: Settings::default() };
+    let cluster = endpoint(&shell);
     Runtime::new().unwrap().block_on(async {
         let id = undelete::list(&cluster).await.unwrap().topics[0].id;
         let plan = Box::pin(undelete::plan(&cluster, id, &undelete::Options::default())).await.unwrap();
         assert!(plan.verdict.warnings.concat().contains("changes retention.ms"), "{:?}", plan.verdict);
-        let begun = Notify::new();
-        let progress = |_: u64, _: u64| begun.notify_one();
-        tokio::select! {
-            biased;
-            () = begun.notified() => {}
-            outcome = Box::pin(undelete::restore(&cluster, &plan, &progress)) => panic!("not interrupted: {outcome:?}"),
-        }
+        interrupt(async |progress| Box::pin(undelete::restore(&cluster, &plan, progress)).await).await;
     });
     shell.fails("echo early | ottla produce orders", "ottla.import");
     shell.run(&restore);
@@ -199,4 +209,76 @@ fn one_topic_of_a_backup_returns_to_a_cluster_in_use() {
         shell.cells("ottla groups describe billing", "topic currentOffset"),
         "invoices 5; orders 2; recovered 2"
     );
+}
+
+#[test]
+fn a_producer_that_writes_just_before_the_closing_keeps_its_topic() {
+    let (shell, _broker) = Shell::with_broker(&TRASH);
+    shell.run("ottla topics create orders -p 2 -c retention.ms=-1 && seq 3 | ottla produce orders --partition 0");
+    delete(&shell, "orders");
+    shell.run("ottla topics create orders -p 1 && echo first | ottla produce orders");
+    let expected = state(&shell, "orders");
+    // A restore takes this step after it has found the topic empty.
+    shell.run("ottla configs alter --topic orders --add-config ottla.import=true,ottla.import.source=pending");
+    let is_closed = || shell.run("ottla configs describe --topic orders").contains("pending");
+    until("the topic is closed", || Ok(is_closed().then_some(()))).unwrap();
+    shell.fails("ottla topics restore orders", "a producer has just written to topic orders");
+    assert_eq!(state(&shell, "orders"), expected);
+}
+
+#[test]
+fn a_restore_names_the_share_groups_whose_state_may_be_lost() {
+    let (shell, _broker) = Shell::with_broker(&[TRASH[0], TRASH[1], "share.coordinator.state.topic.num.partitions=1"]);
+    shell.run("seq 3 | ottla produce orders");
+    Runtime::new().unwrap().block_on(Box::pin(async {
+        let mut admin = Admin::connect(std::slice::from_ref(&shell.bootstrap), Settings::default()).await.unwrap();
+        admin.set_offsets_of_group("queue", true, &[(("orders".to_owned(), 0), Offset(1))].into()).await.unwrap();
+    }));
+    delete(&shell, "orders");
+    let said = shell.run("ottla topics restore orders 2>&1");
+    assert_eq!(said.matches("the state of share groups (the cluster has queue)").count(), 1, "{said}");
+}
+
+#[test]
+fn an_interrupted_restore_continues_from_its_own_backup() {
+    let folder = tempfile::tempdir().unwrap();
+    let (shell, _broker) = Shell::with_broker(&TRASH[1..]);
+    attach(&shell, &folder);
+    shell.run("for round in 1 2 3 4; do seq 500 | ottla produce orders -z none || exit; done");
+    shell.run(&format!("ottla consume orders --group billing -n 2 && {BACKUP}"));
+    let expected = shell.run("ottla consume orders --end");
+    let cluster = endpoint(&shell);
+    let store = Store::open(&shell.folder.path().join("store.properties")).unwrap();
+    let options = single::Options { topic: "orders".to_owned(), name: "copy".to_owned(), ..Default::default() };
+    Runtime::new().unwrap().block_on(interrupt(async |progress| {
+        Box::pin(single::restore(&cluster, &store, &options, &|_| Ok(()), progress)).await
+    }));
+    shell.fails("echo early | ottla produce copy", "ottla.import");
+    shell.run(&format!("echo later | ottla produce orders && {BACKUP}"));
+    shell.fails(&format!("{RESTORE} --topic orders --as copy --to 2200-01-01"), "holds an unfinished restore");
+    shell.fails(&format!("{RESTORE} --topic copy --as other"), "the source is an unfinished restore");
+    shell.run(&format!("{RESTORE} --topic orders --as copy"));
+    assert_eq!(shell.run("ottla consume copy --end"), expected);
+    assert_eq!(shell.cells("ottla groups describe billing", "topic currentOffset"), "copy 2; orders 2");
+
+    let (new, _new_broker) = Shell::with_broker(&[]);
+    attach(&new, &folder);
+    let said = new.run(&format!("{RESTORE} 2>&1"));
+    assert!(said.contains("topic copy was backed up during its own restore"), "{said}");
+}
+
+#[test]
+fn the_audit_trail_is_neither_backed_up_nor_an_obstacle_to_a_restore() {
+    let store = tempfile::tempdir().unwrap();
+    let [(old, _old_broker), (new, _new_broker)] = ["orders", "empty"].map(|topic| {
+        let (shell, broker) = Shell::with_broker(&["ottla.audit.enable=true", "offsets.topic.replication.factor=1"]);
+        attach(&shell, &store);
+        shell.run(&format!("ottla topics create {topic}"));
+        let has_event = || shell.run("ottla audit || true").contains(topic);
+        until("the trail has an event", || Ok(has_event().then_some(()))).unwrap();
+        (shell, broker)
+    });
+    old.run(&format!("seq 3 | ottla produce orders && ottla consume __ottla_audit --group export -n 1 && {BACKUP}"));
+    let said = new.run(RESTORE);
+    assert!(said.contains("topics: 1, groups: 0"), "{said}");
 }
