@@ -63,6 +63,7 @@ pub(crate) struct Purge {
 pub(super) async fn list(cluster: &Cluster, output: Output) -> Result<()> {
     let trash = undelete::list(cluster).await?;
     warn(undelete::silence(&trash.silent).as_slice());
+    warn(&Vec::from_iter(trash.topics.iter().filter_map(Deleted::eviction)));
     output.table(&table(&trash.topics), "the trash is empty; brokers keep deleted topics for ottla.trash.retention.ms");
     Ok(())
 }

@@ -108,7 +108,9 @@ pub async fn purge(cluster: &Cluster, id: TopicId) -> Result<()> {
     describe(cluster, id).await?;
     let purged = Box::pin(trash::ask(cluster, TrashRequest::Purge(id))).await?;
     match silence(&purged.silent) {
-        Some(message) => bail!("{message}; the others have erased the topic, so purge it again when all are back"),
+        Some(message) => {
+            bail!("{message}; the others have erased the topic, and pass the purge on when these are back")
+        }
         None => Ok(()),
     }
 }

@@ -53,6 +53,8 @@ pub struct Deleted {
     /// The latest commit of each group and partition, with its time.
     commits: BTreeMap<(String, i32), (i64, Commit)>,
     pending_groups: BTreeSet<String>,
+    /// The brokers that have erased copies to free a volume.
+    evicted_by: BTreeSet<NodeId>,
 }
 
 /// One copy of a deleted partition.
@@ -147,10 +149,19 @@ impl Deleted {
         self.has_all_offsets() && self.copies.len() == self.partitions && self.copies.values().all(are_all)
     }
 
+    /// Returns a warning if brokers have erased copies early.
+    pub fn eviction(&self) -> Option<String> {
+        let brokers = Vec::from_iter(self.evicted_by.iter().map(NodeId::to_string)).join(", ");
+        let cause = "a volume was above ottla.trash.disk.used.percent.max";
+        (!brokers.is_empty())
+            .then(|| format!("these brokers have erased copies of topic {}, because {cause}: {brokers}", self.name))
+    }
+
     /// Chooses the copies and the offsets to restore. The verdict covers only the source.
     pub fn plan(mut self, options: &Options) -> Plan {
         let mut plan = Plan { name: options.name.as_ref().unwrap_or(&self.name).clone(), ..Plan::default() };
         plan.verdict.losses.extend(self.replicas.is_none().then_some(Loss::Settings));
+        plan.verdict.warnings.extend(self.eviction());
         for partition in 0..self.partitions as i32 {
             let copies = self.copies.get(&partition).into_iter().flatten();
             let usable = copies.filter(|copy| !options.excluded_brokers.contains(&copy.broker));
@@ -192,6 +203,7 @@ impl Deleted {
         self.replicas = self.replicas.max(usize::try_from(topic.replication_factor).ok());
         self.coordinators = self.coordinators.max((0 <= topic.coordinator_count).then_some(topic.coordinator_count));
         self.saved_coordinators.extend(topic.saved_coordinators.iter());
+        self.evicted_by.extend(topic.was_evicted.then_some(broker));
         // Throttles name the brokers of a reassignment.
         let settings = topic.configs.iter().filter(|one| !one.name.ends_with(".throttled.replicas"));
         self.config.extend(settings.map(|one| (one.name.into_owned(), one.value.into_owned())));

@@ -67,6 +67,7 @@ fn missing_parts_are_losses_and_no_group_passes_the_end() {
     });
     let report = TrashedTopic {
         partition_count: 2,
+        was_evicted: true,
         coordinator_count: 2,
         saved_coordinators: vec![1].into(),
         offsets: saved.into_iter().collect(),
@@ -75,6 +76,7 @@ fn missing_parts_are_losses_and_no_group_passes_the_end() {
     let found = plan([report], &Options::default());
     assert_eq!(found.verdict.losses, [Loss::Partition(1), Loss::Offsets, Loss::PendingOffsets("g".to_owned())]);
     assert_eq!(found.groups["g"].commits[0].offset, 5);
+    assert!(found.verdict.warnings.concat().ends_with("ottla.trash.disk.used.percent.max: 0"));
 }
 
 /// Builds a log with one offset for each letter: a record, an abort or a commit of one producer, or a plain record.
