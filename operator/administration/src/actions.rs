@@ -25,6 +25,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
             let topic = NewTopic { name: (*name).to_owned(), partitions, replication_factor, config: config.clone() };
             create_topic(access, &topic).await
         }
+        Action::RemoveTopicKey { access, key, topics, .. } => remove_topic_key(access, key, topics).await,
         Action::Relocate { access, partitions, .. } => relocate(access, partitions).await,
         Action::RemoveVoter { access, node, directory, .. } => remove_voter(access, *node, *directory).await,
         Action::Unregister { access, node, stays_controller, .. } => unregister(access, *node, *stays_controller).await,
@@ -55,6 +56,14 @@ async fn configure(
         Scope::Broker(broker) => admin.alter_broker_config(Some(broker), &changes).await,
         Scope::Topic(name) => admin.alter_topic_config(name, &changes).await,
     }
+}
+
+/// Removes a setting from topics. Ignores topics that have been deleted in the meantime.
+async fn remove_topic_key(access: &Access, key: &str, topics: &[String]) -> Result<(), ClientError> {
+    let change = BTreeMap::from([(key.to_owned(), ConfigChange::Delete)]);
+    let changes = Vec::from_iter(topics.iter().map(|topic| (topic.as_str(), &change)));
+    let answers = connect_for_plan(access).await?.alter_topic_configs(&changes).await?;
+    answers.into_values().filter_map(Result::err).find(|error| !error.is_unknown_topic()).map_or(Ok(()), Err)
 }
 
 /// Changes the default user quotas.

@@ -8,7 +8,6 @@ use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::{Admin, ClientError, Partition, Topic};
-use ottla_config::catalogue::DISKLESS_KEY;
 use ottla_config::features::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use ottla_plan::question::{
     Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting,
@@ -36,9 +35,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
         Question::TieredTopics(access) => Answer::TieredTopics(tiered_topics(access).await.map_err(text)),
-        Question::DisklessTopics(access) => {
-            Answer::DisklessTopics(topic_values(access, DISKLESS_KEY).await.map_err(text))
-        }
+        Question::TopicValues(access, key) => Answer::TopicValues(topic_values(access, key).await.map_err(text)),
         Question::Login { access, name, with_rules } => {
             Answer::Login(login(access, name, *with_rules).await.map_err(text))
         }

@@ -8,7 +8,6 @@
 
 mod cert_manager;
 mod custody;
-mod diskless;
 mod exchange;
 mod handover;
 mod members;
@@ -17,6 +16,7 @@ mod obstacles;
 mod preview;
 mod restarts;
 mod tiered;
+mod topic_keys;
 
 use std::collections::BTreeMap;
 
@@ -253,7 +253,8 @@ impl<'a> Adoption<'a> {
             }
             if let Some(step) = self.exchange(&[]) {
                 let text = format!("Returning, {}: {}", self.share(), step.text);
-                return self.moving(&text, Vec::from_iter(step.action));
+                // The step comes first, so that a failed removal cannot hold it up.
+                return self.moving(&text, step.action.into_iter().chain(self.remove_own_keys()).collect());
             }
         } else if self.members.iter().any(Member::involves_ottla) {
             return self.moving("Returning: the pause was removed, so Strimzi replaces the nodes itself", Vec::new());

@@ -181,6 +181,17 @@ pub enum Action {
         /// The topic configuration.
         config: BTreeMap<String, String>,
     },
+    /// Remove a setting from topics.
+    RemoveTopicKey {
+        /// The pod of a node.
+        pod: String,
+        /// Where the brokers are reached.
+        access: Access,
+        /// The key of the setting.
+        key: &'static str,
+        /// The topics.
+        topics: Vec<String>,
+    },
     /// Change the number of replicas of partitions of the internal topics.
     Replicate {
         /// The pod of a broker.
@@ -346,6 +357,7 @@ impl Action {
                 | Action::SetDefaultQuotas { .. }
                 | Action::ChangeUser { .. }
                 | Action::CreateTopic { .. }
+                | Action::RemoveTopicKey { .. }
                 | Action::Replicate { .. }
         )
     }
@@ -377,6 +389,7 @@ impl Action {
             | Action::Relabel { pod, .. }
             | Action::Resize { pod, .. }
             | Action::CreateTopic { pod, .. }
+            | Action::RemoveTopicKey { pod, .. }
             | Action::Replicate { pod, .. }
             | Action::Relocate { pod, .. }
             | Action::RemoveVoter { pod, .. } => ObjectKind::Pod.named(pod),

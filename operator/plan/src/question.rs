@@ -53,8 +53,8 @@ pub enum Question {
     DefaultQuotas(Access),
     /// The topics that use tiered storage.
     TieredTopics(Access),
-    /// The topics that are described with `diskless.enable`.
-    DisklessTopics(Access),
+    /// The topics that are described with a key.
+    TopicValues(Access, &'static str),
     /// The state of one user.
     Login {
         /// Where the brokers are reached.
@@ -131,8 +131,8 @@ pub enum Answer {
     DefaultQuotas(Result<Quotas, String>),
     /// To [`Question::TieredTopics`]: their names, or why the brokers gave no answer.
     TieredTopics(Result<Vec<String>, String>),
-    /// To [`Question::DisklessTopics`]: the value for each topic, or why the brokers gave no answer.
-    DisklessTopics(Result<BTreeMap<String, String>, String>),
+    /// To [`Question::TopicValues`]: the value for each topic, or why the brokers gave no answer.
+    TopicValues(Result<BTreeMap<String, String>, String>),
     /// To [`Question::Login`]: the user, or why the brokers gave no answer.
     Login(Result<ObservedLogin, String>),
     /// To [`Question::Password`]: a newly generated password.
@@ -462,7 +462,7 @@ impl Question {
                 | Question::Directories(_)
                 | Question::DefaultQuotas(_)
                 | Question::TieredTopics(_)
-                | Question::DisklessTopics(_)
+                | Question::TopicValues(..)
                 | Question::Login { .. }
                 | Question::Settings { .. }
         )
@@ -478,7 +478,7 @@ impl Question {
             Question::Members(_) | Question::Quorum(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
             Question::TieredTopics(_) => Some(Answer::TieredTopics(Err(SILENCE.to_owned()))),
-            Question::DisklessTopics(_) => Some(Answer::DisklessTopics(Err(SILENCE.to_owned()))),
+            Question::TopicValues(..) => Some(Answer::TopicValues(Err(SILENCE.to_owned()))),
             Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
             Question::Login { .. } => Some(Answer::Login(Err(SILENCE.to_owned()))),
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),

@@ -122,6 +122,7 @@ async fn execute(
         | Action::SetDefaultQuotas { .. }
         | Action::ChangeUser { .. }
         | Action::CreateTopic { .. }
+        | Action::RemoveTopicKey { .. }
         | Action::Replicate { .. }
         | Action::Relocate { .. }
         | Action::RemoveVoter { .. }
@@ -170,6 +171,10 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
         }
         Action::ChangeUser { name, .. } => return done.attempt(|| format!("change the user {name}")),
         Action::CreateTopic { name, .. } => return done.attempt(|| format!("create the topic {name}")),
+        Action::RemoveTopicKey { key, .. } => {
+            done.attempt(|| format!("remove {key} from topics"))?;
+            ("ConfigChanged", "Configure", format!("{key} was removed from topics, because Apache Kafka lacks it"))
+        }
         Action::Replicate { partitions, .. } => {
             done.attempt(|| "change the replicas of an internal topic".to_owned())?;
             let note = format!(

@@ -123,7 +123,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
         | Question::Directories(_)
         | Question::DefaultQuotas(_)
         | Question::TieredTopics(_)
-        | Question::DisklessTopics(_)
+        | Question::TopicValues(..)
         | Question::Login { .. }
         | Question::Settings { .. } => ottla_administration::answer(question).await.expect("it is for brokers"),
         Question::MachineLabel { machine, key } => {

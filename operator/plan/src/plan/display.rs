@@ -88,6 +88,7 @@ impl fmt::Display for Action {
             Action::CreateTopic { name, replicas, .. } => {
                 write!(f, "create   topic {name} with replication factor {replicas}")
             }
+            Action::RemoveTopicKey { key, topics, .. } => write!(f, "remove   {key} from {}", topics.join(", ")),
             Action::Replicate { partitions, .. } => {
                 write!(f, "resize   {} partitions of internal topics to the size of the cluster", partitions.len())
             }

@@ -5,6 +5,7 @@ mod releases;
 mod restarts;
 mod tiered;
 
+use ottla_config::catalogue::{DELETION_PROTECTION_KEY, DISKLESS_KEY};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_plan::adoption::{self, Custody};
@@ -199,31 +200,53 @@ fn a_network_policy_that_nobody_would_maintain_blocks_the_adoption_but_no_return
 #[test]
 fn a_diskless_topic_of_kafka_blocks_the_adoption() {
     let mut cluster = Strimzi::new();
-    cluster.namespace.diskless_topics = names::keys([("plain", "false"), ("t", "true")]);
+    cluster.namespace.topic_values.insert(DISKLESS_KEY, names::keys([("plain", "false"), ("t", "true")]));
     let progress = cluster.ask("true");
     assert!(progress.starts_with("Blocked: topic t has diskless.enable=true"), "{progress}");
     assert_eq!(cluster.adopted().len(), 0);
-    cluster.namespace.diskless_topics.remove("t");
+    cluster.namespace.topic_values.get_mut(DISKLESS_KEY).unwrap().remove("t");
     assert!(cluster.ask("true").starts_with("Adopted 5 of 5"));
+}
+
+/// Returns a cluster whose nodes are all Ottla's, and would return to a version of Kafka.
+fn adopted_from(version: &str) -> Strimzi {
+    let mut cluster = Strimzi::new();
+    let objects = Vec::from_iter(cluster.namespace.world.iter().map(|(key, body)| (key.clone(), body.to_string())));
+    for (key, text) in objects {
+        let body = serde_json::from_str(&text.replace("\"4.3.1\"", &format!("{version:?}"))).unwrap();
+        cluster.namespace.world.insert(ottla_model::Object { key, body });
+    }
+    cluster.ask("true");
+    cluster
+}
+
+#[test]
+fn a_return_removes_the_keys_of_the_protection_and_the_trash_without_waiting_for_that() {
+    for (version, left) in [("4.2.1", 0), ("4.3.1", 2)] {
+        let mut cluster = adopted_from(version);
+        for (key, value) in [(DELETION_PROTECTION_KEY, "true"), (ottla_config::trash::RETENTION, "1")] {
+            cluster.namespace.topic_values.insert(key, names::keys([("t", value)]));
+        }
+        cluster.annotate(adoption::ADOPT, "false");
+        let plan = cluster.namespace.plan(&cluster.kafka, &cluster.pools);
+        assert_eq!(plan.actions[0].target().kind, ObjectKind::StrimziPodSet, "{plan}");
+        plan.actions.iter().for_each(|action| cluster.namespace.act(action));
+        assert_eq!(cluster.namespace.topic_values.values().flatten().count(), left, "{plan}");
+        assert_eq!((cluster.ask("false").as_str(), cluster.adopted().len()), ("", 0));
+    }
 }
 
 #[test]
 fn a_return_waits_only_while_kafka_would_refuse_changes_to_a_topic_and_the_cluster_is_well() {
     for (version, is_silent, is_blocked) in [("4.2.1", false, true), ("4.3.1", false, false), ("4.2.1", true, false)] {
-        let mut cluster = Strimzi::new();
-        let objects = Vec::from_iter(cluster.namespace.world.iter().map(|(key, body)| (key.clone(), body.to_string())));
-        for (key, text) in objects {
-            let body = serde_json::from_str(&text.replace("\"4.3.1\"", &format!("{version:?}"))).unwrap();
-            cluster.namespace.world.insert(ottla_model::Object { key, body });
-        }
-        cluster.ask("true");
-        cluster.namespace.diskless_topics = names::keys([("t", "false")]);
+        let mut cluster = adopted_from(version);
+        cluster.namespace.topic_values.insert(DISKLESS_KEY, names::keys([("t", "false")]));
         cluster.namespace.silence = is_silent.then(|| "no answer".to_owned());
         let progress = cluster.ask("false");
         let expected = "Blocked: topic t has diskless.enable=false, so Kafka 4.2.1 would refuse";
         assert_eq!(progress.starts_with(expected), is_blocked, "{version}: {progress}");
         assert_eq!(cluster.adopted().len(), if is_blocked || is_silent { 5 } else { 0 });
-        (cluster.namespace.diskless_topics, cluster.namespace.silence) = Default::default();
+        (cluster.namespace.topic_values, cluster.namespace.silence) = Default::default();
         assert_eq!((cluster.ask("false").as_str(), cluster.adopted().len()), ("", 0));
     }
 }

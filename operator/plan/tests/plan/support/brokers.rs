@@ -37,6 +37,9 @@ impl Namespace {
                 self.console_user.has_password = self.console_password.is_some();
             }
             Action::CreateTopic { name, replicas, config, .. } => self.create_topic(name, *replicas, config),
+            Action::RemoveTopicKey { key, topics, .. } => {
+                self.topic_values.get_mut(key).unwrap().retain(|topic, _| !topics.contains(topic));
+            }
             Action::Replicate { partitions, .. } => {
                 let cordoned = self.cordoned();
                 for partition in &mut self.partitions {

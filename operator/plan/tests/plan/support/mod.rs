@@ -103,8 +103,8 @@ pub struct Namespace {
     pub clock: i64,
     /// The topics that use tiered storage.
     pub tiered_topics: Vec<String>,
-    /// The topics that are described with `diskless.enable`, with its value.
-    pub diskless_topics: BTreeMap<String, String>,
+    /// The topics that are described with each key, with its value.
+    pub topic_values: BTreeMap<&'static str, BTreeMap<String, String>>,
     /// The machines' zones and addresses, if the operator may list them.
     pub networks: Option<Vec<ottla_plan::rules::client_zones::MachineNetwork>>,
     /// The failures of services and stores that the brokers report, by key.
@@ -220,8 +220,9 @@ impl Namespace {
             Question::TieredTopics(_) => {
                 Answer::TieredTopics(self.silence.clone().map_or(Ok(self.tiered_topics.clone()), Err))
             }
-            Question::DisklessTopics(_) => {
-                Answer::DisklessTopics(self.silence.clone().map_or(Ok(self.diskless_topics.clone()), Err))
+            Question::TopicValues(_, key) => {
+                let values = self.topic_values.get(key).cloned().unwrap_or_default();
+                Answer::TopicValues(self.silence.clone().map_or(Ok(values), Err))
             }
             Question::Login { with_rules, .. } => {
                 let rules = with_rules.then(|| self.console_user.rules.clone().unwrap_or_default());

@@ -35,3 +35,17 @@ async fn a_protected_topic_is_released_with_an_event_and_each_deletion_names_its
     assert_eq!(senders(ApiKey::CreateTopics), ["declared", "later", "plain"].map(named));
     assert_eq!(senders(ApiKey::Metadata), ["ottla-operator"]);
 }
+
+#[tokio::test]
+async fn a_return_to_kafka_removes_only_the_named_key() {
+    let broker = Broker::start().await;
+    broker.state().create("orders", names::keys([(DELETION_PROTECTION_KEY, "true"), ("retention.ms", "5")]));
+    let action = ottla_plan::Action::RemoveTopicKey {
+        pod: String::new(),
+        access: Access::plaintext(broker.address.as_str()),
+        key: DELETION_PROTECTION_KEY,
+        topics: vec!["orders".to_owned()],
+    };
+    Box::pin(ottla_administration::execute(&action)).await.unwrap().unwrap();
+    assert_eq!(broker.state().topics["orders"].config, names::keys([("retention.ms", "5")]));
+}
