@@ -49,6 +49,18 @@ const NEWER_KEYS: [(&str, Series); 29] = [
     ("socket.connection.setup.timeout.ms", (1, 0)),
 ];
 
+/// The version whose builds only their images tell apart.
+const REBUILT: &str = "1.0.0";
+/// The prefixes of the [`NEWER_KEYS`] that the first build of that version ignores too.
+const AFTER_FIRST_BUILD: [&str; 6] = [
+    "ottla.audit.",
+    ottla_config::ottla::JOURNAL_BYTES,
+    ottla_config::memory::LIMIT,
+    ottla_config::topic_policy::PREFIX,
+    "ottla.trash.",
+    "rsm.config.parcels.bucket.name",
+];
+
 /// A difference between the nodes of one series and those of the series before.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Change {
@@ -128,6 +140,17 @@ pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Finding
     for key in cluster.config.keys().filter(|key| release.ignores(key)) {
         let message = format!("the setting {key} has no effect in release {version}; to upgrade, {remedy}");
         findings.warn(&Subject::Kafka, Reason::Configuration, message);
+    }
+    if version == REBUILT && release.image != pass.settings.image {
+        let written = cluster.config.keys().filter(|key| !cluster.derived.contains(*key));
+        for key in written.filter(|key| AFTER_FIRST_BUILD.iter().any(|prefix| key.starts_with(prefix))) {
+            let message = format!(
+                "the setting {key} has no effect if {} is the first build of {version}; to upgrade, set the annotation \
+                 {RELEASE} to follow",
+                release.image
+            );
+            findings.warn(&Subject::Kafka, Reason::Configuration, message);
+        }
     }
     if release.is_image_of_user && pass.kafka.spec.cluster().image.is_none() {
         let message = format!(

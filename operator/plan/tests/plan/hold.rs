@@ -292,6 +292,21 @@ fn shared_quotas_wait_for_the_upgrade() {
 }
 
 #[test]
+fn a_cluster_that_is_held_at_another_build_is_warned_of_the_settings_that_it_may_ignore() {
+    let is_warned = |rig: &Rig| reasons(rig.kafka.status.json(), "Warning").concat().contains("first build");
+    let mut rig = Rig::of("1.0.0", Namespace::default());
+    rig.namespace.settings.image = "broker:rebuilt".to_owned();
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), NONE);
+    assert!(!is_warned(&rig));
+    rig.edit("/kafka/config", json!({"ottla.audit.enable": true, "ottla.trash.retention.ms": 1}));
+    for key in ["ottla.audit.enable", "ottla.trash.retention.ms"] {
+        rig.assert_says("Warning", &format!("{key} has no effect if broker:1.0.0 is the first build"));
+    }
+    rig.ask(RELEASE, "follow");
+    assert!(!is_warned(&rig));
+}
+
+#[test]
 fn the_settings_of_diskless_topics_wait_for_the_upgrade() {
     let mut rig = Rig::held();
     assert_eq!(rig.edit("/kafka/config", json!({"ottla.diskless.window.ms": 100})), NONE);
