@@ -10,7 +10,7 @@ mod departure;
 mod origin;
 mod record;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -277,12 +277,7 @@ impl Topics {
                 return Ok((gone.to_vec(), Some(RETRY)));
             }
         };
-        let mut refused = BTreeSet::new();
-        for orphan in &orphans {
-            if !Box::pin(orphan.delete(&self.context, key, admin)).await? {
-                refused.insert(orphan.uid.as_str());
-            }
-        }
+        let refused = Box::pin(departure::delete(&self.context, key, admin, &orphans)).await?;
         let uid = |seen: &CompactTopic| seen.meta().uid.clone().unwrap_or_default();
         let (left, handled): (Vec<_>, Vec<_>) =
             gone.iter().cloned().partition(|seen| refused.contains(uid(seen).as_str()));

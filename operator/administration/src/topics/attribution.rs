@@ -12,16 +12,28 @@ use crate::connection::CLIENT_ID;
 
 /// The most topics of a round that get requests of their own. More share theirs, because each waits for a commit.
 const NAMED_MAX: usize = 10;
+/// The most topics deleted by one request.
+const DELETIONS_MAX: usize = 200;
 
-/// Deletes the topic of the KafkaTopic `resource`, which has the form `namespace/name`. Returns the brokers' refusal, if any.
+/// Deletes topics, each given with the name of its KafkaTopic in `namespace`. Returns the brokers' refusals.
 ///
 /// # Errors
 /// When the brokers do not respond.
-pub async fn delete(admin: &mut Admin, id: TopicId, resource: &str) -> Result<Option<ClientError>, ClientError> {
-    admin.set_client_id(&client_id(resource));
-    let answers = admin.delete_topics_by_id(&[id]).await;
-    admin.set_client_id(CLIENT_ID);
-    Ok(answers?.remove(&id).and_then(Result::err))
+pub async fn delete(
+    admin: &mut Admin,
+    namespace: &str,
+    topics: &[(TopicId, &str)],
+) -> Result<BTreeMap<TopicId, ClientError>, ClientError> {
+    let mut refused = BTreeMap::new();
+    for part in topics.chunks(if NAMED_MAX < topics.len() { DELETIONS_MAX } else { 1 }) {
+        let name = if let [(_, name)] = part { *name } else { "*" };
+        let ids = Vec::from_iter(part.iter().map(|(id, _)| *id));
+        admin.set_client_id(&client_id(&format!("{namespace}/{name}")));
+        let answers = admin.delete_topics_by_id(&ids).await;
+        admin.set_client_id(CLIENT_ID);
+        refused.extend(answers?.into_iter().filter_map(|(id, answer)| Some((id, answer.err()?))));
+    }
+    Ok(refused)
 }
 
 /// Does the work of [`brokers::execute`]. `resources` has the KafkaTopic of each topic.

@@ -52,25 +52,26 @@ impl Orphan {
         asks_for_protection(&self.last)
     }
 
-    /// Deletes the topic, unless it is protected. Returns false if that must be tried again.
-    pub(super) async fn delete(&self, context: &Context, key: &Key, admin: &mut Admin) -> Result<bool, ClientError> {
+    /// Returns the resource's name. The record has only the uid of one that was deleted while no operator ran.
+    fn name(&self) -> &str {
+        if self.last.metadata.generation.is_some() { self.last.name() } else { self.uid.as_str() }
+    }
+
+    /// Reports the outcome of the deletion. Returns false if it must be tried again.
+    async fn conclude(&self, context: &Context, key: &Key, refusal: Option<ClientError>) -> bool {
         let topic = topic_name(&self.last);
-        // The record has only the uid of a resource that was deleted while no operator ran.
-        let name = if self.last.metadata.generation.is_some() { self.last.name() } else { self.uid.as_str() };
-        let path = format!("{}/{name}", key.0);
-        let resource = format!("KafkaTopic {path}");
-        if !self.is_protected() {
-            match topics::delete(admin, self.id, &path).await? {
-                Some(ClientError::Refused { code: ErrorCode::PolicyViolation, .. }) => {}
-                Some(error) if error.is_unknown_topic() => return Ok(true),
-                Some(error) => {
-                    tracing::warn!(namespace = key.0, cluster = key.1, %resource, %topic, %error, "a topic cannot be deleted");
-                    return Ok(false);
-                }
-                None => {
-                    tracing::info!(namespace = key.0, cluster = key.1, %resource, %topic, "deleted a topic with its KafkaTopic");
-                    return Ok(true);
-                }
+        let resource = format!("KafkaTopic {}/{}", key.0, self.name());
+        match refusal {
+            None if self.is_protected() => {}
+            Some(ClientError::Refused { code: ErrorCode::PolicyViolation, .. }) => {}
+            Some(error) if !error.is_unknown_topic() => {
+                tracing::warn!(namespace = key.0, cluster = key.1, %resource, %topic, %error, "a topic cannot be deleted");
+                return false;
+            }
+            // An earlier attempt may have deleted the topic, and lost its answer.
+            _ => {
+                tracing::info!(namespace = key.0, cluster = key.1, %resource, %topic, "deleted a topic with its KafkaTopic");
+                return true;
             }
         }
         // A retry would delete the topic as soon as somebody lifts its protection.
@@ -79,8 +80,27 @@ impl Orphan {
             "the topic {topic} stays, because it has {DELETION_PROTECTION_KEY}=true; create the KafkaTopic again to manage it"
         );
         report::event(context, (&self.last).into(), EventType::Warning, "TopicProtected", "Delete", note, None).await;
-        Ok(true)
+        true
     }
+}
+
+/// Deletes the topics that are not protected. Returns the uids of the resources for which that must be tried again.
+pub(super) async fn delete(
+    context: &Context,
+    key: &Key,
+    admin: &mut Admin,
+    orphans: &[Orphan],
+) -> Result<BTreeSet<String>, ClientError> {
+    let unprotected: Vec<(TopicId, &str)> =
+        orphans.iter().filter(|orphan| !orphan.is_protected()).map(|orphan| (orphan.id, orphan.name())).collect();
+    let mut refusals = topics::delete(admin, &key.0, &unprotected).await?;
+    let mut left = BTreeSet::new();
+    for orphan in orphans {
+        if !orphan.conclude(context, key, refusals.remove(&orphan.id)).await {
+            left.insert(orphan.uid.clone());
+        }
+    }
+    Ok(left)
 }
 
 /// Reconstructs a minimal KafkaTopic from an entry of the record.

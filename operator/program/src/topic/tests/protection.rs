@@ -1,6 +1,7 @@
 //! Protected topics, and the names of resources in requests.
 
 use ottla_config::catalogue::DELETION_PROTECTION_KEY;
+use ottla_vocabulary::TopicId;
 
 use super::*;
 
@@ -48,4 +49,22 @@ async fn a_return_to_kafka_removes_only_the_named_key() {
     };
     Box::pin(ottla_administration::execute(&action)).await.unwrap().unwrap();
     assert_eq!(broker.state().topics["orders"].config, names::keys([("retention.ms", "5")]));
+}
+
+#[tokio::test]
+async fn many_deletions_share_their_requests_and_name_their_namespace() {
+    let broker = Broker::start().await;
+    broker.state().create("protected", names::keys([(DELETION_PROTECTION_KEY, "true")]));
+    for number in 0..250 {
+        broker.state().create(&format!("topic-{number}"), BTreeMap::new());
+    }
+    let all = Vec::from_iter(broker.state().topics.values().map(|topic| (TopicId(topic.id), "a-resource")));
+    let access = Access::plaintext(broker.address.as_str());
+    let mut admin = Box::pin(ottla_administration::connect(&access)).await.unwrap();
+    let refused = Box::pin(topics::delete(&mut admin, "shop", &all)).await.unwrap();
+    assert_eq!(Vec::from_iter(refused.into_keys()), [all[0].0]);
+    let state = broker.state();
+    assert_eq!(Vec::from_iter(state.topics.keys()), ["protected"]);
+    assert_eq!(state.requests.iter().filter(|api| **api == ApiKey::DeleteTopics).count(), 2);
+    assert_eq!(Vec::from_iter(&state.senders[&ApiKey::DeleteTopics.key()]), ["ottla-operator KafkaTopic shop/*"]);
 }
