@@ -1,14 +1,15 @@
-//! A pruned KafkaTopic is traced, applied again and restored, and the volume of its broker grows.
+//! A KafkaTopic is pruned under load, traced, applied again and restored, and the volume of its broker grows.
 
 use std::ops::Range;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use ottla_harness::process;
 use ottla_test_clients::client::consume;
 use ottla_test_clients::{Client, Record};
 use ottla_test_end_to_end::Namespace;
-use ottla_test_end_to_end::kubernetes::{kubernetes, run};
-use ottla_test_end_to_end::load::{await_names, check_all_there, kafka, uids, writing};
+use ottla_test_end_to_end::kubernetes::{feed, kubernetes, run};
+use ottla_test_end_to_end::load::{await_names, kafka, uids};
 
 /// The volume is a folder on the disk of this machine, which may be nearly full. Nothing enforces its size.
 const CLUSTER: &str = r"
@@ -23,7 +24,7 @@ metadata: {name: my-cluster}
 spec:
   kafka:
     listeners: [{name: plain, port: 9092, type: internal, tls: false}]
-    config: {ottla.audit.enable: true, ottla.trash.disk.used.percent.max: 100}
+    config: {auto.create.topics.enable: false, ottla.audit.enable: true, ottla.trash.disk.used.percent.max: 100}
   entityOperator: {topicOperator: {}}
 ";
 
@@ -34,6 +35,8 @@ metadata: {name: shop-orders, labels: {strimzi.io/cluster: my-cluster}}
 spec: {topicName: orders, partitions: 1, config: {retention.ms: 3600000}}
 ";
 const RESOURCE: &str = "kafkatopic/shop-orders";
+/// The number of records that the load sends at once.
+const BATCH: usize = 5;
 
 /// Returns values of 10 kB each.
 fn values(numbers: Range<usize>) -> Vec<Option<String>> {
@@ -46,13 +49,10 @@ fn a_pruned_topic_comes_back_with_the_offsets_of_its_group_and_a_full_volume_gro
     namespace.apply(CLUSTER).unwrap();
     let cluster = namespace.wait_ready(&kafka()).unwrap();
     let bootstrap = cluster["status"]["listeners"][0]["bootstrapServers"].as_str().unwrap();
-    namespace.apply_example("topic.yaml").unwrap();
-    namespace.wait_ready("kafkatopic/my-topic").unwrap();
     await_names(&namespace);
     let pods = uids(&namespace);
 
-    let acknowledged = writing(&namespace, bootstrap, || prune_and_restore(&namespace, bootstrap));
-    check_all_there(&namespace, bootstrap, &acknowledged);
+    prune_and_restore(&namespace, bootstrap);
 
     let pool = "kafkanodepool/dual-role";
     namespace.ask(&["annotate", pool, "ottla.io/storage-max=1Gi"]).unwrap();
@@ -67,9 +67,10 @@ fn a_pruned_topic_comes_back_with_the_offsets_of_its_group_and_a_full_volume_gro
 
 fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
-    let ottla = |arguments: &[&str]| {
-        run(kubernetes().within(Command::new(&program).args(arguments).args(["--bootstrap-server", bootstrap])))
+    let command = |arguments: &[&str]| {
+        kubernetes().within(Command::new(&program).args(arguments).args(["--bootstrap-server", bootstrap]))
     };
+    let ottla = |arguments: &[&str]| run(command(arguments));
     let await_output = |arguments: &[&str], is_so: &dyn Fn(&str) -> bool| {
         let what = format!("reported by {arguments:?}");
         namespace.wait(RESOURCE, &what, |_| ottla(arguments).is_ok_and(|said| said.lines().any(is_so))).unwrap();
@@ -89,7 +90,11 @@ fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     read(0..100);
     write(100..200);
 
-    namespace.ask(&["delete", RESOURCE]).unwrap();
+    let acknowledged = std::thread::scope(|scope| {
+        let load = scope.spawn(|| write_until_refused(&mut command(&["produce", "orders"]), 200));
+        namespace.ask(&["delete", RESOURCE]).unwrap();
+        load.join().unwrap()
+    });
     let author = format!("KafkaTopic {}/shop-orders", namespace.name());
     await_output(&["topics", "list", "--deleted"], &|line: &str| line.contains("orders"));
     await_output(&["audit", "--topic", "orders"], &|line: &str| line.contains("Deleted") && line.contains(&author));
@@ -98,6 +103,24 @@ fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     namespace.wait_ready(RESOURCE).unwrap();
     ottla(&["topics", "restore", "orders"]).unwrap();
     namespace.wait_ready(RESOURCE).unwrap();
-    write(200..210);
-    read(100..210);
+    let end = ottla(&["consume", "orders", "--end"]).unwrap().lines().count();
+    // The last batch may have been written without an acknowledgement.
+    assert!((acknowledged..=acknowledged + BATCH).contains(&end), "{end} of {acknowledged} records are back");
+    write(end..end + 10);
+    read(100..end + 10);
+}
+
+/// Writes the values from `first` on until their topic is deleted. Returns the first number that was not acknowledged.
+fn write_until_refused(producer: &mut Command, first: usize) -> usize {
+    let deadline = Instant::now() + Duration::from_secs(120);
+    let mut next = first;
+    loop {
+        let lines = Vec::from_iter(values(next..next + BATCH).into_iter().flatten());
+        if let Err(error) = feed(producer, &lines.join("\n")) {
+            assert!(first < next, "the load never ran: {error:#}");
+            return next;
+        }
+        assert!(Instant::now() < deadline, "the topic is not deleted");
+        next += BATCH;
+    }
 }
