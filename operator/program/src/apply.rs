@@ -110,8 +110,7 @@ async fn execute(
             announce_growth(context, owner, action).await;
         }
         Action::Annotate { key, annotation, value } => {
-            let metadata = json!({"annotations": {*annotation: value}});
-            patch(context, namespace, key, json!({"metadata": metadata}), world).await?;
+            patch(context, namespace, key, json!({"metadata": {"annotations": {*annotation: value}}}), world).await?;
         }
         Action::Relabel { pod, labels, annotations } => {
             let metadata = json!({"labels": labels, "annotations": annotations});

@@ -54,7 +54,7 @@ pub(super) struct State {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Topic {
     pub(super) id: Uuid,
-    config: BTreeMap<String, String>,
+    pub(super) config: BTreeMap<String, String>,
 }
 
 impl Answers for State {
