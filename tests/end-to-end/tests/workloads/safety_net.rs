@@ -90,11 +90,8 @@ fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     read(0..100);
     write(100..200);
 
-    let acknowledged = std::thread::scope(|scope| {
-        let load = scope.spawn(|| write_until_refused(&mut command(&["produce", "orders"]), 200));
-        namespace.ask(&["delete", RESOURCE]).unwrap();
-        load.join().unwrap()
-    });
+    let prune = || drop(namespace.ask(&["delete", RESOURCE, "--wait=false"]).unwrap());
+    let acknowledged = write_until_deleted(&mut command(&["produce", "orders"]), 200, prune);
     let author = format!("KafkaTopic {}/shop-orders", namespace.name());
     await_output(&["topics", "list", "--deleted"], &|line: &str| line.contains("orders"));
     await_output(&["audit", "--topic", "orders"], &|line: &str| line.contains("Deleted") && line.contains(&author));
@@ -110,8 +107,9 @@ fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     read(100..end + 10);
 }
 
-/// Writes the values from `first` on until their topic is deleted. Returns the first number that was not acknowledged.
-fn write_until_refused(producer: &mut Command, first: usize) -> usize {
+/// Writes the values from `first` on, and calls `prune` after one batch. The operator deletes the topic seconds later, which
+/// ends the load. Returns the first number that was not acknowledged.
+fn write_until_deleted(producer: &mut Command, first: usize, prune: impl Fn()) -> usize {
     let deadline = Instant::now() + Duration::from_secs(120);
     let mut next = first;
     loop {
@@ -119,6 +117,9 @@ fn write_until_refused(producer: &mut Command, first: usize) -> usize {
         if let Err(error) = feed(producer, &lines.join("\n")) {
             assert!(first < next, "the load never ran: {error:#}");
             return next;
+        }
+        if next == first {
+            prune();
         }
         assert!(Instant::now() < deadline, "the topic is not deleted");
         next += BATCH;
