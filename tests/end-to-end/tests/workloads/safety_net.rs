@@ -67,10 +67,9 @@ fn a_pruned_topic_comes_back_with_the_offsets_of_its_group_and_a_full_volume_gro
 
 fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
-    let command = |arguments: &[&str]| {
-        kubernetes().within(Command::new(&program).args(arguments).args(["--bootstrap-server", bootstrap]))
+    let ottla = |arguments: &[&str]| {
+        run(kubernetes().within(Command::new(&program).args(arguments).args(["--bootstrap-server", bootstrap])))
     };
-    let ottla = |arguments: &[&str]| run(command(arguments));
     let await_output = |arguments: &[&str], is_so: &dyn Fn(&str) -> bool| {
         let what = format!("reported by {arguments:?}");
         namespace.wait(RESOURCE, &what, |_| ottla(arguments).is_ok_and(|said| said.lines().any(is_so))).unwrap();
@@ -90,8 +89,11 @@ fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
     read(0..100);
     write(100..200);
 
+    // A batch that is in flight at the deletion may otherwise be retried for two minutes.
+    let mut producer = Command::new("timeout");
+    producer.arg("30").arg(&program).args(["produce", "orders", "--bootstrap-server", bootstrap]);
     let prune = || drop(namespace.ask(&["delete", RESOURCE, "--wait=false"]).unwrap());
-    let acknowledged = write_until_deleted(&mut command(&["produce", "orders"]), 200, prune);
+    let acknowledged = write_until_deleted(&mut kubernetes().within(&producer), 200, prune);
     let author = format!("KafkaTopic {}/shop-orders", namespace.name());
     await_output(&["topics", "list", "--deleted"], &|line: &str| line.contains("orders"));
     await_output(&["audit", "--topic", "orders"], &|line: &str| line.contains("Deleted") && line.contains(&author));
