@@ -51,6 +51,9 @@ struct Arguments {
     /// Simulate such clusters with all writes synced through journals, and with power losses of all nodes.
     #[arg(long, conflicts_with_all = ["cluster", "balancing", "diskless", "mixed"])]
     journal: bool,
+    /// Simulate such clusters with an audit trail, and with topics that end in the trash.
+    #[arg(long, conflicts_with_all = ["cluster", "balancing", "diskless", "mixed", "journal"])]
+    safety_net: bool,
     /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
@@ -80,6 +83,7 @@ enum World {
     Diskless(Option<cluster::mutant::Mutant>),
     Mixed(Option<cluster::mutant::Mutant>),
     Journal(Option<cluster::mutant::Mutant>),
+    SafetyNet(Option<cluster::mutant::Mutant>),
 }
 
 /// The counters of a run that kept all promises.
@@ -101,6 +105,7 @@ impl World {
             World::Diskless(mutant) => of_cluster("--diskless", mutant, trouble::run_diskless),
             World::Mixed(mutant) => of_cluster("--mixed", mutant, trouble::run_mixed),
             World::Journal(mutant) => of_cluster("--journal", mutant, trouble::run_journaled),
+            World::SafetyNet(mutant) => of_cluster("--safety-net", mutant, trouble::run_safety_net),
             World::Balancing(mutant) => {
                 let name = mutant.map(balancing::Mutant::name);
                 explain("--balancing", seed, name, || balancing::run(seed, mutant)).map(Outcome::Balancing)
@@ -117,11 +122,13 @@ impl World {
             };
             return arguments.mutant.as_ref().map(named).transpose().map(World::Balancing);
         }
-        let is_cluster = arguments.cluster || arguments.diskless || arguments.mixed || arguments.journal;
+        let is_cluster =
+            arguments.cluster || arguments.diskless || arguments.mixed || arguments.journal || arguments.safety_net;
         let of_cluster = match (arguments.diskless, arguments.mixed) {
             (true, _) => World::Diskless,
             (_, true) => World::Mixed,
             _ if arguments.journal => World::Journal,
+            _ if arguments.safety_net => World::SafetyNet,
             _ => World::Cluster,
         };
         let Some(name) = &arguments.mutant else {
@@ -185,7 +192,7 @@ fn main() -> ExitCode {
         }
     }
     if let (0, [one, other]) = total.mixed.meetings.rarest()
-        && arguments.mixed
+        && (arguments.mixed || arguments.safety_net)
         && Meetings::SEEDS_MIN <= total.seeds
     {
         println!("broken: the features {one:?} and {other:?} never met");

@@ -228,7 +228,7 @@ pub(super) const IN_SYNC_MIN: usize = 2;
 
 /// Returns the partitions whose last copy no fault may destroy.
 fn guarded(image: &Image) -> impl Iterator<Item = &Arc<Partition>> {
-    let names = [TOPIC, OFFSETS, TRANSACTIONS, OUTPUT].into_iter().chain(mixed::TOPICS);
+    let names = [TOPIC, OFFSETS, TRANSACTIONS, OUTPUT, ottla_audit::TOPIC].into_iter().chain(mixed::TOPICS);
     names.filter_map(|name| image.topics.by_text(name)).flat_map(|topic| topic.partitions.values())
 }
 

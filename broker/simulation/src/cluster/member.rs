@@ -18,7 +18,7 @@ use ottla_waiting::{Disk, Runtime, Work};
 use ottla_wire::add_raft_voter_request::Listener;
 use parking_lot::Mutex;
 
-use super::mutant::{Mutant, snapshots};
+use super::mutant::{Mutant, snapshots, trail};
 use super::network::{Endpoint, SimulatedNetwork};
 use super::{Cluster, Death, Layout, Voting};
 use crate::disk::{DishonestSyncs, SimulatedDisk};
@@ -362,6 +362,9 @@ impl Member {
         }
         if self.mutant == Some(Mutant::EarlierBatchesForgotten) {
             snapshots::keep_last_batches(&self.disk);
+        }
+        if self.mutant == Some(Mutant::TrailPositionsForgotten) {
+            trail::forget_position(&self.disk);
         }
         if self.mutant == Some(Mutant::JournalsNotReplayed) {
             for directory in DIRECTORIES {

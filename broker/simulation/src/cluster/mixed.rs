@@ -4,6 +4,7 @@
 //! Clients know only their responses. The checks also see the disks: a `witness` adds each committed batch to a
 //! `journal`, which must agree with what the `producer`s were told. The `reader` compares replicas with the journal's
 //! model, `policy` says what the settings allow to disappear, and `progress` says what must.
+//! Some runs also check the audit `trail`, and end with their topics in the `trash`.
 
 mod changes;
 mod producer;
@@ -16,11 +17,15 @@ mod features;
 mod progress;
 mod reader;
 
+mod trail;
+mod trash;
+
 use std::ops::Range;
 
 use self::changes::Change;
 pub use self::features::{Feature, Meetings};
 use self::producer::Producer;
+pub(super) use self::trail::Trail;
 pub(super) use self::witness::Witness;
 use super::Cluster;
 use super::diskless::FaultyStore;
@@ -111,10 +116,7 @@ impl Mixed {
 
     /// Lets the producers write, and then may change a feature or a fault of the store, or check a replica.
     pub(super) fn step(&mut self, cluster: &mut Cluster) -> Kept {
-        for _ in 0..4 {
-            cluster.pass(self.random.below(200))?;
-            self.producers.iter_mut().try_for_each(|producer| producer.advance(cluster))?;
-        }
+        self.write(cluster)?;
         let topic = self.random.index(TOPICS.len());
         let broker = self.any_broker();
         match self.random.below(100) {
@@ -133,6 +135,21 @@ impl Mixed {
     /// Ends the faults of the store.
     pub(super) fn heal_store(&self) {
         self.store.iter().for_each(|faulty| faulty.store.bucket().heal());
+    }
+
+    fn write(&mut self, cluster: &mut Cluster) -> Kept {
+        for _ in 0..4 {
+            cluster.pass(self.random.below(200))?;
+            self.producers.iter_mut().try_for_each(|producer| producer.advance(cluster))?;
+        }
+        Ok(())
+    }
+
+    fn count_meetings(&mut self, witness: &mut Witness) {
+        if self.store.as_ref().is_some_and(|faulty| witness.journal.has_any(&faulty.store.bucket().downloaded)) {
+            witness.journal.features.insert(Feature::Diskless);
+        }
+        self.tally.meetings.on_partition(&witness.journal.features);
     }
 
     fn any_broker(&mut self) -> usize {

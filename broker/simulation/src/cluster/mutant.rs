@@ -3,6 +3,7 @@
 
 pub(super) mod pointers;
 pub(super) mod snapshots;
+pub(super) mod trail;
 
 use std::collections::BTreeSet;
 
@@ -11,8 +12,8 @@ use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::fetch_response::{EpochEndOffset, FetchableTopicResponse, PartitionData};
 use ottla_wire::frame::{request_frame, response_frame};
 use ottla_wire::{
-    AlterPartitionRequest, ApiKey, BrokerRegistrationRequest, FetchRequest, FetchResponse, Message, Reader,
-    RequestHeader, VoteRequest,
+    AlterPartitionRequest, ApiKey, BrokerRegistrationRequest, DescribeLogDirsResponse, FetchRequest, FetchResponse,
+    Message, Reader, RequestHeader, VoteRequest,
 };
 
 /// The id of `__cluster_metadata`, whose followers are voters.
@@ -69,11 +70,17 @@ pub enum Mutant {
     EarlierBatchesForgotten,
     /// A restarted broker discards the journals of its log directories.
     JournalsNotReplayed,
+    /// A broker serves the records in its trash without their aborted transactions.
+    TrashAbortsUnreported,
+    /// A broker reports that every replica in its trash was in sync.
+    StaleCopiesTrusted,
+    /// A restarted broker writes the audit trail again from the start of the metadata log.
+    TrailPositionsForgotten,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 24] = [
+    pub const ALL: [Mutant; 27] = [
         Mutant::CutToHighWatermark,
         Mutant::LastEpochsIgnored,
         Mutant::InSyncMinIgnored,
@@ -98,6 +105,9 @@ impl Mutant {
         Mutant::RemovalsUnreported,
         Mutant::EarlierBatchesForgotten,
         Mutant::JournalsNotReplayed,
+        Mutant::TrashAbortsUnreported,
+        Mutant::StaleCopiesTrusted,
+        Mutant::TrailPositionsForgotten,
     ];
 
     /// Returns the name used on the command line.
@@ -127,6 +137,9 @@ impl Mutant {
             Mutant::RemovalsUnreported => "removals-unreported",
             Mutant::EarlierBatchesForgotten => "earlier-batches-forgotten",
             Mutant::JournalsNotReplayed => "journals-not-replayed",
+            Mutant::TrashAbortsUnreported => "trash-aborts-unreported",
+            Mutant::StaleCopiesTrusted => "stale-copies-trusted",
+            Mutant::TrailPositionsForgotten => "trail-positions-forgotten",
         }
     }
 
@@ -174,6 +187,19 @@ impl Mutant {
             _ => return,
         };
         *frame = altered;
+    }
+
+    /// Alters a broker's response about its trash.
+    pub(super) fn alter_trash(self, response: &mut DescribeLogDirsResponse<'_>) {
+        match self {
+            Mutant::TrashAbortsUnreported => response.trash_aborted = ottla_wire::Array::default(),
+            Mutant::StaleCopiesTrusted => for_each(&mut response.trash, |directory| {
+                for_each(&mut directory.topics, |topic| {
+                    for_each(&mut topic.replicas, |replica| replica.was_in_sync = true);
+                });
+            }),
+            _ => {}
+        }
     }
 }
 

@@ -16,7 +16,7 @@ use ottla_vocabulary::Duration;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
-pub use self::mixed::{run_journaled, run_mixed};
+pub use self::mixed::{run_journaled, run_mixed, run_safety_net};
 use super::consumers::{Consumers, GroupTally};
 use super::diskless::{Diskless, DisklessTally};
 use super::groups::Commits;

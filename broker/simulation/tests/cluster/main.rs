@@ -25,6 +25,7 @@ mod nearest;
 mod placement;
 mod quorum;
 mod quotas;
+mod safety_net;
 mod scenarios;
 mod share_state;
 mod throttle;

@@ -35,7 +35,10 @@ fn seed(mutant: Mutant) -> Option<u64> {
         Mutant::MarkersDropped
         | Mutant::RemovalsUnreported
         | Mutant::EarlierBatchesForgotten
-        | Mutant::JournalsNotReplayed => None,
+        | Mutant::JournalsNotReplayed
+        | Mutant::TrashAbortsUnreported
+        | Mutant::StaleCopiesTrusted
+        | Mutant::TrailPositionsForgotten => None,
         Mutant::FencedEpochsAccepted | Mutant::LateEndsAccepted => Some(51),
     }
 }

@@ -76,6 +76,13 @@ impl Meetings {
         counts.min().expect("there are several features")
     }
 
+    /// Returns a feature that has met no other.
+    pub fn unmet(&self) -> Option<Feature> {
+        let met = pairs().filter(|[one, other]| 0 < self.0[*one as usize][*other as usize]);
+        let met: BTreeSet<Feature> = met.flatten().collect();
+        FEATURES.into_iter().find(|feature| !met.contains(feature))
+    }
+
     pub(super) fn on_partition(&mut self, features: &BTreeSet<Feature>) {
         for [one, other] in pairs().filter(|pair| pair.iter().all(|feature| features.contains(feature))) {
             self.0[one as usize][other as usize] += 1;

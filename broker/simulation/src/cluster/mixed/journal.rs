@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_agreement::{History, View};
 use ottla_records::{BatchHeader, BatchView, ControlRecordType, Decompressor};
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{Offset, ProducerId, Timestamp};
 
 use super::{Feature, PRODUCER_EXPIRATION_MS};
 use crate::broken;
@@ -20,7 +20,7 @@ use crate::model::Kept;
 pub(super) type BatchId = (i64, i16, i32);
 
 /// A committed batch.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) header: BatchHeader,
     /// The size of the log up to and including it.
@@ -35,7 +35,7 @@ pub(super) enum Commit {
 }
 
 /// A batch that a producer has sent.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Sent {
     crc: u32,
     wall_ms: i64,
@@ -47,7 +47,7 @@ struct Sent {
     outcome: Option<bool>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Journal {
     pub(super) entries: Vec<Entry>,
     pub(super) model: History,
@@ -143,6 +143,21 @@ impl Journal {
             {
                 broken!("the log contradicts what the producer of batch {id:?} was told: {sent:?}");
             }
+        }
+        Ok(())
+    }
+
+    /// Drops the transactions that a deletion has left open. Their producers may have been told of a commit, so a
+    /// restore from `start` must have `reported` their first offsets as losses.
+    pub(super) fn abandon_transactions(&mut self, start: Offset, reported: &[Offset]) -> Kept {
+        let is_unreported = |offset: &Offset| start <= *offset && reported.iter().all(|first| offset < first);
+        for id in std::mem::take(&mut self.open) {
+            let sent = self.sent.entry(id).or_default();
+            if sent.offsets.last().is_some_and(is_unreported) {
+                broken!("the open transaction of batch {id:?} is not among {reported:?}: {sent:?}");
+            }
+            sent.commit = None;
+            self.model.on_ended(ProducerId(id.0), false);
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use super::changes::configure;
 use super::policy::Policy;
 use super::producer::Producer;
 use super::reader::local_start;
-use super::{Feature, Mixed, TOPICS};
+use super::{Mixed, TOPICS};
 use crate::broken;
 use crate::cluster::diskless::TOPIC_RESOURCE;
 use crate::cluster::{Cluster, Death};
@@ -29,12 +29,7 @@ impl Mixed {
     pub(in crate::cluster) fn audit(&mut self, cluster: &mut Cluster) -> Kept {
         self.producers.clear();
         self.await_replicas(cluster, |this, cluster, topic, place, _| Ok(this.compare(cluster, topic, place)?.err()))?;
-        for witness in &mut cluster.agreement.witnesses {
-            if self.store.as_ref().is_some_and(|faulty| witness.journal.has_any(&faulty.store.bucket().downloaded)) {
-                witness.journal.features.insert(Feature::Diskless);
-            }
-            self.tally.meetings.on_partition(&witness.journal.features);
-        }
+        cluster.agreement.witnesses.iter_mut().for_each(|witness| self.count_meetings(witness));
         let filler = |topic| Producer::idempotent(topic, self.brokers.clone(), self.random.fork()).filler();
         self.producers = (0..TOPICS.len()).map(filler).collect();
         self.await_replicas(cluster, Mixed::backlog)?;

@@ -19,7 +19,7 @@ const VERSION: i16 = 12;
 /// A replica from its log start to its last stable offset.
 pub(super) struct Reading {
     pub(super) view: View,
-    markers: BTreeSet<Offset>,
+    pub(super) markers: BTreeSet<Offset>,
 }
 
 /// A reading, or the reason why a replica did not serve all its records.
@@ -99,7 +99,7 @@ fn read(cluster: &mut Cluster, topic: usize, place: usize, partition_max_bytes: 
 }
 
 /// Checks the last values, and every record that was never under compaction. Notes what the cleaner has removed.
-fn check(witness: &mut Witness, place: usize, reading: &Reading) -> Result<(), Difference> {
+pub(super) fn check(witness: &mut Witness, place: usize, reading: &Reading) -> Result<(), Difference> {
     let range = reading.view.range.clone();
     let mut model = View { range: range.clone(), ..witness.model_for(place).view(range.start) };
     let journal = &mut witness.journal;

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use ottla_agreement::History;
 use ottla_metadata::Image;
@@ -21,6 +22,8 @@ use crate::model::{Kept, Violation};
 
 pub(in crate::cluster) struct Witness {
     topic: &'static str,
+    /// The newest image that has the topic. Brokers go on serving a deleted topic until they learn of the deletion.
+    pub(super) image: Option<Arc<Image>>,
     pub(super) journal: Journal,
     pub(super) policies: Policies,
     /// The highest offset in any DeleteRecords request.
@@ -57,6 +60,7 @@ impl Witness {
     pub(super) fn new(topic: &'static str) -> Witness {
         Witness {
             topic,
+            image: None,
             journal: Journal::default(),
             policies: Policies::default(),
             deletion_requested: Offset::ZERO,
@@ -70,9 +74,13 @@ impl Witness {
     }
 
     /// Observes all replicas, given the newest image.
-    pub(in crate::cluster) fn check(&mut self, members: &[Member], image: &Image) -> Kept {
+    pub(in crate::cluster) fn check(&mut self, members: &[Member], image: &Arc<Image>) -> Kept {
         let name = self.topic;
         let _span = tracing::info_span!("witness", name).entered();
+        if image.topics.by_text(name).is_some() {
+            self.image = Some(Arc::clone(image));
+        }
+        let Some(image) = self.image.clone() else { return Ok(()) };
         let Some(partition) = image.topics.by_text(name).and_then(|topic| topic.partition(PartitionIndex(0))) else {
             return Ok(());
         };
@@ -84,7 +92,7 @@ impl Witness {
             if image.cluster.broker(NodeId(member.id)).is_some() {
                 self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
             }
-            if self.observe(place, member, image).is_none() {
+            if self.observe(place, member, &image).is_none() {
                 self.replicas.remove(&place);
             }
         }
@@ -95,9 +103,10 @@ impl Witness {
         let extent = Extent { wall: Timestamp(self.journal.wall_ms), end: self.journal.end(), bytes };
         let now = Runtime::now(&members[0].runtime).instant;
         let current = self.known.values().find(|(end, _)| *end == image.end);
-        let newest = current.map_or_else(|| Policy::of(image, name), |(_, policy)| *policy);
+        let newest = current.map_or_else(|| Policy::of(&image, name), |(_, policy)| *policy);
         self.policies.on_seen(newest, self.known.values().map(|(_, policy)| *policy), now, extent);
-        self.check_start().map_err(named)
+        let highest = self.replicas.iter().map(|(place, replica)| (replica.start, place + 1)).max();
+        highest.map_or(Ok(()), |(start, node)| self.check_start(start, node)).map_err(named)
     }
 
     /// Returns the model for a replica. A producer snapshot does not say which markers are still uncommitted, so a log that
@@ -119,6 +128,9 @@ impl Witness {
         let node = member.apis.as_ref()?.node();
         let image = node.image();
         image.cluster.broker(NodeId(member.id))?;
+        if newest.end < image.end && image.topics.by_text(self.topic).is_none() {
+            return None;
+        }
         // The policy of a starting broker counts only after it has caught up once.
         if !member.has_entered() && known.is_none() && Policy::of(&image, self.topic) != Policy::of(newest, self.topic)
         {
@@ -164,9 +176,10 @@ impl Witness {
     }
 
     /// Checks that there is a reason for the loss of each record that a log start has passed.
-    fn check_start(&mut self) -> Kept {
-        let highest = self.replicas.iter().map(|(place, replica)| (replica.start, place + 1)).max();
-        let Some((start, node)) = highest.filter(|(start, _)| self.journal.start < *start) else { return Ok(()) };
+    pub(super) fn check_start(&mut self, start: Offset, node: usize) -> Kept {
+        if start <= self.journal.start {
+            return Ok(());
+        }
         tracing::info!(start = start.0, node, "the log start advances");
         let records = self.journal.model.view(Offset::ZERO).records;
         let last: BTreeMap<_, _> = records.iter().map(|(offset, record)| (&record.key, (*offset, record))).collect();

@@ -1,7 +1,7 @@
 //! Runs the [mixed workload](crate::cluster::mixed) under the faults of other runs.
 
 use super::{DISKS_EVERY, Run, Tally};
-use crate::cluster::mixed::Mixed;
+use crate::cluster::mixed::{Meetings, Mixed, Trail};
 use crate::cluster::mutant::Mutant;
 use crate::cluster::scenario::{Scenario, Trouble};
 use crate::cluster::{Death, NetworkFaults};
@@ -10,6 +10,12 @@ use crate::random::Random;
 
 /// About a virtual minute.
 const STEPS: u32 = 100;
+
+/// The steps with faults during and after the deletion of the topics.
+const DELETION_STEPS: u32 = 15;
+
+/// The trash keeps topics for a week, which no jump of a clock reaches.
+const SAFETY_NET: &str = "ottla.audit.enable=true\nottla.audit.access.enable=true\nottla.trash.retention.ms=604800000";
 
 /// The sizes of journals. The smallest wraps after 16 commits.
 const JOURNAL_BYTES: [u32; 5] = [0, 1 << 16, 1 << 16, 1 << 16, 1 << 18];
@@ -22,10 +28,7 @@ const CLOCKS_PASSED_MS: i64 = 6 * 3_600_000;
 /// # Errors
 /// The first violation.
 pub fn run_mixed(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
-    let mut random = Random::new(seed).fork();
-    let scenario = if seed % DISKS_EVERY == 3 { Scenario::of_disks(&mut random, 0) } else { Scenario::of(&mut random) };
-    let run = Run::of(seed, Scenario { features: Vec::new(), steps: STEPS, ..scenario }, random);
-    perform(run, seed, mutant, Run::change_faults)
+    perform(Run::mixed(seed), seed, mutant, Run::change_faults)
 }
 
 /// Like [`run_mixed`], with all writes synced through small journals. All nodes lose power at once, too.
@@ -40,12 +43,49 @@ pub fn run_journaled(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
     perform(run, seed, mutant, |run| if run.random.percent(3) { run.black_out() } else { run.change_faults() })
 }
 
+/// Like [`run_mixed`], with an audit trail, and with topics that end in the trash. Features count as having met only if
+/// the trail has no gap, and their topic can be restored.
+///
+/// # Errors
+/// The first violation.
+pub fn run_safety_net(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
+    let mut run = Run::mixed(seed);
+    (0..run.cluster.len()).for_each(|place| run.cluster.configure(place, SAFETY_NET));
+    if run.scenario.syncs {
+        run.resize_journals();
+    }
+    let mut mixed = run.begin_mixed(seed, mutant)?;
+    let mut trail = Trail::begin(&mut run.cluster)?;
+    for _ in 0..run.scenario.steps {
+        mixed.step(&mut run.cluster)?;
+        run.change_faults()?;
+        trail.observe(&run.cluster);
+    }
+    // Faults during a deletion may leave only stale copies. After a calm one, only the loss of two disks may.
+    let is_calm = run.random.percent(35);
+    if is_calm {
+        run.heal_and_delete(&mut mixed)?;
+    }
+    let replaced = run.tally.replaced;
+    for _ in 0..DELETION_STEPS {
+        mixed.request_deletion(&mut run.cluster)?;
+        match run.random.percent(5) {
+            true if run.scenario.syncs => run.black_out()?,
+            true => run.brokers().for_each(|place| run.end(place, Death::Kill)),
+            false => run.change_faults()?,
+        }
+    }
+    run.heal_and_delete(&mut mixed)?;
+    mixed.audit_trash(&mut run.cluster, is_calm && run.tally.replaced - replaced < 2)?;
+    run.tally.mixed = mixed.tally;
+    if !trail.audit(&mut run.cluster)? {
+        run.tally.mixed.meetings = Meetings::default();
+    }
+    Ok(run.finish())
+}
+
 fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>, change_faults: fn(&mut Run) -> Kept) -> Kept<Tally> {
-    let brokers = run.brokers();
-    let mut mixed = Mixed::attach(&mut run.cluster, brokers, run.scenario.syncs, run.random.fork());
-    mixed.focus(seed);
-    run.start(mutant)?;
-    mixed.begin(&mut run.cluster, run.scenario.delays_requests())?;
+    let mut mixed = run.begin_mixed(seed, mutant)?;
     for _ in 0..run.scenario.steps {
         mixed.step(&mut run.cluster)?;
         change_faults(&mut run)?;
@@ -62,6 +102,30 @@ fn perform(mut run: Run, seed: u64, mutant: Option<Mutant>, change_faults: fn(&m
 }
 
 impl Run {
+    fn mixed(seed: u64) -> Run {
+        let mut random = Random::new(seed).fork();
+        let scenario =
+            if seed % DISKS_EVERY == 3 { Scenario::of_disks(&mut random, 0) } else { Scenario::of(&mut random) };
+        Run::of(seed, Scenario { features: Vec::new(), steps: STEPS, ..scenario }, random)
+    }
+
+    fn begin_mixed(&mut self, seed: u64, mutant: Option<Mutant>) -> Kept<Mixed> {
+        let brokers = self.brokers();
+        let mut mixed = Mixed::attach(&mut self.cluster, brokers, self.scenario.syncs, self.random.fork());
+        mixed.focus(seed);
+        self.start(mutant)?;
+        mixed.begin(&mut self.cluster, self.scenario.delays_requests())?;
+        Ok(mixed)
+    }
+
+    /// Ends all faults, and deletes the topics that are left.
+    fn heal_and_delete(&mut self, mixed: &mut Mixed) -> Kept {
+        mixed.heal_store();
+        self.recover()?;
+        self.await_sync()?;
+        mixed.delete_topics(&mut self.cluster)
+    }
+
     /// Faults are rarer than in other runs, so that records flow while a replica is away.
     fn change_faults(&mut self) -> Kept {
         match self.random.below(100) {

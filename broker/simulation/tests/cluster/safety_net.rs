@@ -1,0 +1,37 @@
+//! The trash and the audit trail among all other features. `cargo xtask long simulation --safety-net` runs more seeds.
+
+use ottla_simulation::cluster::mixed::Meetings;
+use ottla_simulation::cluster::mutant::Mutant;
+use ottla_simulation::cluster::trouble::{Tally, run_safety_net};
+
+/// The number of seeds among which a planted bug must be found.
+const FOUND_WITHIN: u64 = 200;
+
+fn tally(seed: u64) -> Tally {
+    run_safety_net(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {}", violation.0))
+}
+
+#[test]
+fn the_trash_and_the_trail_agree_with_the_model_and_meet_every_feature() {
+    let mut meetings = Meetings::default();
+    let last = (0..Meetings::SEEDS_MIN).map(|turn| turn * Meetings::ALL_FEATURES_EVERY).find(|seed| {
+        meetings.add(&tally(*seed).mixed.meetings);
+        meetings.unmet().is_none()
+    });
+    let last = last.unwrap_or_else(|| panic!("they never met {:?}", meetings.unmet()));
+    println!("they have met all features after seed {last}");
+}
+
+#[test]
+fn every_planted_bug_is_found_and_nothing_without_it() {
+    for (mutant, symptom) in [
+        (Mutant::TrashAbortsUnreported, "only the copy shows"),
+        (Mutant::StaleCopiesTrusted, "the copy ends at"),
+        (Mutant::TrailPositionsForgotten, "an event is repeated"),
+    ] {
+        let finds = |seed: &u64| run_safety_net(*seed, Some(mutant)).is_err_and(|found| found.0.contains(symptom));
+        let seed = (0..FOUND_WITHIN).find(finds).unwrap_or_else(|| panic!("no seed finds {}", mutant.name()));
+        println!("{} is found by seed {seed}", mutant.name());
+        tally(seed);
+    }
+}
