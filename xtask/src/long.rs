@@ -19,6 +19,7 @@ mod kubernetes;
 mod overload;
 mod programs;
 mod results;
+mod safety_net;
 mod scenarios;
 mod services;
 mod simulated;
@@ -91,6 +92,9 @@ enum Run {
         /// Run such clusters with all writes synced through journals, and with power losses of all nodes.
         #[arg(long, conflicts_with_all = ["clusters", "balancing", "diskless", "mixed"])]
         journal: bool,
+        /// Run such clusters with an audit trail, and with topics that end in the trash.
+        #[arg(long, conflicts_with_all = ["clusters", "balancing", "diskless", "mixed", "journal"])]
+        safety_net: bool,
     },
     /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
@@ -116,6 +120,8 @@ enum Run {
     },
     /// Diskless topics on six brokers in three racks, while the store fails and brokers are killed and restarted.
     Diskless,
+    /// Restore a deleted topic after the loss of a disk, start other brokers on trash, and grow a volume. Needs root.
+    SafetyNet,
     /// Break pods, disks, the network, the store and the operator on the local Kubernetes, under checked load.
     Fire(fire::Arguments),
     /// Roll three brokers behind slow DNS and load balancers, and measure the longest pause of two producers.
@@ -306,12 +312,13 @@ fn track(run: impl FnOnce() -> Result<Finding>) -> Result<()> {
 fn perform(run: &Run) -> Result<Finding> {
     Ok(match run {
         Run::Simulation { minutes, seeds, from, mixed: true, .. } => simulated::mixed(*minutes, *seeds, *from)?,
-        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless, journal, .. } => {
+        Run::Simulation { minutes, seeds, from, clusters, balancing, diskless, journal, safety_net, .. } => {
             let world = match (clusters, balancing, diskless) {
                 (true, _, _) => ("simulation --clusters", Some("--cluster")),
                 (_, true, _) => ("simulation --balancing", Some("--balancing")),
                 (_, _, true) => ("simulation --diskless", Some("--diskless")),
                 _ if *journal => ("simulation --journal", Some("--journal")),
+                _ if *safety_net => ("simulation --safety-net", Some("--safety-net")),
                 _ => ("simulation", None),
             };
             simulated::simulation(*minutes, *seeds, *from, world)?
@@ -321,6 +328,7 @@ fn perform(run: &Run) -> Result<Finding> {
         Run::OddValues => simulated::odd_values()?,
         Run::Cluster { minutes, seed } => scenarios::cluster(*minutes, *seed)?,
         Run::Diskless => diskless::run()?,
+        Run::SafetyNet => safety_net::run()?,
         Run::Fire(arguments) => fire::run(arguments)?,
         Run::Roll => kubernetes::roll()?,
         Run::Kubernetes(arguments) => kubernetes::tests(arguments)?,

@@ -159,6 +159,9 @@ pub const REGISTRY: Package = package("docker-registry", "docker-registry --vers
 /// Formats the disks that tests fill or freeze.
 pub const E2FSPROGS: Package = package("e2fsprogs", "mkfs.ext4 -V");
 
+/// A consumer that dumps records with their offsets.
+pub const KCAT: Package = package("kcat", "kcat -V");
+
 /// For nodes: the network, the sandbox of each pod, a shell for the pods that make volumes, and disks that tests can fill.
 const NODES: &[Package] = &[
     package("containernetworking-plugins", "CNI_COMMAND=VERSION /usr/lib/cni/bridge | grep -F 1.0.0"),

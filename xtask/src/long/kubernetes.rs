@@ -125,7 +125,7 @@ fn compile() -> Result<impl Iterator<Item = Binary>> {
 }
 
 /// Builds the images and starts the cluster, so that neither counts against the time limit of a test binary.
-fn start_with_nodes(variant: Variant) -> Result<()> {
+pub(super) fn start_with_nodes(variant: Variant) -> Result<()> {
     step(&mut Job::xtask(&["images"]).command()?, "images", "build the images")?;
     start(variant, &["--nodes", "3"])
 }

@@ -14,7 +14,7 @@ use super::{Finding, cargo, listen};
 use crate::{build, packages, place, program, progress};
 
 /// The commits that count as released, and whose operator can run three nodes.
-const RELEASES: [&str; 2] = ["0e1e38a3", "5c403eb0"];
+pub(super) const RELEASES: [&str; 2] = ["0e1e38a3", "5c403eb0"];
 
 /// Ends the last line of each test, after the number of its records.
 const ARRIVED: &str = " records arrived once";
@@ -22,7 +22,7 @@ const ARRIVED: &str = " records arrived once";
 const PROGRAMS: [&str; 2] = ["ottla-broker", "ottla-operator"];
 
 /// Stands for the profile if `OTTLA_PROFILE` names none.
-const UNOPTIMIZED: &str = "unoptimized";
+pub(super) const UNOPTIMIZED: &str = "unoptimized";
 
 /// The arguments of `upgrade`.
 #[derive(clap::Args)]

@@ -1,4 +1,4 @@
-//! Replaces the program of a node, which keeps its configuration, addresses and directory.
+//! Replaces the program or the disk of a node, which keeps its configuration and addresses.
 
 use std::net::TcpStream;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -31,6 +31,16 @@ impl Cluster {
             }
         }
         self.start_node(id)
+    }
+
+    /// Gives a stopped broker an empty, formatted directory.
+    ///
+    /// # Errors
+    /// When the old one cannot be removed, or the node is a voter of a dynamic quorum.
+    pub fn replace_disk(&self, id: i32) -> Result<()> {
+        let node = &self.nodes[&id];
+        std::fs::remove_dir_all(node.folder.join("data")).context("remove the log directory")?;
+        said(&mut node.format_command(&self.id)?).map(drop)
     }
 
     /// Returns the program of a node.

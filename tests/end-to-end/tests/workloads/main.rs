@@ -9,6 +9,7 @@ mod accounts;
 mod backup;
 mod connect;
 mod disruptions;
+mod growth;
 mod hibernation_and_recovery;
 mod listeners;
 mod mirror;
