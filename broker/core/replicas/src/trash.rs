@@ -254,6 +254,11 @@ impl KeptTopic {
         }
     }
 
+    /// Returns whether the topic has stray folders. They may be the last copy, so they stay listed until they are erased.
+    fn has_strays(&self) -> bool {
+        self.is_stray && !self.replicas.is_empty()
+    }
+
     fn kept_until_ms(&self) -> i64 {
         self.expires_at_ms.max(self.pinned_until_ms)
     }

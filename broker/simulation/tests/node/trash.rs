@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ottla_commit_log::files::{Durability, read_whole, replace_whole};
 use ottla_commit_log::{Files, partition_metadata};
 use ottla_config::memory::Part;
 use ottla_records::batches;
@@ -203,15 +204,32 @@ fn the_trash_counts_as_memory_and_stays_within_its_share() {
 }
 
 #[test]
-fn the_folder_of_an_unknown_topic_is_readable_and_time_alone_does_not_erase_it() {
-    for (action, folders_left) in [(LIST, 1), (PURGE, 0)] {
-        let id = Uuid([9; 16]);
-        let after = start_with_stray(id);
-        assert_eq!(batch_count(&after, id), Ok(3));
-        ask(&after, action, id).take().unwrap();
-        after.pass(30_000);
-        assert_eq!((listed(&after).as_str(), folder_count(&after)), ("", folders_left));
-    }
+fn the_folder_of_an_unknown_topic_stays_listed_and_readable_until_it_is_purged() {
+    let id = Uuid([9; 16]);
+    let world = start_with_stray(id);
+    world.pass(30_000);
+    world.disk.set_capacity(Some(world.disk.used() * 100 / 97));
+    world.pass(1500);
+    world.disk.set_capacity(None);
+    assert_eq!((listed(&world).as_str(), batch_count(&world, id)), ("flights", Ok(3)));
+    ask(&world, PURGE, id).take().unwrap();
+    assert_eq!((listed(&world).as_str(), folder_count(&world)), ("", 0));
+}
+
+#[test]
+fn expiries_do_not_displace_the_tombstone_of_a_purge() {
+    let disk = start(SimulatedDisk::new(1), "").disk.after_kill(1);
+    let path = Path::new("/data/.ottla_erased");
+    let line = |time: u128| format!("{} {time} {}\n", TopicId(Uuid(time.to_be_bytes())), time == 100);
+    let lines: Vec<String> = (100..5200).map(line).collect();
+    replace_whole(&disk, path, lines.concat().as_bytes(), Durability::Synced).unwrap();
+    let world = start(disk, "");
+    fill(&world, "flights", &[(KEY, "0")], 10);
+    delete(&world, "flights");
+    world.pass(1500);
+    let stored = String::from_utf8(read_whole(&world.disk, path, 1 << 20).unwrap().unwrap()).unwrap();
+    assert_eq!(stored.lines().count(), 5001);
+    assert_eq!([100, 200, 201].map(|time| stored.contains(&line(time))), [true, false, true]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::frame::request_frame;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use ottla_wire::trash::{PURGE, READ};
+use ottla_wire::trash::{ERASED, PURGE, READ};
 use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_wire::{
     CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse, DeleteGroupsRequest, DeleteRecordsRequest,
@@ -215,6 +215,21 @@ fn a_read_and_a_purge_of_the_trash_name_the_topic() {
         world.send(&DescribeLogDirsRequest { trash_action, trash_topic_id, trash_log_dir, ..Default::default() }, 4);
     }
     assert_eq!(lines(&mut world)[3..], ["read topic t", "purge topic t"]);
+}
+
+#[test]
+fn a_reported_purge_names_its_sender_if_it_erases_a_copy() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "ottla.trash.retention.ms=3600000");
+    assert_eq!(world.create("t", 1), 0);
+    let trash_purged = vec![world.topic_id("t")].into();
+    let request = DescribeLogDirsRequest { trash_action: ERASED, trash_purged, ..Default::default() };
+    assert_eq!(delete(&mut world, "t"), ErrorCode::None);
+    for _ in 0..2 {
+        world.pass(1000);
+        world.send(&request, 4);
+    }
+    assert_eq!(lines(&mut world)[2..], ["purge topic t reason:>reported as purged"]);
 }
 
 #[test]

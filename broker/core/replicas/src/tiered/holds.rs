@@ -1,9 +1,14 @@
 //! Keeps the objects of a topic that is in the trash. Any broker sweeps, also one that never saw the deletion, so the expiry
 //! is an object in the topic's folder. A purge writes a second object, which a late pin cannot overwrite.
+//! A third has the topic's own retention, in case no broker that saw the deletion reaches the store.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_config::trash::RETENTION;
+use ottla_metadata::Image;
+use ottla_metadata::image::Resource;
 use ottla_store::StoreError;
 use ottla_vocabulary::TopicId;
 
@@ -13,6 +18,7 @@ use crate::replicas::Replicas;
 
 pub(super) const KEPT: &str = "kept-until";
 pub(super) const PURGED: &str = "purged";
+pub(super) const OWN_RETENTION: &str = "kept-for";
 
 /// A change of the time until which a topic's objects stay. A greater one supersedes a lesser one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,13 +40,68 @@ impl Replicas {
 
     /// Writes the holds to the store in the background, with retries.
     pub(crate) fn store_holds(&self) {
-        if let Some(tier) = self.tier.as_ref().filter(|tier| tier.claim_holds()) {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(tier).keep_storing_holds()));
+        if let Some(tier) = &self.tier {
+            tier.store_holds();
         }
     }
 }
 
 impl Tier {
+    pub(super) fn store_holds(self: &Arc<Self>) {
+        if self.claim_holds() {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_storing_holds()));
+        }
+    }
+
+    /// Updates the own retention in the folders of existing topics. `stored` has the values that this process has stored.
+    pub(super) async fn store_retentions(
+        &self,
+        image: &Image,
+        ids: &[TopicId],
+        stored: &mut BTreeMap<TopicId, String>,
+    ) -> Result<(), StoreError> {
+        stored.retain(|id, _| image.topics.get(*id).is_some());
+        for &id in ids {
+            let Some(topic) = image.topics.get(id) else { continue };
+            let settings = image.configs.get(&Resource::topic(topic.name.as_str()));
+            let own = settings.and_then(|settings| settings.get(RETENTION));
+            if own == stored.get(&id) {
+                continue;
+            }
+            let key = format!("{}/{id}/{OWN_RETENTION}", self.root);
+            if let Some(own) = own {
+                let found = self.store.get(&key).await?;
+                if found.as_deref() != Some(own.as_bytes()) {
+                    self.store.put(&key, own.clone().into()).await?;
+                }
+                stored.insert(id, own.clone());
+            } else {
+                self.store.delete(&key).await?;
+                stored.remove(&id);
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts the retention of a deleted topic that has data but no hold. Returns whether its objects must stay.
+    pub(super) async fn hold_if_missed(&self, id: TopicId, names: &[String]) -> Result<bool, StoreError> {
+        let has_hold = names.iter().any(|name| name == KEPT || name == PURGED);
+        if has_hold || names.iter().all(|name| name == MARK || name == OWN_RETENTION) {
+            return Ok(false);
+        }
+        let key = format!("{}/{id}/{OWN_RETENTION}", self.root);
+        let has_own = names.iter().any(|name| name == OWN_RETENTION);
+        let stored = if has_own { self.store.get(&key).await? } else { None };
+        let own = stored.and_then(|bytes| String::from_utf8(bytes).ok());
+        let retention_ms = self.view.config().ottla.trash.retention_ms_of(own.as_deref());
+        if retention_ms == 0 {
+            return Ok(false);
+        }
+        let new = Hold::Initial(self.now().wall.0.saturating_add(retention_ms));
+        let hold = *self.holds.lock().entry(id).or_insert(new);
+        Ok(self.is_in_force(hold))
+    }
+
     /// Returns whether a deleted topic's objects must stay, given the names in its folder.
     pub(super) async fn is_held(&self, id: TopicId, names: &[String]) -> Result<bool, StoreError> {
         if names.iter().any(|name| name == PURGED) || !names.iter().any(|name| name == KEPT) {

@@ -4,7 +4,7 @@
 //! A topic that an image lacks may also be newer than the image. So its folder has a mark with a metadata offset at
 //! which it existed, and only an image from there on proves that it was deleted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -12,7 +12,7 @@ use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 
 use super::Tier;
-use super::holds::{Hold, KEPT, PURGED};
+use super::holds::{Hold, KEPT, OWN_RETENTION, PURGED};
 use crate::diskless;
 
 pub(super) const MARK: &str = "exists";
@@ -58,19 +58,25 @@ impl Tier {
 
     pub(super) async fn keep_sweeping(self: Arc<Self>, interval: Duration) {
         let mut absent = BTreeSet::new();
+        let mut retentions = BTreeMap::new();
         loop {
             self.disks.sleep(interval).await;
             self.expire_cached();
-            if let Err(error) = self.sweep(&mut absent).await {
+            if let Err(error) = self.sweep(&mut absent, &mut retentions).await {
                 self.failures.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!("look for deleted topics in tiered storage: {error}");
             }
+            self.store_holds();
         }
     }
 
     /// Returns the first failure. A topic whose objects are locked does not keep those of others. `absent` carries the
     /// deleted topics from one sweep to the next.
-    async fn sweep(&self, absent: &mut BTreeSet<TopicId>) -> Result<(), StoreError> {
+    async fn sweep(
+        &self,
+        absent: &mut BTreeSet<TopicId>,
+        retentions: &mut BTreeMap<TopicId, String>,
+    ) -> Result<(), StoreError> {
         let image = self.view.image();
         let config = self.view.config();
         let absent_before = std::mem::take(absent);
@@ -80,7 +86,10 @@ impl Tier {
             image.topics.get(*id).is_none() && unstored.get(id).is_none_or(|hold| !self.is_in_force(*hold))
         };
         let names = self.store.list(&self.root).await?;
-        let mut swept = Ok(());
+        let ids: Vec<TopicId> = names.iter().filter_map(|name| name.parse().ok().map(TopicId)).collect();
+        // The image of a broker that has yet to register may be old.
+        let is_current = config.roles.broker && self.view.is_registered(&image);
+        let mut swept = if is_current { self.store_retentions(&image, &ids, retentions).await } else { Ok(()) };
         let topics = self.topics.lock().clone();
         for (id, (name, existed)) in topics {
             if is_absent(&id) && existed <= image.end {
@@ -88,11 +97,11 @@ impl Tier {
                 swept = swept.and(deleted.inspect(|()| _ = self.topics.lock().remove(&id)));
             }
         }
-        absent.extend(names.iter().filter_map(|name| name.parse().ok().map(TopicId)).filter(is_absent));
+        absent.extend(ids.into_iter().filter(is_absent));
         for &id in &*absent {
             // A controller may not know the brokers' trash. A broker may have missed the deletion, so it leaves the others
             // time to store their hold.
-            if config.roles.broker && (config.ottla.trash.retention_ms == 0 || absent_before.contains(&id)) {
+            if config.roles.broker && absent_before.contains(&id) {
                 let is_purged = unstored.get(&id) == Some(&Hold::Released);
                 swept = swept.and(self.sweep_topic(id, image.end, is_purged).await);
             }
@@ -114,8 +123,12 @@ impl Tier {
         }
         let names = self.store.list(&folder).await?;
         // A hold that is written after a sweep has no mark beside it.
-        let has_only_holds = !names.is_empty() && names.iter().all(|name| name == KEPT || name == PURGED);
-        if (existed.is_none() && !has_only_holds) || (!is_purged && self.is_held(id, &names).await?) {
+        let has_only_holds =
+            !names.is_empty() && names.iter().all(|name| [KEPT, PURGED, OWN_RETENTION].contains(&name.as_str()));
+        if existed.is_none() && !has_only_holds {
+            return Ok(());
+        }
+        if !is_purged && (self.is_held(id, &names).await? || self.hold_if_missed(id, &names).await?) {
             return Ok(());
         }
         let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;
@@ -124,7 +137,7 @@ impl Tier {
         }
         // The mark goes last, so that an interrupted sweep is repeated.
         for partition in names {
-            if ![MARK, INHERITED, KEPT, PURGED].contains(&partition.as_str()) {
+            if ![MARK, INHERITED, KEPT, PURGED, OWN_RETENTION].contains(&partition.as_str()) {
                 self.store.delete_folder(&format!("{folder}/{partition}")).await?;
             }
         }

@@ -46,6 +46,9 @@ impl Replicas {
         for (id, removal) in removals {
             if let Some(expiry) = self.expiry_of(&removal.topic.name, Some(removal)) {
                 self.hold_objects(*id, Hold::Initial(expiry));
+            } else if removal.settings.contains_key(RETENTION) {
+                // The store may still have an earlier retention of the topic.
+                self.hold_objects(*id, Hold::Initial(0));
             }
         }
         for known in deleted.iter().filter_map(|id| Removal::of(before, *id)) {
@@ -154,7 +157,10 @@ impl Replicas {
             configs: settings.map(|(name, value)| TrashedConfig { name: name.into(), value: value.into() }).collect(),
             ..TrashedTopic::default()
         });
-        self.hold_objects(id, Hold::Initial(expires_at_ms));
+        // Only the store knows the retention of a stray's topic.
+        if removal.is_some() {
+            self.hold_objects(id, Hold::Initial(expires_at_ms));
+        }
         for (directory, trash) in self.trashes() {
             trash.index.lock().insert(id, Some(note.clone()));
             let trash = Arc::clone(trash);
@@ -312,6 +318,7 @@ impl Replicas {
         let Some(trash) = directory.trash.clone() else { return };
         // The directory's maintenance repeats this after a failure, and reports it.
         drop(trash.load_tombstones(&self.view.image()));
+        self.release_purged(&trash);
         if trash.is_empty() {
             folders
                 .into_iter()
@@ -336,9 +343,14 @@ impl Replicas {
     /// Returns whether a folder belongs to the trash.
     fn load_folder(&self, trash: &Trash, folder: &str) -> Result<bool, FileError> {
         if let Some(id) = topic_of_trash(folder) {
-            let Some(until) = trash.with_topic(id, |topic| Ok(topic.kept_until_ms()))? else { return Ok(false) };
-            self.hold_objects(id, Hold::Extended(until));
-            return Ok(true);
+            let found = trash.with_topic(id, |topic| {
+                // A stray's expiry may be earlier than its topic's.
+                if !topic.is_stray || self.wall_ms() < topic.pinned_until_ms {
+                    self.hold_objects(id, Hold::Extended(topic.kept_until_ms()));
+                }
+                Ok(())
+            });
+            return Ok(found?.is_some());
         }
         let Some(note) = Note::load(&*self.files, &trash.path.join(folder).join(TRASH_NOTE))? else { return Ok(false) };
         let id = TopicId(note.read().topic_id);

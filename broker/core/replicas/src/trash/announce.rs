@@ -46,7 +46,8 @@ impl Replicas {
         let calls = image.cluster.brokers.values().filter(|broker| !broker.fenced).map(|broker| {
             let key = (broker.id, broker.epoch);
             let known = applied.get(&key).cloned().unwrap_or_default();
-            let news = Erased { purged: &due.purged - &known.purged, expired: &due.expired - &known.expired };
+            let news =
+                Erased { purged: &due.purged - &known.purged, expired: &due.expired - &known.expired, author: None };
             let due = Arc::clone(&due);
             let this = Arc::clone(self);
             Box::pin(async move {

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_audit::{Action, Event, Kind};
+use ottla_audit::{Action, Author, Event, Kind};
 use ottla_commit_log::layout::{TRASH_NOTE, trash_folder};
 use ottla_commit_log::{FileError, FileFault};
 use ottla_vocabulary::{Now, TopicId};
@@ -27,6 +27,7 @@ struct Candidate {
     deleted_at_ms: i64,
     id: TopicId,
     has_replicas: bool,
+    has_strays: bool,
 }
 
 impl Replicas {
@@ -76,7 +77,8 @@ impl Replicas {
 
     fn expire(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
         let expired: Vec<TopicId> = trash.contents.with(|contents| {
-            contents.topics.iter().filter(|(_, topic)| topic.kept_until_ms() <= now.wall.0).map(|(id, _)| *id).collect()
+            let due = contents.topics.iter().filter(|(_, topic)| topic.kept_until_ms() <= now.wall.0);
+            due.filter(|(_, topic)| !topic.has_strays()).map(|(id, _)| *id).collect()
         });
         for id in expired {
             let topic = trash.name_of(id);
@@ -107,15 +109,20 @@ impl Replicas {
                 let replicas = trash.contents.with(|contents| trash.take_replicas(contents, topic.id));
                 self.trash_readers[place].close(topic.id);
                 for replica in replicas {
-                    trash.remove_note(&replica.folder)?;
                     // Some file systems report freed space late, so another measurement would evict too much.
                     free += replica.bytes;
-                    self.remove(place, replica.folder);
+                    if let Err(error) = trash.remove_note(&replica.folder) {
+                        // The next round tries again.
+                        trash.add_replica(&replica.folder, &replica.note);
+                        self.directories[place].on_trash_error(&error);
+                    } else {
+                        self.remove(place, replica.folder);
+                    }
                 }
                 trash.mark_evicted(topic.id).unwrap_or_else(|error| self.directories[place].on_trash_error(&error));
             }
         }
-        for topic in candidates.iter().filter(|_| is_urgent(free)) {
+        for topic in candidates.iter().filter(|topic| is_urgent(free) && !topic.has_strays) {
             self.report_eviction(trash, topic.id, "the volume is nearly full");
             self.erase(place, trash, topic.id)?;
         }
@@ -166,12 +173,16 @@ impl Replicas {
         Ok(())
     }
 
+    pub(super) fn record_erasure(&self, id: TopicId, topic: &str, reason: &str, author: Option<Author>) {
+        let now = self.disks.runtime().now();
+        let event = Event::new(now.wall.0, Action::Purge, Kind::Topic, topic).with("id", Some(&id.to_string()), None);
+        self.view.audit.record(Event { author, ..event.with("reason", None, Some(reason)) }, now.instant);
+    }
+
     fn report_eviction(&self, trash: &Trash, id: TopicId, reason: &str) {
         trash.evictions.fetch_add(1, Ordering::Relaxed);
         let topic = trash.name_of(id);
-        let now = self.disks.runtime().now();
-        let event = Event::new(now.wall.0, Action::Purge, Kind::Topic, &topic).with("id", Some(&id.to_string()), None);
-        self.view.audit.record(event.with("reason", None, Some(reason)), now.instant);
+        self.record_erasure(id, &topic, reason, None);
         tracing::warn!(topic, directory = %trash.path.display(), reason, "erasing a deleted topic from the trash early");
     }
 }
@@ -184,6 +195,7 @@ impl Trash {
                 deleted_at_ms: topic.deleted_at_ms,
                 id: *id,
                 has_replicas: !topic.is_stray && !topic.replicas.is_empty(),
+                has_strays: topic.has_strays(),
             });
             candidates.collect()
         });

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_audit::Author;
 use ottla_commit_log::files::{Durability, read_whole, replace_whole};
 use ottla_commit_log::layout::trash_folder;
 use ottla_commit_log::{FileError, partition_metadata};
@@ -18,7 +19,7 @@ use crate::tiered::Hold;
 
 /// Each line has a topic id, a time, and whether the topic was purged. Kafka ignores the file.
 const FILE: &str = ".ottla_erased";
-/// The number of tombstones in a directory. Each change rewrites them all.
+/// The number of purges that a directory remembers, and the number of expiries. Each change rewrites them all.
 const COUNT_MAX: usize = 5000;
 /// An upper bound for one tombstone, in memory and in the file.
 const TOMBSTONE_BYTES: u64 = 64;
@@ -30,6 +31,8 @@ pub struct Erased {
     pub purged: BTreeSet<TopicId>,
     /// These were deleted and their retention is over, so their strays must go.
     pub expired: BTreeSet<TopicId>,
+    /// The sender, unless it is this broker.
+    pub author: Option<Author>,
 }
 
 /// A greater tombstone supersedes a lesser one.
@@ -59,10 +62,19 @@ impl Tombstones {
 
     fn insert(&mut self, id: TopicId, tombstone: Tombstone) {
         self.by_topic.entry(id).and_modify(|known| *known = tombstone.max(*known)).or_insert(tombstone);
-        if COUNT_MAX < self.by_topic.len()
-            && let Some(oldest) = self.by_topic.iter().min_by_key(|(_, one)| one.at_ms).map(|(id, _)| *id)
-        {
-            self.by_topic.remove(&oldest);
+    }
+
+    /// Drops the oldest tombstones of each kind. Every deletion ends in an expiry, so expiries must not displace purges.
+    fn trim(&mut self) {
+        for is_purged in [false, true] {
+            let of_kind = self.by_topic.iter().filter(|(_, one)| one.is_purged == is_purged);
+            let mut times: Vec<(i64, TopicId)> = of_kind.map(|(id, one)| (one.at_ms, *id)).collect();
+            if let Some(excess) = times.len().checked_sub(COUNT_MAX) {
+                times.select_nth_unstable(excess);
+                for (_, id) in &times[..excess] {
+                    self.by_topic.remove(id);
+                }
+            }
         }
         self.charge.resize(self.by_topic.len() as u64 * TOMBSTONE_BYTES);
     }
@@ -79,6 +91,7 @@ impl Trash {
     pub(super) fn add_tombstone(&self, id: TopicId, tombstone: Tombstone) {
         let mut tombstones = self.tombstones.lock();
         tombstones.insert(id, tombstone);
+        tombstones.trim();
         tombstones.is_changed = true;
     }
 
@@ -87,7 +100,7 @@ impl Trash {
         if self.tombstones.lock().is_loaded {
             return Ok(());
         }
-        let bytes = read_whole(&*self.files, &self.path.join(FILE), COUNT_MAX as u64 * TOMBSTONE_BYTES)?;
+        let bytes = read_whole(&*self.files, &self.path.join(FILE), 2 * COUNT_MAX as u64 * TOMBSTONE_BYTES)?;
         let bytes = bytes.unwrap_or_default();
         let mut tombstones = self.tombstones.lock();
         for (id, tombstone) in String::from_utf8_lossy(&bytes).lines().filter_map(parse) {
@@ -98,6 +111,7 @@ impl Trash {
                 tombstones.insert(id, tombstone);
             }
         }
+        tombstones.trim();
         tombstones.is_loaded = true;
         Ok(())
     }
@@ -109,6 +123,14 @@ impl Trash {
         let stored = replace_whole(&*self.files, &self.path.join(FILE), text.as_bytes(), Durability::Synced);
         self.tombstones.lock().is_changed |= stored.is_err();
         stored
+    }
+
+    /// Returns the stray folders with their topics.
+    fn strays(&self) -> Result<Vec<(TopicId, String)>, FileError> {
+        let known = self.strays.lock().clone();
+        let strays = known.map_or_else(|| self.find_strays(), Ok)?;
+        *self.strays.lock() = Some(strays.clone());
+        Ok(strays)
     }
 
     fn find_strays(&self) -> Result<Vec<(TopicId, String)>, FileError> {
@@ -144,27 +166,53 @@ impl Replicas {
         trash.store_tombstones(&image)
     }
 
+    /// Releases the objects of all purged topics again, because an earlier process may not have reached the store.
+    pub(super) fn release_purged(&self, trash: &Trash) {
+        let tombstones = trash.tombstones.lock().by_topic.clone();
+        for (id, _) in tombstones.into_iter().filter(|(_, one)| one.is_purged) {
+            self.hold_objects(id, Hold::Released);
+        }
+        self.store_holds();
+    }
+
     /// Applies a broker's tombstones to a directory. Returns false if a pin still keeps a stray.
     pub(super) fn on_erased(&self, place: usize, trash: &Trash, erased: &Erased) -> Result<bool, FileError> {
-        erased.purged.iter().try_for_each(|id| self.purge(place, trash, *id))?;
+        let mut recorded = BTreeSet::new();
+        // Without an authorizer, the sender may be any client. So each erasure is recorded before it begins.
+        let mut record = |id: TopicId, topic: &str| {
+            if recorded.insert(id) {
+                let reason = if erased.purged.contains(&id) { "reported as purged" } else { "reported as expired" };
+                self.record_erasure(id, topic, reason, erased.author.clone());
+            }
+        };
+        for &id in erased.purged.iter().filter(|id| trash.contains(**id)) {
+            record(id, &trash.name_of(id));
+            self.purge(place, trash, id)?;
+        }
         let mut pinned = Vec::new();
         for &id in &erased.expired {
             // All other copies expire by this broker's own clock.
             match trash.with_topic(id, |topic| Ok(topic.is_stray.then_some(topic.pinned_until_ms)))?.flatten() {
                 Some(until) if self.wall_ms() < until => pinned.push(id),
-                Some(_) => self.erase(place, trash, id)?,
+                Some(_) => {
+                    record(id, &trash.name_of(id));
+                    self.erase(place, trash, id)?;
+                }
                 None => {}
             }
         }
         let is_due = |id: &TopicId| (erased.purged.contains(id) || erased.expired.contains(id)) && !pinned.contains(id);
+        for (id, folder) in trash.strays()?.into_iter().filter(|(id, _)| is_due(id)) {
+            // The name ends in `-<partition>.<hex digits>-stray`.
+            record(id, folder.rsplitn(3, '-').nth(2).unwrap_or_default());
+        }
         self.erase_strays(place, trash, is_due)?;
         Ok(pinned.is_empty())
     }
 
     /// Removes the stray folders of some topics, also if the trash has never listed them.
     fn erase_strays(&self, place: usize, trash: &Trash, is_due: impl Fn(&TopicId) -> bool) -> Result<(), FileError> {
-        let known = trash.strays.lock().take();
-        let mut strays = known.map_or_else(|| trash.find_strays(), Ok)?;
+        let mut strays = trash.strays()?;
         for (_, stray) in strays.extract_if(.., |(id, _)| is_due(id)) {
             let path = trash.path.join(&stray);
             if self.files.facts(&path)?.is_none() {

@@ -167,3 +167,31 @@ fn any_broker_sweeps_an_expired_topic_and_a_hold_that_arrives_late() {
     archive.pass(5000);
     assert_eq!(archive.store.bucket().objects.len(), 0);
 }
+
+#[test]
+fn a_broker_that_missed_the_deletion_finds_the_topics_own_retention_in_the_store() {
+    let (mut archive, _) = miss_deletion(KEPT, "", true);
+    // The other brokers have never stored their hold.
+    archive.store.bucket().cut_off.extend([2, 3]);
+    archive.store.bucket().objects.retain(|key, _| !key.ends_with("/kept-until"));
+    start_all(&mut archive);
+    archive.pass(10_000);
+    assert!(archive.first_stored().is_some());
+    archive.pass(60_000);
+    assert_eq!(archive.store.bucket().objects.len(), 0);
+}
+
+#[test]
+fn a_purge_reaches_the_store_after_an_outage_and_a_restart() {
+    let mut archive = filled("ottla.trash.retention.ms=3600000");
+    let id = delete(&mut archive);
+    archive.store.bucket().cut_off.extend([2, 3, 4]);
+    for place in BROKERS {
+        ask(&mut archive.cluster, place, PURGE, id);
+        archive.cluster.end(place, Death::Kill);
+    }
+    archive.store.bucket().cut_off.clear();
+    start_all(&mut archive);
+    archive.pass(5000);
+    assert_eq!(archive.first_stored(), None);
+}

@@ -37,6 +37,7 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
         ERASED => TrashAction::Erased(Arc::new(Erased {
             purged: request.trash_purged.iter().map(TopicId).collect(),
             expired: request.trash_expired.iter().map(TopicId).collect(),
+            author: Some(context.author()),
         })),
         PURGE => {
             let event = context.event(Action::Purge, Kind::Topic, "").with("id", Some(&id.to_string()), None);
