@@ -47,7 +47,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let (cluster, certificates, log_levels, issuing) = assemble(pass, spec, nodes, listeners, findings);
     let (console, admitting) = console::decide(pass, &cluster, findings);
     let (budget, labelling) = evictions::decide(pass, &cluster, &cluster.nodes, &upkeep, findings);
-    let (grown, mut growing) = growth::decide(pass, &cluster, findings);
+    let (grown, mut growing) = growth::decide(pass, &cluster, &cluster.nodes, findings);
 
     // The objects follow from their results.
     let records = render::Records { copies, may_have_default_quotas, console_user: console.record, restore, grown };

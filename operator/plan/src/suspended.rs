@@ -7,14 +7,14 @@ pub(crate) mod renewal;
 use ottla_crds::raw::Kafka;
 use ottla_crds::{CommonStatus, Status};
 use ottla_model::document::Document;
-use ottla_model::finding::Findings;
+use ottla_model::finding::{Findings, Reason};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, condition, names};
 
 use crate::model::UserController;
 use crate::plan::{Action, Plan};
 use crate::rules::evictions::{self, Evictions};
-use crate::rules::{Pass, Steps, absences, controllers, hosts, racks, removal};
+use crate::rules::{Pass, Steps, absences, controllers, growth, hosts, racks, removal};
 use crate::settings::{KeyPattern, Settings};
 use crate::{accepted, access, parts, render, status, validate};
 
@@ -32,6 +32,7 @@ pub(crate) fn plan_refused(pass: &Pass<'_>, mut findings: Findings) -> Plan {
         renewal::report_expiry(pass, &mut findings);
     }
     let healing = healing::decide(pass, &mut findings);
+    let mut growing = grow_volumes(pass, &mut findings).unwrap_or_default();
     let mut plan = serve(pass, status::report(pass, None, Plan::default(), findings));
     if let Some(renewal) = renewal {
         renewal.add_to(&mut plan, pass);
@@ -39,7 +40,28 @@ pub(crate) fn plan_refused(pass: &Pass<'_>, mut findings: Findings) -> Plan {
     if let Some(healing) = healing {
         healing.add_to(&mut plan, pass);
     }
+    // A patch needs its claim as the plan saw it.
+    growing.actions.retain(|action| plan.actions.iter().all(|earlier| earlier.target() != action.target()));
+    plan.append(growing);
     report_budget(pass, plan)
+}
+
+/// Grows the volumes of the last accepted spec up to their present maximum, unless someone else may manage them.
+fn grow_volumes(pass: &Pass<'_>, findings: &mut Findings) -> Option<Steps> {
+    if findings.refusals.iter().any(|refusal| refusal.reason == Reason::ForeignObject) || !is_deployed(pass) {
+        return None;
+    }
+    let (_, spec, _) = accepted::revalidate(pass)?;
+    let mut nodes = removal::present(&spec, pass.world);
+    let mut found = Findings::default();
+    for pool in &mut nodes.pools {
+        pool.storage_bytes_max = growth::read_max(pass, pool, &mut found);
+    }
+    let (_, steps) = growth::decide(pass, &spec, &nodes, &mut found);
+    // The rules may have found the same for the refused spec.
+    found.warnings.retain(|warning| !findings.warnings.contains(warning));
+    findings.warnings.extend(found.warnings);
+    Some(steps)
 }
 
 /// Adds the parts that an existing cluster needs in any state: the labels and annotations without which pods do not

@@ -12,7 +12,7 @@ use ottla_vocabulary::Timestamp;
 use serde_json::json;
 
 use crate::access;
-use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
+use crate::model::{Node, Nodes, Pool, Spec, Volume, VolumeSource};
 use crate::plan::Action;
 use crate::question::ObservedDirectory;
 use crate::rules::{Pass, Steps, founding, resizing};
@@ -83,17 +83,22 @@ pub(crate) fn read_max(pass: &Pass<'_>, pool: &Pool, findings: &mut Findings) ->
 }
 
 /// Decides which claims grow. Also returns the value of [`GROWN`] for each pool that needs one.
-pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> (BTreeMap<String, String>, Steps) {
+pub(crate) fn decide(
+    pass: &Pass<'_>,
+    spec: &Spec,
+    nodes: &Nodes,
+    findings: &mut Findings,
+) -> (BTreeMap<String, String>, Steps) {
     let mut records = BTreeMap::new();
     let mut steps = Steps::default();
-    for pool in &cluster.nodes.pools {
+    for pool in &nodes.pools {
         let Some(bytes_max) = pool.storage_bytes_max else { continue };
         let grown = grown(pass, pool, bytes_max);
         for volume in pool.storage.volumes.iter().filter(|volume| !pool.leaving.contains(&volume.id)) {
             let volume_name = names::volume(volume.id);
             let bounds = Bounds { bytes_min: grown.get(&volume_name).copied().unwrap_or(0), bytes_max };
             for node in &pool.nodes {
-                let directory = observe(pass, cluster, node, volume);
+                let directory = observe(pass, spec, node, volume);
                 let name = names::claim(&volume_name, &node.pod);
                 steps.actions.extend(decide_for(pass, &name, directory, bounds, findings));
             }
@@ -120,12 +125,12 @@ fn grown(pass: &Pass<'_>, pool: &Pool, bytes_max: u64) -> Grown {
 }
 
 /// Returns the log directory on a claim, if its broker answers.
-fn observe<'a>(pass: &Pass<'a>, cluster: &Cluster, node: &Node, volume: &Volume) -> Option<&'a ObservedDirectory> {
+fn observe<'a>(pass: &Pass<'a>, spec: &Spec, node: &Node, volume: &Volume) -> Option<&'a ObservedDirectory> {
     if !matches!(volume.source, VolumeSource::Claim { .. }) || !pass.world.pod(&node.pod).is_some_and(Pod::is_up) {
         return None;
     }
-    let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, pass.inquiry);
-    let path = cluster.platform.log_directory(&node.pod, volume.id, &node.id.to_string());
+    let access = access::to_node(&spec.name, &spec.namespace, &node.pod, pass.inquiry);
+    let path = spec.platform.log_directory(&node.pod, volume.id, &node.id.to_string());
     pass.inquiry.directories(access)?.ok()?.iter().find(|directory| directory.path == path)
 }
 

@@ -159,3 +159,18 @@ fn a_cluster_without_pools_grows_only_with_a_valid_annotation() {
         assert_eq!(said.contains("must be a quantity such as 2Ti"), is_invalid, "{max:?}: {said}");
     }
 }
+
+#[test]
+fn a_volume_grows_while_its_cluster_is_rejected_but_not_during_a_pause() {
+    for (pause, expected) in [("false", "120Gi"), ("true", "100Gi")] {
+        let mut site = Site::new(1);
+        annotate(&mut site.kafka, names::PAUSE, pause);
+        site.pools[0].metadata.annotations = Some(names::keys([(MAX, "120Gi")]));
+        site.pools[0].spec.json_mut()["storage"]["size"] = json!("500Gi");
+        site.kafka.spec.json_mut()["kafka"]["listeners"] = json!("a mistake");
+        assert_eq!(site.fill(80, 100), expected);
+        site.expand(0);
+        assert_eq!(site.fill(110, 120), expected);
+        assert_eq!(site.warnings().contains("cannot grow beyond"), pause == "false", "{}", site.warnings());
+    }
+}
