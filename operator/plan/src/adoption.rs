@@ -41,7 +41,7 @@ pub use self::tiered::{ADOPT_TIERED, TieredStore};
 use self::members::Member;
 use crate::plan::{Action, Plan};
 use crate::progress::Progress;
-use crate::rules::{Pass, detached};
+use crate::rules::{Pass, detached, growth};
 use crate::world::World;
 use crate::{difference, suspended};
 
@@ -241,7 +241,17 @@ impl<'a> Adoption<'a> {
         let expiry = self.expiry().map(|at| format!(", before Strimzi's certificates expire at {}", text_of(at)));
         let expiry = expiry.unwrap_or_default();
         let text = format!("Adopted {count} of {} nodes; {next}, or to false to return{expiry}", self.members.len());
+        let text = Vec::from_iter([Some(text), self.warn_of_growth(), self.warn_of_own_keys()].into_iter().flatten())
+            .join("; ");
         Plan { again_at: Some(Timestamp(self.pass.now.0 + BLOCKED_MS)), ..self.annotate([(PROGRESS, Some(text))]) }
+    }
+
+    /// Says that volumes do not grow yet. After a return, Strimzi would try to shrink their claims, and fail.
+    fn warn_of_growth(&self) -> Option<String> {
+        let key = growth::STORAGE_MAX;
+        let is_asked = self.pass.kafka.annotation(key).is_some()
+            || self.pass.pools.iter().any(|pool| pool.annotation(key).is_some());
+        is_asked.then(|| format!("{key} takes effect only after the confirmation"))
     }
 
     /// Returns all nodes to Strimzi, and then removes every trace. It does not read the spec, which may be invalid.

@@ -17,6 +17,8 @@ use crate::question::{Answer, Question};
 
 /// The releases whose controllers refuse every other change to a topic that has an unknown key.
 const STRICT_RELEASES: [&str; 4] = ["3.9.", "4.0.", "4.1.", "4.2."];
+/// The keys of the protection and the trash.
+const OWN_KEYS: [&str; 2] = [DELETION_PROTECTION_KEY, trash::RETENTION];
 /// The most topics that lose a key in one pass. The controller writes their changes as one batch.
 const REMOVALS_MAX: usize = 5000;
 
@@ -54,6 +56,16 @@ impl Adoption<'_> {
         ))
     }
 
+    /// Names a topic whose KafkaTopic may not be ready after a return. Only its owner can change that manifest.
+    pub(super) fn warn_of_own_keys(&self) -> Option<String> {
+        OWN_KEYS.into_iter().find_map(|key| {
+            let (topic, _) = self.topic_values(key).ok()?.first_key_value()?;
+            Some(format!(
+                "topic {topic} has {key}, which Kafka lacks, so take it out of your KafkaTopics if you return"
+            ))
+        })
+    }
+
     /// Removes the keys of the protection and the trash, unless Kafka will drop them by itself.
     pub(super) fn remove_own_keys(&self) -> Vec<Action> {
         if self.strict_version().is_none() {
@@ -65,7 +77,7 @@ impl Adoption<'_> {
             let access = access::to_cluster(self.pass.kafka.name(), self.pass.kafka.namespace(), self.pass.inquiry);
             Some(Action::RemoveTopicKey { pod: self.members.first()?.name.to_owned(), access, key, topics })
         };
-        [DELETION_PROTECTION_KEY, trash::RETENTION].into_iter().filter_map(remove).collect()
+        OWN_KEYS.into_iter().filter_map(remove).collect()
     }
 
     /// Returns the version to which nodes return, if it is one of [`STRICT_RELEASES`].

@@ -221,6 +221,18 @@ fn adopted_from(version: &str) -> Strimzi {
 }
 
 #[test]
+fn the_progress_of_a_trial_warns_of_settings_that_strimzi_cannot_take_back() {
+    let mut cluster = Strimzi::new();
+    let plain = cluster.ask("true");
+    cluster.annotate("ottla.io/storage-max", "1Ti");
+    cluster.namespace.topic_values.insert(DELETION_PROTECTION_KEY, names::keys([("t", "true")]));
+    let progress = cluster.ask("true");
+    let warnings = progress.strip_prefix(&plain).unwrap();
+    assert!(warnings.contains("ottla.io/storage-max takes effect only after the confirmation"), "{progress}");
+    assert!(warnings.contains("topic t has ottla.deletion.protection"), "{progress}");
+}
+
+#[test]
 fn a_return_removes_the_keys_of_the_protection_and_the_trash_without_waiting_for_that() {
     for (version, left) in [("4.2.1", 0), ("4.3.1", 2)] {
         let mut cluster = adopted_from(version);
