@@ -21,7 +21,7 @@ pub fn describe(event: &Event) -> String {
         Action::Login => "Logged in as",
         Action::Read => "Read from",
         Action::Write => "Wrote to",
-        Action::Gap => return "Events are missing from the audit trail".to_owned(),
+        Action::Gap => return "Events may be missing from the audit trail".to_owned(),
         Action::Checkpoint | Action::Unknown => "Acted on",
     };
     let noun = match event.kind {

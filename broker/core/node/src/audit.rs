@@ -3,6 +3,7 @@
 //! A client can pose as a broker where they share a listener without an authorizer. So the leader takes events only after
 //! their sender has confirmed them at its registered address.
 
+pub(crate) mod marker;
 mod writer;
 
 use std::sync::Arc;
@@ -150,7 +151,7 @@ impl Broker {
         }
         let question = format!("{QUESTION}{lines}");
         let confirmed = self.send_audit_text(sender, question, CONFIRMATION_TIMEOUT).await;
-        confirmed.unwrap_or(false) && self.view.audit.accept(lines)
+        confirmed.unwrap_or(false) && self.stage() < Stage::ShuttingDown && self.view.audit.accept(lines)
     }
 
     /// Returns whether the other broker has accepted or confirmed the events.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ottla_commit_log::past_incarnations::PastIncarnations;
 use ottla_commit_log::{DirectoryError, FileError, Files};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
@@ -15,9 +16,10 @@ use ottla_replicas::directory::FoundDirectory;
 use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_replicas::{Replicas, Volumes};
 use ottla_store::ObjectStore;
-use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
+use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Runtime, Work, before, ranks};
 
+use crate::audit::marker::Marker;
 use crate::broker::{Broker, Life, Stage};
 use crate::directories::open_directories;
 use crate::node::Node;
@@ -258,7 +260,13 @@ impl Node {
         // An image that is being published may still open logs, which must be closed too. None is opened after this.
         self.replicas.refuse_more();
         let (disks, broker) = (self.broker.disks.clone(), Arc::clone(&self.broker));
-        disks.later(METADATA_DISK, Work::Arrange, move || broker.replayed.with(|_| ())).await;
+        let finish = move || {
+            broker.replayed.with(|_| ());
+            if let Some(marker) = &broker.audit_marker {
+                marker.close(&broker.view.audit);
+            }
+        };
+        disks.later(METADATA_DISK, Work::Arrange, finish).await;
         self.replicas.close(epoch, metadata.is_ok()).await.and(metadata)
     }
 
@@ -285,17 +293,9 @@ fn assemble(
     identity: Identity,
 ) -> Result<Arc<Node>, BootError> {
     let Setup { files, config, seed, volumes, store, network, .. } = setup;
-    // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
     let incarnation = entropy.uuid();
-    let begin_incarnation = |directory: &FoundDirectory| {
-        let opened = directory.opened.as_ref().ok()?;
-        if let Err(error) = opened.begin_incarnation(incarnation) {
-            tracing::warn!("cannot record this process; a kill will be treated as a power failure: {error}");
-        }
-        Some(opened.past_incarnations().clone())
-    };
-    let past_incarnations = directories.iter().map(begin_incarnation).collect();
+    let past_incarnations = directories.iter().map(|directory| begin_incarnation(directory, incarnation)).collect();
     let metadata_path = metadata_directory(&config);
     let directory = directories.iter_mut().find(|directory| directory.path == metadata_path);
     let directory = directory.and_then(|directory| directory.opened.as_mut().ok());
@@ -311,6 +311,8 @@ fn assemble(
         Arc::clone(&entropy),
         disks.clone(),
     )?;
+    let has_trail = config.ottla.audit.has_topic() && config.roles.broker;
+    let audit_marker = has_trail.then(|| Marker::open(&files, &metadata_path, &view.audit, disks.runtime().now()));
     let first_session = (entropy.draw() >> 33) as i32;
     let slots = config.network.fetch_session_slots as usize;
     let replicas = Replicas::new(
@@ -342,9 +344,19 @@ fn assemble(
         telemetry: Telemetry::new(entropy),
         heartbeat_peers: peers.another(),
         audit_peers: peers.another(),
+        audit_marker,
         disks,
     });
     let budget = broker.view.config().memory_budget(Part::FetchSessions);
     let sessions = FetchSessions::new(slots, broker.view.usage(Part::FetchSessions), budget, first_session);
     Ok(Arc::new(Node::around(broker, sessions, &peers)))
+}
+
+/// Records this process in a directory, and returns the earlier ones. They are unknown if it could not be opened.
+fn begin_incarnation(directory: &FoundDirectory, incarnation: Uuid) -> Option<PastIncarnations> {
+    let opened = directory.opened.as_ref().ok()?;
+    if let Err(error) = opened.begin_incarnation(incarnation) {
+        tracing::warn!("cannot record this process; a kill will be treated as a power failure: {error}");
+    }
+    Some(opened.past_incarnations().clone())
 }

@@ -16,6 +16,7 @@ use ottla_replicas::Replicas;
 use ottla_vocabulary::{Duration, Offset, Uuid};
 use ottla_waiting::{Disks, Lock, Watched, ranks};
 
+use crate::audit::marker::Marker;
 use crate::telemetry::Telemetry;
 
 /// The delay before a failed registration is retried.
@@ -85,6 +86,8 @@ pub(crate) struct Broker {
     /// so no other request may use it and cause it to be dropped.
     pub(crate) heartbeat_peers: Peers,
     pub(crate) audit_peers: Peers,
+    /// `None` if this node sends no events to the audit topic.
+    pub(crate) audit_marker: Option<Marker>,
     pub(crate) disks: Disks,
 }
 

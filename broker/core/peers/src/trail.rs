@@ -183,6 +183,18 @@ impl Trail {
         }
     }
 
+    /// Records a gap for the events that an earlier process may have left in its queue.
+    pub fn report_lost(&self, now: Now) {
+        let gap = Event::new(now.wall.0, Action::Gap, Kind::Cluster, "").with("events", None, Some("unknown"));
+        self.record(gap, now.instant);
+        self.meters.gaps.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Returns whether every event has left the queue, or was reported as dropped.
+    pub fn is_drained(&self) -> bool {
+        self.queued() == 0 && self.unreported.load(Ordering::Relaxed) == 0
+    }
+
     /// Queues another broker's events, one in each line. Returns false if they must be offered again.
     pub fn accept(&self, lines: &str) -> bool {
         self.is_queued && self.push(lines, self.bytes_max / 2)

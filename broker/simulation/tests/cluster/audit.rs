@@ -45,6 +45,10 @@ fn events(cluster: &mut Cluster) -> Vec<Event> {
     stored.iter().map(|record| Event::from_json(&record.value).unwrap()).collect()
 }
 
+fn is_gap_of_metadata(event: &Event) -> bool {
+    event.action == Action::Gap && event.changes[0].key == "metadata_offset"
+}
+
 fn ask_for_orders(cluster: &mut Cluster, asked: usize) {
     let client = Client { principal: Principal::new("User", "shop"), address: [10, 0, 0, 7], ..Client::named("till") };
     let topic = MetadataRequestTopic { name: Some("orders".into()), ..Default::default() };
@@ -75,7 +79,7 @@ fn each_change_has_exactly_one_event_across_failovers() {
         await_in_sync(&mut cluster);
     }
     let events = events(&mut cluster);
-    assert!(events.iter().all(|event| event.action != Action::Gap));
+    assert!(!events.iter().any(is_gap_of_metadata));
     let changes = events.into_iter().flat_map(|event| event.changes).filter(|change| change.key == "log.retention.ms");
     assert_eq!(Vec::from_iter(changes.map(|change| (change.old, change.new))), expected);
 }
@@ -125,7 +129,7 @@ fn changes_that_the_metadata_log_no_longer_has_become_a_gap() {
     await_in_sync(&mut cluster);
     cluster.pass(6000).unwrap();
     let events = events(&mut cluster);
-    let gap = events.iter().position(|event| event.action == Action::Gap).unwrap();
+    let gap = events.iter().position(is_gap_of_metadata).unwrap();
     let later = events[gap..].iter().flat_map(|event| &event.changes).filter(|change| change.key == "padding").count();
     assert!((8..=12).contains(&later), "{later} changes follow the gap");
 }
@@ -146,4 +150,19 @@ fn a_client_with_the_rights_of_a_node_cannot_add_an_event() {
         assert_eq!((response.error_code, response.delivery_state), (0, 0));
     }
     assert!(events(&mut cluster).iter().all(|event| event.name != "forged"));
+}
+
+#[test]
+fn an_event_that_dies_with_its_broker_becomes_a_gap() {
+    for death in [Death::Kill, Death::PowerLoss] {
+        let mut cluster = started();
+        let dying = follower(&cluster);
+        let lost = Event::new(0, Action::Delete, Kind::Group, "billing");
+        cluster.node(dying).unwrap().view().audit.record(lost, cluster.now().instant);
+        cluster.end(dying, death);
+        cluster.start(dying);
+        await_in_sync(&mut cluster);
+        let gaps = events(&mut cluster).into_iter().filter(|event| event.action == Action::Gap);
+        assert_eq!(Vec::from_iter(gaps.map(|gap| gap.node)), [Some(dying as i32 + 1)]);
+    }
 }

@@ -172,6 +172,25 @@ fn access_is_recorded_once_and_a_flood_leaves_a_gap_but_displaces_no_change() {
 }
 
 #[test]
+fn a_stop_leaves_a_gap_only_if_events_are_still_queued() {
+    // One broker cannot create a topic with three replicas.
+    for (settings, gaps) in [("", 0), ("offsets.topic.replication.factor=3", 1)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = audited(&folder, settings);
+        assert_eq!(world.create("t", 1), 0);
+        world.produce("t", &batch(&["a"], None), -1);
+        assert_eq!(truncate(&mut world, "t", 1), ErrorCode::None);
+        world.pass(1000);
+        for _ in 0..2 {
+            world.stop();
+            drop(world);
+            world = audited(&folder, "");
+            assert_eq!(events(&mut world).iter().filter(|event| event.action == Action::Gap).count(), gaps);
+        }
+    }
+}
+
+#[test]
 fn a_login_is_recorded_once_and_only_on_request() {
     let logins = ["PLAIN", "certificate"].map(|way| format!("login user deploy listener:>PLAINTEXT mechanism:>{way}"));
     for (settings, count) in [("", 0), ("ottla.audit.access.enable=true", 2)] {

@@ -42,7 +42,7 @@ impl Trail {
         self.0.extend(cluster.agreement.images_after(end).map(|image| (image.end, values_of(image))));
     }
 
-    /// Checks every replica of the audit topic in a healed cluster. Returns whether none has a gap.
+    /// Checks every replica of the audit topic in a healed cluster. Returns whether none lacks a change of metadata.
     pub(in crate::cluster) fn audit(&mut self, cluster: &mut Cluster) -> Kept<bool> {
         self.observe(cluster);
         let until = cluster.now().instant + WRITTEN_WITHIN;
@@ -64,7 +64,7 @@ impl Trail {
             let events: Option<Vec<Event>> = stored.iter().map(|record| Event::from_json(&record.value)).collect();
             let Some(events) = events else { broken!("the trail of node {node} has a record that is no event") };
             self.check(&events).map_err(|violation| Violation(format!("the trail of node {node}: {}", violation.0)))?;
-            is_whole &= events.iter().all(|event| event.action != Action::Gap);
+            is_whole &= events.iter().all(|event| gap_of(event).is_none());
         }
         Ok(is_whole)
     }
