@@ -43,3 +43,22 @@ fn a_cluster_without_a_trail_is_not_taken_for_one_without_changes() {
     let (shell, _broker) = Shell::with_broker(&[]);
     shell.fails("ottla audit", "set ottla.audit.enable=true");
 }
+
+#[test]
+fn the_log_has_one_line_with_the_author_of_each_change_even_without_a_trail() {
+    let (shell, broker) = Shell::with_broker(&[]);
+    shell.run("ottla quotas alter --user alice --add-config producer_byte_rate=123456");
+    shell.run("ottla quotas alter --user alice --add-config producer_byte_rate=654321");
+    shell.run(r"ottla topics create payments && ottla topics delete payments -X client.id=$'a\nforged'");
+    shell.run("ottla topics create last-change");
+    let is_logged = || {
+        Ok(broker.logs().lines().any(|line| line.contains("last-change") && line.contains("ANONYMOUS")).then_some(()))
+    };
+    until("the last change is logged", is_logged).unwrap();
+    let log = broker.logs();
+    for words in [["user=alice", "123456", "654321"], ["payments", "DeleteTopics", "forged"]] {
+        let has_all =
+            |line: &&str| words.iter().chain(&["User:ANONYMOUS", "127.0.0.1"]).all(|word| line.contains(word));
+        assert_eq!(log.lines().filter(has_all).count(), 1, "{words:?}: {log}");
+    }
+}

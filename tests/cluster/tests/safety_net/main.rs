@@ -1,4 +1,4 @@
-//! The trash and the audit trail, as other projects' programs see them. `cargo xtask long safety-net` runs these tests.
+//! The trash and the audit trail, as other projects' programs see them. `cargo xtask long safety-net` runs the ignored tests.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
@@ -86,7 +86,6 @@ fn a_topic_that_is_deleted_under_load_comes_back_after_a_restart_and_a_lost_disk
 }
 
 #[test]
-#[ignore = "cargo xtask long safety-net"]
 fn apache_kafka_starts_on_trash_and_authors() {
     go_back(|cluster| cluster.start_as(1, Program::ApacheKafka));
 }
