@@ -58,6 +58,9 @@ impl Adoption<'_> {
 
     /// Names a topic whose KafkaTopic may not be ready after a return. Only its owner can change that manifest.
     pub(super) fn warn_of_own_keys(&self) -> Option<String> {
+        if !self.members.iter().any(Member::involves_ottla) {
+            return None;
+        }
         OWN_KEYS.into_iter().find_map(|key| {
             let (topic, _) = self.topic_values(key).ok()?.first_key_value()?;
             Some(format!(
