@@ -125,10 +125,13 @@ pub(super) async fn offsets(session: &mut Session, options: OffsetOptions) -> Re
     if selections.is_empty() {
         selections.push(Selection { topic: options.topic, numbers: 0..i32::MAX });
     }
+    let only = selections[0].topic.as_deref().filter(|_| selections.len() == 1);
+    let topics = matching(&mut session.admin, only, options.exclude_internal_topics).await?;
     let mut names: Vec<(String, i32)> = Vec::new();
     for Selection { topic, numbers } in selections {
-        let topics = matching(&mut session.admin, topic.as_deref(), options.exclude_internal_topics).await?;
-        names.extend(partitions(&topics).map(|(name, _)| name).filter(|(_, number)| numbers.contains(number)));
+        let pattern = pattern(topic.as_deref())?;
+        let all = partitions(&topics).map(|(name, _)| name);
+        names.extend(all.filter(|(name, number)| numbers.contains(number) && pattern.is_match(name)));
     }
     names.retain(|(_, number)| options.partitions.is_empty() || options.partitions.contains(number));
     ensure!(!names.is_empty(), "no partition matches --topic and --partitions, or --topic-partitions");
@@ -185,19 +188,26 @@ async fn act(session: &mut Session, options: &Options) -> Result<()> {
 
 /// Returns the topics that `--topic` selects. A valid name is no pattern, so that deleting `a.b` spares `a-b`.
 async fn matching(admin: &mut Admin, wanted: Option<&str>, excludes_internal: bool) -> Result<Vec<Topic>> {
-    let wanted = wanted.unwrap_or(".*");
-    let is_name = wanted.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter));
-    let mut topics: Vec<Topic> = if is_name {
-        admin.topic(wanted).await?.into_iter().collect()
+    let mut topics: Vec<Topic> = if let Some(name) = wanted.filter(|text| is_name(text)) {
+        admin.topic(name).await?.into_iter().collect()
     } else {
-        let choices = wanted.replace(',', "|").replace(' ', "");
-        let pattern = Regex::new(&format!("^(?:{})$", choices.trim_matches(['"', '\''])));
-        let pattern =
-            pattern.with_context(|| format!("--topic must be a name or a regular expression (got {wanted:?})"))?;
+        let pattern = pattern(wanted)?;
         admin.topics().await?.into_iter().filter(|topic| pattern.is_match(&topic.name)).collect()
     };
     topics.retain(|topic| !(excludes_internal && topic.is_internal));
     Ok(topics)
+}
+
+fn is_name(text: &str) -> bool {
+    text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+}
+
+/// Returns the pattern for a name, for a regular expression, or else for all topics.
+fn pattern(wanted: Option<&str>) -> Result<Regex> {
+    let wanted = wanted.unwrap_or(".*");
+    let choices = if is_name(wanted) { regex_lite::escape(wanted) } else { wanted.replace(',', "|").replace(' ', "") };
+    let pattern = Regex::new(&format!("^(?:{})$", choices.trim_matches(['"', '\''])));
+    pattern.with_context(|| format!("--topic must be a name or a regular expression (got {wanted:?})"))
 }
 
 async fn describe(
