@@ -3,6 +3,7 @@
 //! A partition comes from one copy alone, even across interruptions. Replicas are compacted independently, so a mix of
 //! two could have a key's value and lack its tombstone. [`crate::salvage`] reads the chosen copy.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_records::crc::crc32c;
@@ -47,6 +48,8 @@ pub struct Deleted {
     /// The replication factor, unless all brokers have missed the topic's last state.
     replicas: Option<usize>,
     config: Config,
+    /// The rank of the report that `replicas` and `config` are from.
+    rank: Option<(bool, Reverse<i64>)>,
     /// The number of partitions of `__consumer_offsets`.
     coordinators: Option<i32>,
     saved_coordinators: BTreeSet<i32>,
@@ -200,13 +203,18 @@ impl Deleted {
         self.deleted_at = self.deleted_at.min(topic.deleted_at_ms);
         self.expires_at = self.expires_at.min(topic.expires_at_ms.max(topic.pinned_until_ms));
         self.partitions = self.partitions.max(topic.partition_count.clamp(0, PARTITIONS_MAX) as usize);
-        self.replicas = self.replicas.max(usize::try_from(topic.replication_factor).ok());
         self.coordinators = self.coordinators.max((0 <= topic.coordinator_count).then_some(topic.coordinator_count));
         self.saved_coordinators.extend(topic.saved_coordinators.iter());
         self.evicted_by.extend(topic.was_evicted.then_some(broker));
-        // Throttles name the brokers of a reassignment.
-        let settings = topic.configs.iter().filter(|one| !one.name.ends_with(".throttled.replicas"));
-        self.config.extend(settings.map(|one| (one.name.into_owned(), one.value.into_owned())));
+        // A broker that has missed the deletion reports older settings. It learns of it late, and has no copy in sync.
+        let rank = Some((topic.replicas.iter().any(|one| one.was_in_sync), Reverse(topic.deleted_at_ms)));
+        if 0 <= topic.replication_factor && self.rank < rank {
+            self.rank = rank;
+            self.replicas = usize::try_from(topic.replication_factor).ok();
+            // Throttles name the brokers of a reassignment.
+            let settings = topic.configs.iter().filter(|one| !one.name.ends_with(".throttled.replicas"));
+            self.config = settings.map(|one| (one.name.into_owned(), one.value.into_owned())).collect();
+        }
         for replica in topic.replicas.iter().filter(|one| (0..PARTITIONS_MAX).contains(&one.partition_index)) {
             self.partitions = self.partitions.max(replica.partition_index as usize + 1);
             self.copies.entry(replica.partition_index).or_default().push(Replica::new(broker, directory, &replica));

@@ -11,7 +11,8 @@ use ottla_records::{BatchBuilder, BatchOptions, BatchView, ControlRecordType, im
 use ottla_vocabulary::{NodeId, Offset, ProducerEpoch, ProducerId, Timestamp};
 use ottla_wire::DescribeLogDirsResponse;
 use ottla_wire::describe_log_dirs_response::{
-    TrashDirectory, TrashedAbortedTransaction, TrashedOffset, TrashedOpenTransaction, TrashedReplica, TrashedTopic,
+    TrashDirectory, TrashedAbortedTransaction, TrashedConfig, TrashedOffset, TrashedOpenTransaction, TrashedReplica,
+    TrashedTopic,
 };
 
 fn replica(role: &str, last_epoch: i32, log_end_offset: i64) -> TrashedReplica<'static> {
@@ -57,6 +58,24 @@ fn the_best_copy_is_chosen_and_a_stale_one_is_a_loss() {
         let other = plan(reports, &Options { excluded_brokers: vec![NodeId(0)], ..Options::default() });
         assert_eq!(other.verdict.losses, Vec::from_iter(is_stale.then_some(Loss::StaleCopy { partition: 0, end: 9 })));
         assert_ne!(best.wanted().source, other.wanted().source, "one copy must not continue another");
+    }
+}
+
+#[test]
+fn the_settings_come_from_one_broker_that_has_seen_the_deletion() {
+    let report = |role: &str, deleted_at_ms: i64, key: &'static str| TrashedTopic {
+        deleted_at_ms,
+        configs: vec![TrashedConfig { name: key.into(), value: "1".into() }].into(),
+        ..topic(replica(role, 0, 5))
+    };
+    let outdated = TrashedTopic { replication_factor: 5, ..report("stale", 2, "retention.ms") };
+    let unknown = TrashedTopic { partition_count: -1, replication_factor: -1, ..Default::default() };
+    for current in [report("follower", 3, "segment.ms"), report("stale", 1, "segment.ms")] {
+        for reports in [[&current, &outdated, &unknown], [&unknown, &outdated, &current]] {
+            let restored = plan(reports.into_iter().cloned(), &Options::default()).wanted().topic;
+            assert_eq!(restored.replicas, 3);
+            assert_eq!(Vec::from_iter(restored.config.into_keys()), ["segment.ms"]);
+        }
     }
 }
 
