@@ -76,8 +76,9 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
     if !is_same_topic(cursor.ids.source, logs.ids.source) {
         let covered =
             if is_same_topic(cursor.ids.target, logs.ids.target) { cursor.run.target_end() } else { Offset::ZERO };
+        // The old topic's last page stays, because a restore may bring that topic back.
         return Recovery::Ready(
-            begin(None, page).after_gap(covered).after_producer(cursor.producer),
+            begin(None, cursor.page + 1).after_gap(covered).after_producer(cursor.producer),
             Some("the source topic was recreated; mirroring it from its beginning"),
         );
     }
@@ -115,13 +116,7 @@ pub fn refill(cursor: Cursor, kept: Option<Offset>, logs: Logs, producer: Produc
 /// was restored or moved and not recreated, and the partition continues after that record.
 pub fn witness(stored: Stored, logs: Logs, source_end: Offset) -> Option<Run> {
     let Stored::Cursor(Cursor { ids, run, .. }) = stored else { return None };
-    let is_same = is_same_topic(ids.source, logs.ids.source) && is_same_topic(ids.target, logs.ids.target);
-    let last = run.count.min(source_end.0 - run.source.0).min(logs.target_end.0 - run.target.0) - 1;
-    (!is_same && 0 <= last).then(|| Run {
-        source: Offset(run.source.0 + last),
-        target: Offset(run.target.0 + last),
-        count: 1,
-    })
+    run.last_before(source_end, logs.target_end).filter(|_| !ids.agree(logs.ids))
 }
 
 /// Returns whether records were mirrored from an earlier source topic of the same name, which a restore may bring back.
@@ -132,13 +127,15 @@ pub fn is_source_replaced(stored: Stored, ids: TopicIds) -> bool {
 
 /// Continues after a [`witness`] that both logs have.
 pub fn after_restore(stored: Stored, record: Run, logs: Logs, producer: ProducerId) -> Progress {
-    let progress = begin_run(Some(record.source_end()), logs.target_end.0, logs, producer);
+    let begin = |page| begin_run(Some(record.source_end()), page, logs, producer);
     match stored {
         // In a restored target, the mirror's own records have lost their producer id, and would count as foreign.
         Stored::Cursor(cursor) if is_same_topic(cursor.ids.target, logs.ids.target) => {
-            progress.after_gap(record.target_end()).after_producer(cursor.producer)
+            // The record may be from an earlier source topic, or from the opposite mirror.
+            let covered = record.target_end().clamp(cursor.run.target, cursor.run.target_end());
+            begin(cursor.page + 1).after_gap(covered).after_producer(cursor.producer)
         }
-        _ => progress,
+        _ => begin(logs.target_end.0),
     }
 }
 

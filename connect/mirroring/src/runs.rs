@@ -61,6 +61,16 @@ impl Run {
         Offset(self.target.0 + self.count)
     }
 
+    /// Returns the last record that precedes the ends of both logs.
+    pub(crate) fn last_before(&self, source_end: Offset, target_end: Offset) -> Option<Run> {
+        let last = self.count.min(source_end.0 - self.source.0).min(target_end.0 - self.target.0) - 1;
+        (0 <= last).then(|| Run {
+            source: Offset(self.source.0 + last),
+            target: Offset(self.target.0 + last),
+            count: 1,
+        })
+    }
+
     /// Extends this run by another that directly follows it on both clusters. Returns whether it did.
     pub fn absorb(&mut self, next: Run) -> bool {
         let follows = (self.source_end(), self.target_end()) == (next.source, next.target);

@@ -136,6 +136,25 @@ impl Pages {
         pages.filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs)
     }
 
+    /// Returns the last record before these ends for each pair of topics that a target partition has had, the latest first.
+    pub fn last_records(
+        &self,
+        partition: &PartitionName,
+        source_end: Offset,
+        target_end: Offset,
+    ) -> Vec<(TopicIds, Run)> {
+        let mut found: Vec<(TopicIds, Run)> = Vec::new();
+        for page in self.pages.get(partition).into_iter().flatten().rev() {
+            if found.iter().all(|(ids, _)| *ids != page.ids)
+                && let Some(Page { ids, runs, .. }) = Page::decode(&page.value)
+                && let Some(record) = runs.iter().rev().find_map(|run| run.last_before(source_end, target_end))
+            {
+                found.push((ids, record));
+            }
+        }
+        found
+    }
+
     /// Returns whether newer pages of a target partition may have replaced older ones.
     pub(crate) fn is_thinned(&self, partition: &PartitionName, ids: TopicIds) -> bool {
         RECENT_PAGES as usize <= self.of_target(partition, ids).count()

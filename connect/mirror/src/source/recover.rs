@@ -3,6 +3,7 @@
 //! It has connections of its own, so the other partitions of the task keep moving meanwhile.
 
 mod failback;
+mod restored;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -18,10 +19,9 @@ use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::recovery::{
-    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, after_restore, decide_recovery, fingerprint, is_source_replaced,
-    refill, witness,
+    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, after_restore, decide_recovery, refill,
 };
-use ottla_mirroring::runs::{Run, TopicIds};
+use ottla_mirroring::runs::TopicIds;
 use ottla_mirroring::translation::Pages;
 use ottla_vocabulary::{Offset, ProducerId};
 use tokio::time::Instant;
@@ -35,6 +35,7 @@ use crate::reading::{Edges, edge, read, topics};
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
 use failback::AllCopies;
+use restored::restoring_topics;
 
 /// The number of records at which a tail is given up. A task pauses far earlier, but finishes its burst first.
 const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
@@ -42,8 +43,6 @@ const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
 const TAIL_SEARCH_BYTES_MAX: usize = 4 << 30;
 /// With identical offsets, how many of a killed task's last offsets are compared. Some may be markers, or compacted.
 const COMPARED_OFFSETS: i64 = 100;
-/// The topic key that a restore into a running cluster sets until it has finished.
-const IMPORT_SOURCE: &str = "ottla.import.source";
 
 /// Why a partition is recovered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +74,7 @@ pub(super) struct Recoverer {
     /// For cleanup policies, and for the offsets of the group that new partitions start from.
     admin: LazyAdmin,
     target_admin: LazyAdmin,
-    /// Only read after the target has lost records.
+    /// Only read after the target has lost records, or the source topic was replaced.
     pages: Follower<Pages>,
     opposite: Option<Arc<Opposite>>,
 }
@@ -92,6 +91,9 @@ pub(super) struct Facts {
     compacted: BTreeSet<String>,
     /// The source topics that a restore is filling.
     restoring: BTreeSet<String>,
+    restoring_targets: BTreeSet<String>,
+    /// This mirror's runs, if a source topic was replaced.
+    history: Pages,
     /// For identical offsets, whether each target topic accepts imports.
     importing: Answers<bool>,
     /// Whether each source topic does.
@@ -161,6 +163,13 @@ impl Recoverer {
         let targets: Vec<&PartitionName> = requests.iter().map(|(_, request)| &request.target).collect();
         self.source.refresh(&topics(&sources)).await.map_err(on_source)?;
         self.target.refresh(&topics(&targets)).await.map_err(on_target)?;
+        // The settings are read before the ends, which are only final once a restore has finished.
+        let mut restoring_targets = BTreeSet::new();
+        let unfamiliar = self.unfamiliar_targets(requests);
+        if !unfamiliar.is_empty() {
+            let admin = self.target_admin.get().await.map_err(on_target)?;
+            restoring_targets = restoring_topics(&admin.topic_configs(&unfamiliar).await.map_err(on_target)?);
+        }
         let mut group_offsets = Offsets::new();
         if let Some(group) = &context.settings.start_group
             && requests.iter().any(|(_, request)| request.stored == Stored::Nothing)
@@ -187,7 +196,7 @@ impl Recoverer {
             importing = importing_topics(configs);
         }
         let (source_routes, target_routes) = (routes(&self.source, &sources), routes(&self.target, &targets));
-        Ok(Facts {
+        let mut facts = Facts {
             source_routes,
             target_routes,
             compacted: names.into_iter().filter(is_compacted).map(str::to_owned).collect(),
@@ -196,12 +205,16 @@ impl Recoverer {
             target_ends,
             importing,
             restoring: restoring_topics(&policies),
+            restoring_targets,
+            history: Pages::default(),
             importing_sources: importing_topics(policies),
             group_offsets,
             producer: self.target.new_producer_id().await.map_err(on_target)?,
             gathered_at: Instant::now(),
             copies: Box::pin(self.find_copies(requests)).await?,
-        })
+        };
+        facts.history = Box::pin(self.read_history(requests, &facts)).await?;
+        Ok(facts)
     }
 
     /// Makes one attempt to recover a partition.
@@ -218,6 +231,7 @@ impl Recoverer {
         let ids = TopicIds { source: source.topic_id, target: target.topic_id };
         let logs = Logs { ids, source_start, initial: None, target_end };
         let located = Located { routes: (source, target), logs, source_end, reading, writing };
+        self.check_filled(request, &located, facts)?;
         match self.opposite.clone() {
             Some(opposite) => Box::pin(self.resume_beside(&opposite, request, (&located, facts))).await,
             None => self.resume(request, &located, facts).await,
@@ -244,17 +258,9 @@ impl Recoverer {
             let start = start.map_err(|error| Failure::of(format_args!("{reading}, or its copy"), &error))?;
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
         }
-        // Only its records tell a restored topic from a recreated one. A failback has its own rules for empty topics.
-        let is_unfilled = facts.restoring.contains(topic) || (source_end == Offset::ZERO && self.opposite.is_none());
-        if is_unfilled && is_source_replaced(request.stored, ids) {
-            let text = format!("waiting to {reading}: the topic was recreated, and is empty or still being restored");
-            return Err(Failure::transient(text).logged());
-        }
         // A group's offset continues an earlier mirror, so the target's records are copies and not foreign.
         let stored = committed.copied().map_or(request.stored, Stored::Position);
-        let recovery = if let Some(record) = witness(stored, logs, source_end)
-            && self.is_in_both((source, target), record).await.map_err(|error| Failure::of(reading, &error))?
-        {
+        let recovery = if let Some(record) = Box::pin(self.find_witness(request, located, facts)).await? {
             tracing::info!(topic, partition, "a topic has a new id and the same records; continuing after them");
             Recovery::Ready(after_restore(stored, record, logs, facts.producer), None)
         } else {
@@ -289,20 +295,6 @@ impl Recoverer {
         };
         adjust(&mut progress, request, facts, (source_start..=source_end, reset));
         Ok(progress)
-    }
-
-    /// Returns whether both clusters have the same record at the start of a run.
-    async fn is_in_both(&mut self, (source, target): (&Route, &Route), run: Run) -> Result<bool, ClientError> {
-        let mut found = Vec::new();
-        for (relay, route, offset) in [(&mut self.source, source, run.source), (&mut self.target, target, run.target)] {
-            let range = (offset, Offset(offset.0 + 1));
-            let reading = read(relay, (route, Isolation::ReadUncommitted), range, |batch, decompressor| {
-                found.extend(fingerprint(batch, offset, decompressor)?);
-                Ok(false)
-            });
-            reading.await.or_else(|error| if error.is_retriable() { Err(error) } else { Ok(false) })?;
-        }
-        Ok(matches!(found[..], [original, copy] if original == copy))
     }
 
     /// Finds where a partition with identical offsets continues.
@@ -465,15 +457,6 @@ fn adjust(
     if progress.cursor().producer != facts.producer {
         progress.fence(facts.producer);
     }
-}
-
-fn restoring_topics(configs: &Answers<BTreeMap<String, ConfigEntry>>) -> BTreeSet<String> {
-    let restoring = configs.iter().filter_map(|(topic, config)| {
-        let config = config.as_ref().ok()?;
-        let source = config.get(IMPORT_SOURCE)?.value.as_deref()?;
-        (imports(config) && !source.is_empty()).then(|| topic.clone())
-    });
-    restoring.collect()
 }
 
 fn importing_topics(configs: Answers<BTreeMap<String, ConfigEntry>>) -> Answers<bool> {

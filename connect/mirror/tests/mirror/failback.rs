@@ -1,13 +1,13 @@
 //! Applications fail over from the cluster `a` to `b`, and back. A record is known by the number in its key.
 
 mod resets;
+mod restores;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ottla_client::{ConfigChange, Offset, Producer, TransactionalProducer};
 use ottla_mirror::{Config, Kind};
-use ottla_mirroring::runs::Page;
 use ottla_mirroring::settings::COPY_LATE;
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 
@@ -267,10 +267,14 @@ async fn a_cluster_that_has_lost_mirrored_records_is_refused_until_its_topic_is_
     delete_orders(&mut pair.target).await;
     pair.target.create("orders", 1, &[FOREVER]).await;
     pair.turn();
-    let _there = mirror(&pair).await;
-    let id = pair.source.admin.topic("orders").await.unwrap().unwrap().id;
-    let last_page = async || Page::decode(&pair.target.read("mm2-offset-runs.a.internal", 1).await?[0].pop()?.value?);
-    until("a new start", async || last_page().await.filter(|page| page.ids.source == id)).await;
+    for cluster in [&mut pair.source, &mut pair.target] {
+        cluster.create("probe", 1, &[FOREVER]).await;
+    }
+    let _there = Mirror {
+        _connector: pair.connector(Kind::Source),
+        copying: restores::started(&pair).await,
+        translating: translate(&pair),
+    };
     pair.turn();
     let _back = mirror(&pair).await;
     holds(&pair.target, "orders", 0..15).await;

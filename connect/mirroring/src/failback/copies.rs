@@ -18,6 +18,8 @@ use crate::translation::Pages;
 pub struct Copies {
     /// The last saved run of the opposite mirror.
     pub last: Run,
+    /// True if the partition was empty when the opposite mirror began.
+    pub began_empty: bool,
     producers: Vec<ProducerId>,
     /// Identifies the latest start of the opposite mirror with identical offsets.
     import: Option<ProducerId>,
@@ -56,6 +58,7 @@ impl Copies {
         let is_unpaired = !producers.is_empty() && claims.iter().all(|claim| !claim.fails_back);
         Some(Copies {
             last,
+            began_empty: start == Offset::ZERO,
             producers,
             import,
             mixed,
