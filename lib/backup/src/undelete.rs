@@ -62,7 +62,7 @@ pub async fn plan(cluster: &Cluster, id: TopicId, options: &Options) -> Result<P
     plan.verdict.losses.extend(found.losses);
     plan.verdict.warnings.extend(found.warnings.into_iter().chain(silence(&silent)));
     if !options.skips_groups {
-        plan.verdict.warnings.extend(Box::pin(share_groups(admin)).await);
+        plan.verdict.losses.extend(Box::pin(share_groups(admin)).await);
     }
     Ok(plan)
 }
@@ -137,9 +137,9 @@ async fn describe(cluster: &Cluster, id: TopicId) -> Result<Trash> {
     }
 }
 
-/// Returns a warning unless the cluster has no share groups. The deletion has erased which of them had read the topic.
-async fn share_groups(admin: &mut Admin) -> Option<String> {
-    let candidates = match admin.groups().await {
+/// Returns a loss unless the cluster has no share groups. The deletion has erased which of them had read the topic.
+async fn share_groups(admin: &mut Admin) -> Option<Loss> {
+    let candidates = match retry(async || Ok(admin.groups().await?)).await {
         Ok(mut groups) => {
             groups.retain(|_, group| group.kind == "share");
             if groups.is_empty() {
@@ -149,10 +149,7 @@ async fn share_groups(admin: &mut Admin) -> Option<String> {
         }
         Err(error) => format!("cannot list them: {error}"),
     };
-    Some(format!(
-        "the trash lacks the state of share groups ({candidates}); if one has read this topic, reset its offsets before \
-         its consumers start, or it skips or repeats records"
-    ))
+    Some(Loss::ShareGroups(candidates))
 }
 
 /// Imports the records into partitions that have reached `ends`. Returns the bytes that it has read.

@@ -227,7 +227,7 @@ fn a_producer_that_writes_just_before_the_closing_keeps_its_topic() {
 }
 
 #[test]
-fn a_restore_names_the_share_groups_whose_state_may_be_lost() {
+fn a_restore_without_the_state_of_share_groups_needs_consent() {
     let (shell, _broker) = Shell::with_broker(&[TRASH[0], TRASH[1], "share.coordinator.state.topic.num.partitions=1"]);
     shell.run("seq 3 | ottla produce orders");
     Runtime::new().unwrap().block_on(Box::pin(async {
@@ -235,7 +235,10 @@ fn a_restore_names_the_share_groups_whose_state_may_be_lost() {
         admin.set_offsets_of_group("queue", true, &[(("orders".to_owned(), 0), Offset(1))].into()).await.unwrap();
     }));
     delete(&shell, "orders");
-    let said = shell.run("ottla topics restore orders 2>&1");
+    shell.fails("ottla topics restore orders", "loss: the trash lacks the state of share groups");
+    shell.fails("ottla topics describe orders", "there is no topic");
+    shell.run("ottla topics restore orders --skip-groups --dry-run");
+    let said = shell.run("ottla topics restore orders --accept-loss 2>&1");
     assert_eq!(said.matches("the state of share groups (the cluster has queue)").count(), 1, "{said}");
 }
 

@@ -86,6 +86,12 @@ pub enum Loss {
     /// This group had sent offsets in a transaction that had not ended.
     #[error("group {0} had offsets in an open transaction, and repeats those records if it was committed")]
     PendingOffsets(String),
+    /// Share groups may have read the topic. The text names them, or says why they are unknown.
+    #[error(
+        "the trash lacks the state of share groups ({0}); if one has read this topic, reset its offsets before its \
+         consumers start, or it skips or repeats records"
+    )]
+    ShareGroups(String),
     /// The brokers know only the topic's name.
     #[error("the topic's settings and its number of partitions are unknown")]
     Settings,
