@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, Release, kubernetes};
-use ottla_test_end_to_end::load::{TOPIC, await_names, check_all_there, kafka, pods, writing};
+use ottla_test_end_to_end::load::{TOPIC, await_names, check_all_there, kafka, pods, uids, writing};
 use ottla_test_end_to_end::namespace::condition;
 use serde_json::{Value, json};
 
@@ -110,6 +110,37 @@ fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
         await_release(held_version, &earlier);
     });
     println!("\na held cluster grew without a restart, was upgraded and went back: {records} records arrived once");
+    namespace.remove().unwrap();
+}
+
+#[test]
+#[ignore = "a long run, which compiles the earlier release"]
+fn an_earlier_operator_leaves_isolated_keys_alone_until_the_owner_gives_them_up() {
+    const PLAIN: &str = "my-cluster-dual-role-node-certs";
+    let (earlier, current) = releases();
+    let cluster = Cluster::create("isolated", &earlier);
+    let namespace = &cluster.namespace;
+    namespace.ask(&["annotate", &kafka(), "ottla.io/isolate-keys=true"]).unwrap();
+    change_operator(namespace, &current, UPGRADE);
+    cluster.await_nodes(3, &current);
+    let template = || namespace.get(STATEFUL_SET).unwrap()["spec"]["template"].take();
+    let before = (template(), uids(namespace));
+    assert!(!before.0.to_string().contains(PLAIN));
+
+    let records = cluster.under_load(|| {
+        change_operator(namespace, &earlier, &[]);
+        let refusal = format!("Secret {PLAIN} exists and does not belong to this resource");
+        namespace.wait(&kafka(), "refused", |found| found["status"].to_string().contains(&refusal)).unwrap();
+        cluster.await_records();
+    });
+    assert_eq!((template(), uids(namespace)), before);
+
+    namespace.patch(&format!("secret/{PLAIN}"), &json!({"metadata": {"ownerReferences": null}})).unwrap();
+    namespace.ask(&["annotate", &kafka(), "ottla.io/isolate-keys-"]).unwrap();
+    cluster.roll_to(&earlier);
+    cluster.await_nodes(3, &earlier);
+    assert!(template().to_string().contains(PLAIN));
+    println!("\na rollback of the operator kept the keys isolated: {records} records arrived once");
     namespace.remove().unwrap();
 }
 

@@ -94,6 +94,7 @@ fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -
         ObjectKind::Pod => Meta::of(body).has_our_labels(&spec.name),
         ObjectKind::PersistentVolumeClaim => is_claim_of(&spec.name, spec.adopts_claims, Claim::of(body)),
         ObjectKind::StrimziPodSet => false,
+        ObjectKind::Secret if holds_isolated_keys(&spec.name, &key.name, body) => true,
         // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
             let is_strimzis = Meta::of(body).is_strimzis();
@@ -104,6 +105,16 @@ fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -
             (is_owned && (!is_strimzis || succeeds_strimzi)) || is_left_behind(&spec.name, body)
         }
     }
+}
+
+/// Returns whether a Secret has the plain keys of a pool with isolated keys. The pool's other Secrets own it.
+fn holds_isolated_keys(cluster: &str, name: &str, body: &Value) -> bool {
+    let Some(pool) = Meta::of(body).label(names::POOL_NAME) else { return false };
+    let [plain, passwords, keys] = names::pool_secrets(cluster, pool);
+    let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+    name == plain
+        && Meta::of(body).has_our_labels(cluster)
+        && owners.any(|owner| owner["kind"] == "Secret" && (owner["name"] == passwords || owner["name"] == keys))
 }
 
 /// Returns whether a claim holds data of this cluster.

@@ -4,8 +4,10 @@
 //! See docs/internals/design/security.md#isolated-keys.
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::names;
+use ottla_model::view::Meta;
+use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{Identity, KeySize, Secret, derived_password};
+use serde_json::{Value, json};
 
 use super::{Certificates, secret, stored};
 use crate::model::{Pool, Spec};
@@ -15,6 +17,10 @@ use crate::world::World;
 
 /// The entry from which a pool's passwords are derived. No pod mounts it, or has this name.
 const SEED: &str = "seed";
+/// The explanation on the Secret that an earlier operator reports as foreign. Its status can quote nothing but the name.
+const ROLLBACK_NOTE: &str = "Do not delete this Secret. It stops operators that do not support ottla.io/isolate-keys from \
+    giving every pod all of these keys. If the Kafka reports it as foreign, upgrade the operator. To end the isolation \
+    under the earlier operator instead, remove metadata.ownerReferences here.";
 
 /// Plans the passwords and the encrypted keys of a pool whose certificates are planned. Returns the id of the
 /// passwords, which changes only if their Secret is lost.
@@ -30,7 +36,10 @@ pub(super) fn decide(
         return None;
     }
     let [source, passwords, keys] = names::pool_secrets(&spec.name, &pool.name);
-    let source = certificates.secrets.iter().find(|object| object.key.name == source)?;
+    let source = certificates.secrets.iter_mut().find(|object| object.key.name == source)?;
+    if spec.isolates_keys {
+        guard_against_rollback(source, [passwords.as_str(), keys.as_str()], inquiry.world);
+    }
     let source = secret(&source.key.name, Some(&source.body)).ok()?;
     // The stored keys are read only so that the plan can compare them with the wanted ones.
     let [present, _] = [&passwords, &keys].map(|name| {
@@ -60,6 +69,20 @@ pub(super) fn decide(
     });
     certificates.secrets.extend([passwords, keys].map(|planned| render::pool_certificates(spec, pool, planned)));
     id
+}
+
+/// Makes a pool's other Secrets the owners of its plain keys, once they exist. Operators that would mount the plain keys
+/// then refuse the cluster. With two owners, the garbage collector keeps the keys if one is lost.
+fn guard_against_rollback(plain: &mut Object, owners: [&str; 2], world: &World) {
+    let reference = |name: &str| {
+        let owner = world.named(ObjectKind::Secret, name).map(Meta::of).filter(|owner| !owner.is_terminating())?;
+        Some(json!({"apiVersion": "v1", "kind": "Secret", "name": name, "uid": owner.uid()}))
+    };
+    let references: Vec<Value> = owners.into_iter().filter_map(reference).collect();
+    if !references.is_empty() {
+        plain.body["metadata"]["ownerReferences"] = references.into();
+        plain.body["metadata"]["annotations"]["kubernetes.io/description"] = ROLLBACK_NOTE.into();
+    }
 }
 
 /// Returns a new seed, or `None` while the question is open. A new key, unlike a new password, stays the same until it

@@ -34,6 +34,7 @@ pub(super) fn check(namespace: &Namespace) {
     assert_ne!(namespace.world.pods().count(), 0);
     for (name, pod) in namespace.world.pods() {
         let [source, of_passwords, keys] = names::pool_secrets("my-cluster", pod.label(names::POOL_NAME).unwrap());
+        assert_eq!(owners(namespace, &source), [of_passwords.as_str(), keys.as_str()]);
         let passwords = namespace.data(&of_passwords);
         assert_eq!(BTreeSet::from_iter(passwords.values()).len(), passwords.len());
         let volumes = pod.body()["spec"]["volumes"].as_array().unwrap();
@@ -48,6 +49,45 @@ pub(super) fn check(namespace: &Namespace) {
         assert!(matches!(PrivateKey::read(&encrypted), Err(Problem::EncryptedKey)), "{name}");
         assert_eq!(parsed(&encrypted)[0].fingerprint(), parsed(&plain)[0].fingerprint());
     }
+}
+
+/// Returns the names of a Secret's owners. Asserts that no reference is to a lost Secret.
+fn owners(namespace: &Namespace, name: &str) -> Vec<String> {
+    let metadata = |name: &str| namespace.world.get(&secret(name)).unwrap()["metadata"].clone();
+    let mut found = Vec::new();
+    for owner in metadata(name)["ownerReferences"].as_array().unwrap() {
+        let name = owner["name"].as_str().unwrap();
+        assert!(owner["kind"] == "Kafka" || owner["uid"] == metadata(name)["uid"], "{owner}");
+        found.push(name.to_owned());
+    }
+    found
+}
+
+#[test]
+fn the_guard_against_a_rollback_is_restored_and_ends_with_the_isolation() {
+    assert_eq!(owners(&several().0, PLAIN), ["my-cluster"]);
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    let has_note = |namespace: &Namespace| {
+        namespace.world.get(&secret(PLAIN)).unwrap()["metadata"]["annotations"]["kubernetes.io/description"].is_string()
+    };
+    namespace.edit(secret(PLAIN), |body| body["metadata"]["ownerReferences"] = json!([]));
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    assert_eq!(owners(&namespace, PLAIN), [PASSWORDS, KEYS]);
+    assert!(has_note(&namespace));
+
+    kafka.metadata.annotations = None;
+    roll(&mut namespace, &mut kafka, &mut pools);
+    assert_eq!(owners(&namespace, PLAIN), ["my-cluster"]);
+    assert!(!has_note(&namespace));
+}
+
+#[test]
+fn plain_keys_that_any_other_secret_owns_are_foreign() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    let other = json!({"kind": "Secret", "name": "other", "uid": "other"});
+    namespace.edit(secret(PLAIN), |body| body["metadata"]["ownerReferences"] = json!([other]));
+    namespace.reconcile(&mut kafka, &mut pools);
+    check_said(&kafka, &format!("Secret {PLAIN} exists and does not belong to this resource"));
 }
 
 #[test]
