@@ -24,6 +24,7 @@ pub use self::listener::ClientListener;
 use crate::difference::is_up_to_date;
 use crate::model::Metadata;
 use crate::plan::Action;
+use crate::rules::certificates::cert_manager::is_reserved_secret;
 use crate::tenancy::Tenants;
 use crate::validate;
 
@@ -161,6 +162,14 @@ impl Binding {
         };
         let present = observed.secrets.iter().find(|secret| secret.key == self.secret);
         let entries = match present.is_none_or(|secret| is_own(secret, resource) || is_restored(secret)) {
+            true if present.is_none() && is_reserved_secret(&self.secret.name) => Err(refusal(
+                Reason::InvalidResource,
+                format!(
+                    "spec.secretName: must not end in -cm, because cert-manager may write a node's key into {}; choose \
+                     another name",
+                    self.secret
+                ),
+            )),
             true => self.entries(kafka, user, observed.credentials.as_ref()),
             false => Err(refusal(
                 Reason::ForeignObject,

@@ -301,3 +301,13 @@ fn a_grant_is_the_consent_of_the_cluster_and_not_of_its_users() {
         assert_eq!(case.observed.secrets.len(), secrets);
     }
 }
+
+#[test]
+fn no_secret_is_created_where_cert_manager_may_write_the_key_of_a_node() {
+    for (name, is_refused) in [("other-kafka-0-cm", true), ("app-cm", false)] {
+        let mut case = Case::new("streams", "tls");
+        case.access.spec.json_mut()["secretName"] = json!(name);
+        assert_eq!(case.settle().contains("must not end in -cm"), is_refused, "{name}");
+        assert_eq!(case.observed.secrets.is_empty(), is_refused, "{name}");
+    }
+}
