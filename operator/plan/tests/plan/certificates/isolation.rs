@@ -75,7 +75,7 @@ fn the_guard_against_a_rollback_is_restored_and_ends_with_the_isolation() {
     assert_eq!(owners(&namespace, PLAIN), [PASSWORDS, KEYS]);
     assert!(has_note(&namespace));
 
-    kafka.metadata.annotations = None;
+    kafka.metadata.annotations.as_mut().unwrap().remove(ISOLATE_KEYS);
     roll(&mut namespace, &mut kafka, &mut pools);
     assert_eq!(owners(&namespace, PLAIN), ["my-cluster"]);
     assert!(!has_note(&namespace));
