@@ -128,6 +128,10 @@ spec:
               value: {{ .Values.generateNetworkPolicy | quote }}
             - name: STRIMZI_POD_DISRUPTION_BUDGET_GENERATION
               value: {{ .Values.generatePodDisruptionBudget | quote }}
+            {{- if .Values.certManager }}
+            - name: OTTLA_CERT_MANAGER_ENABLED
+              value: "true"
+            {{- end }}
             {{- with .Values.metricsNamespaces }}
             {{- if not $.Values.generateNetworkPolicy }}
             {{- fail "metricsNamespaces must be empty while generateNetworkPolicy is false" }}

@@ -52,7 +52,8 @@ fn reconcile(
     let credentials = user.as_ref().and_then(|user| state.object(user.namespace(), &binding.credentials(user)?));
     let secrets = binding.former_secret.iter().chain([&binding.secret]);
     let secrets = secrets.filter_map(|key| state.object(access.namespace(), key)).collect();
-    let observed = ObservedBinding { kafka: find(kafkas, &binding.kafka), tenants: None, user, credentials, secrets };
+    let kafka = find(kafkas, &binding.kafka);
+    let observed = ObservedBinding { kafka, user, credentials, secrets, ..ObservedBinding::default() };
     let plan = binding.plan(access, &observed, now());
     let objects = &mut state.namespaces.entry(access.namespace().to_owned()).or_default().objects;
     plan.actions.iter().try_for_each(|action| objects.execute(action)).map_err(io::Error::other)?;

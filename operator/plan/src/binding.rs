@@ -24,7 +24,6 @@ pub use self::listener::ClientListener;
 use crate::difference::is_up_to_date;
 use crate::model::Metadata;
 use crate::plan::Action;
-use crate::rules::certificates::cert_manager::is_reserved_secret;
 use crate::tenancy::Tenants;
 use crate::validate;
 
@@ -72,6 +71,8 @@ pub struct ObservedBinding {
     pub credentials: Option<Object>,
     /// [`Binding::secret`] and [`Binding::former_secret`].
     pub secrets: Vec<Object>,
+    /// The operator's [`Settings::cert_manager`](crate::Settings::cert_manager).
+    pub cert_manager: bool,
 }
 
 /// The work for one KafkaAccess.
@@ -161,12 +162,13 @@ impl Binding {
             }
         };
         let present = observed.secrets.iter().find(|secret| secret.key == self.secret);
+        let is_reserved = observed.cert_manager && self.secret.name.ends_with(names::issued_secret("").as_str());
         let entries = match present.is_none_or(|secret| is_own(secret, resource) || is_restored(secret)) {
-            true if present.is_none() && is_reserved_secret(&self.secret.name) => Err(refusal(
+            true if present.is_none() && is_reserved => Err(refusal(
                 Reason::InvalidResource,
                 format!(
-                    "spec.secretName: must not end in -cm, because cert-manager may write a node's key into {}; choose \
-                     another name",
+                    "spec.secretName: must not end in -cm, because cert-manager may write another holder's key into {}; \
+                     choose another name",
                     self.secret
                 ),
             )),

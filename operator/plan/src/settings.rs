@@ -50,6 +50,9 @@ pub struct Settings {
     pub metrics_namespaces: Vec<String>,
     /// Whether PodDisruptionBudgets are created.
     pub disruption_budgets: bool,
+    /// True if the operator may request Certificates. All Secrets that end in `-cm` are then reserved for cert-manager,
+    /// because a lookup of the present holders would race with one that is being created.
+    pub cert_manager: bool,
     /// The default time for which a node must have been ready before another one stops.
     pub settling_ms: i64,
     /// The architecture of the default images, as in the label `kubernetes.io/arch`. `None` if they run on any.
@@ -106,6 +109,7 @@ impl Default for Settings {
             network_policies: true,
             metrics_namespaces: Vec::new(),
             disruption_budgets: true,
+            cert_manager: false,
             settling_ms: crate::rules::settling::DEFAULT_MS,
             architecture: None,
             proxies: BTreeMap::new(),

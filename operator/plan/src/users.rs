@@ -176,7 +176,7 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
     }
     let mut change = UserChange::default();
     let quotas = limits(&asked, observed, &mut findings);
-    let name_check = cert_manager::check_name(resource, &asked, observed, around.controller, &mut findings);
+    let name_check = cert_manager::check_name(resource, &asked, observed, around, &mut findings);
     let (certificate, issuance) = match name_check {
         Ok(()) => cert_manager::decide(resource, &asked, observed.requested, around, now),
         Err(_) => (None, None),

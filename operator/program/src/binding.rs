@@ -109,6 +109,7 @@ impl Bindings {
         let client = &self.context.client;
         let mut observed =
             ObservedBinding { kafka: self.read(access, &binding.kafka).await?, ..ObservedBinding::default() };
+        observed.cert_manager = self.context.settings.plan.cert_manager;
         observed.tenants = self.context.clusters.tenants(&binding.kafka.namespace, &binding.kafka.name);
         if let Some(user) = &binding.user {
             observed.user = self.read(access, user).await?;

@@ -222,6 +222,12 @@ mod tests {
     }
 
     #[test]
+    fn secrets_are_reserved_for_cert_manager_only_on_request() {
+        assert!(!settings(&[]).unwrap().plan.cert_manager);
+        assert!(settings(&[("OTTLA_CERT_MANAGER_ENABLED", "true")]).unwrap().plan.cert_manager);
+    }
+
+    #[test]
     fn pods_get_the_architecture_the_proxies_and_the_settling_time_of_the_operator() {
         let plan = |variables: &[(&str, &str)]| settings(variables).map(|settings| settings.plan);
         let defaults = plan(&[]).unwrap();

@@ -303,11 +303,15 @@ fn a_grant_is_the_consent_of_the_cluster_and_not_of_its_users() {
 }
 
 #[test]
-fn no_secret_is_created_where_cert_manager_may_write_the_key_of_a_node() {
-    for (name, is_refused) in [("other-kafka-0-cm", true), ("app-cm", false)] {
+fn no_secret_is_created_where_cert_manager_may_write_a_key() {
+    for (cert_manager, name, is_refused) in [(true, "app-cm", true), (true, "acm", false), (false, "a-b-0-cm", false)] {
         let mut case = Case::new("streams", "tls");
+        case.observed.cert_manager = cert_manager;
         case.access.spec.json_mut()["secretName"] = json!(name);
         assert_eq!(case.settle().contains("must not end in -cm"), is_refused, "{name}");
         assert_eq!(case.observed.secrets.is_empty(), is_refused, "{name}");
+        // An existing Secret stays in use.
+        case.observed.cert_manager = true;
+        assert_eq!(case.settle() != "Ready", is_refused, "{name}");
     }
 }

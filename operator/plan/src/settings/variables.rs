@@ -42,6 +42,7 @@ impl Variables<'_> {
             network_policies,
             metrics_namespaces: self.metrics_namespaces(network_policies)?,
             disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
+            cert_manager: self.flag("OTTLA_CERT_MANAGER_ENABLED", false)?,
             settling_ms: self.settling_ms()?.unwrap_or(defaults.settling_ms),
             holds_clusters: self.holds_clusters()?,
             architecture: self.architecture()?,

@@ -18,7 +18,7 @@ use super::{Decided, Inputs, ObservedUser, is_made_for, refusal, secrets};
 use crate::difference::is_up_to_date;
 use crate::model::UserController;
 use crate::plan::Action;
-use crate::rules::certificates::cert_manager::{delay, failure, is_reserved_secret};
+use crate::rules::certificates::cert_manager::{delay, failure};
 use crate::{parts, validate};
 
 /// The annotation with which cert-manager marks the Secrets that it writes.
@@ -52,7 +52,7 @@ pub(super) fn check_name(
     resource: &KafkaUser,
     asked: &Asked,
     observed: ObservedUser<'_>,
-    controller: &UserController,
+    around: &Inputs<'_>,
     findings: &mut Findings,
 ) -> Decided<()> {
     let has_secret = matches!(asked.authentication, Authentication::Certificate(_) | Authentication::Password(_));
@@ -60,8 +60,13 @@ pub(super) fn check_name(
         return Ok(());
     }
     let name = resource.name();
-    let has_issuer = controller.issuer.is_some() && tenant_of(resource).is_none();
-    let is_reserved = controller.certified_cluster.as_deref().is_some_and(|cluster| is_of_cluster(name, cluster));
+    let controller = around.controller;
+    // A cluster requests no Certificates in the namespaces of its tenants.
+    let is_tenant = tenant_of(resource).is_some();
+    let has_issuer = controller.issuer.is_some() && !is_tenant;
+    let certified_cluster = controller.certified_cluster.as_deref().filter(|_| !is_tenant);
+    let is_reserved = |holder: &str| certified_cluster.is_some_and(|cluster| is_of_cluster(holder, cluster));
+    let reserves_all = around.settings.cert_manager || has_issuer;
     let (secret, _) = secrets(resource, controller);
     let suffix = names::issued_secret("");
     let mut judge = |rule: &str, has_object: bool| {
@@ -72,12 +77,12 @@ pub(super) fn check_name(
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
         Ok(())
     };
-    if is_reserved_secret(&secret.name) || (has_issuer && secret.name.ends_with(suffix.as_str())) {
+    if secret.name.strip_suffix(suffix.as_str()).is_some_and(|holder| reserves_all || is_reserved(holder)) {
         let rule =
             format!("must not end in {suffix}, because cert-manager may write another holder's key into {secret}");
         return judge(&rule, observed.secret.is_some_and(|own| is_only_for(&own.body, resource)));
     }
-    if has_issuer && matches!(asked.authentication, Authentication::Certificate(_)) && is_reserved {
+    if has_issuer && matches!(asked.authentication, Authentication::Certificate(_)) && is_reserved(name) {
         // After a failed read, `decide` reports the failure and requests nothing.
         let Ok([certificate, _]) = observed.requested else { return Ok(()) };
         let rule = "must not be that of a possible node or of the operator, whose Certificate would have the same name";

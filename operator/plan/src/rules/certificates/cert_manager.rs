@@ -156,14 +156,6 @@ pub(super) fn remember(requests: &[Object], present: &Secret, inquiry: &Inquiry<
     (!all.is_empty()).then(|| (names::REQUESTED_CERTIFICATES.to_owned(), Vec::from_iter(all).join(",")))
 }
 
-/// Returns whether cert-manager may write the key of any cluster's node or operator into a Secret of this name. A lookup
-/// of the existing clusters would race with one that is being created.
-pub(crate) fn is_reserved_secret(name: &str) -> bool {
-    let Some(holder) = name.strip_suffix(names::issued_secret("").as_str()) else { return false };
-    holder.rsplit_once('-').is_some_and(|(set, ordinal)| set.contains('-') && ordinal.parse::<i32>().is_ok())
-        || holder.ends_with(names::operator_certificates("").as_str())
-}
-
 /// Refuses a new Certificate whose Secret belongs to a KafkaUser or another resource. cert-manager would add the holder's
 /// key to it, whoever owns it.
 fn check_target(holder: &str, is_requested: bool, inquiry: &Inquiry<'_>, findings: &mut Findings) {

@@ -26,6 +26,7 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// A cluster as its users see it.
 pub struct Cluster {
     pub controller: UserController,
+    pub settings: Settings,
     pub secrets: BTreeMap<String, Object>,
     /// The Certificates of cert-manager.
     pub requests: BTreeMap<String, Object>,
@@ -56,6 +57,7 @@ impl Cluster {
         let mut cluster = Cluster {
             has_authorizer: controller.has_authorization,
             controller,
+            settings: Settings::default(),
             secrets: BTreeMap::new(),
             requests: BTreeMap::new(),
             rules: BTreeSet::new(),
@@ -118,9 +120,8 @@ impl Cluster {
     pub fn plan(&self, user: &KafkaUser) -> UserPlan {
         let ca = ClientsCa::secrets("my-cluster").map(|name| self.secrets.get(&name).cloned());
         let clients_ca = ClientsCa::read("my-cluster", &ca, &self.controller);
-        let settings = Settings::default();
         let around =
-            Inputs { controller: &self.controller, clients_ca: &clients_ca, settings: &settings, fresh: FRESH };
+            Inputs { controller: &self.controller, clients_ca: &clients_ca, settings: &self.settings, fresh: FRESH };
         let (own, source) = secrets(user, &self.controller);
         let login = ottla_model::tenancy::login_of(user);
         let is_of = |rule: &&Rule| ottla_model::users::name_of(&rule.principal) == Some(&login);

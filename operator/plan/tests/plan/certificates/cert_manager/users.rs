@@ -112,20 +112,19 @@ fn a_new_user_cannot_take_a_name_that_another_certificate_may_need() {
 }
 
 #[test]
-fn a_user_of_a_cluster_without_an_issuer_cannot_take_the_secret_of_another_clusters_node() {
-    for (prefix, name, is_refused) in [
-        ("", "other-kafka-0-cm", true),
-        ("", "other-cluster-operator-certs-cm", true),
-        ("other-", "kafka-0-cm", true),
-        ("", "kafka-0-cm", false),
-        ("", "other-kafka-app-cm", false),
-        ("", "other-kafka-0", false),
+fn other_clusters_secrets_are_reserved_only_if_the_operator_may_request_certificates() {
+    for (cert_manager, name, is_refused) in [
+        (true, "other-kafka-0-cm", true),
+        (true, "alice-cm", true),
+        (true, "other-kafka-0", false),
+        (false, "other-kafka-0-cm", false),
+        (false, "alice-cm", false),
     ] {
         let mut cluster = Cluster::default();
-        prefix.clone_into(&mut cluster.controller.secret_prefix);
+        cluster.settings.cert_manager = cert_manager;
         let plan = cluster.plan(&user(name, json!({"authentication": {"type": "scram-sha-512"}})));
-        assert_eq!(plan.secret.is_none(), is_refused, "{prefix}{name}");
-        assert_eq!(plan.status.unwrap().to_string().contains("must not end in -cm"), is_refused, "{prefix}{name}");
+        assert_eq!(plan.secret.is_none(), is_refused, "{name}");
+        assert_eq!(plan.status.unwrap().to_string().contains("must not end in -cm"), is_refused, "{name}");
     }
 }
 
@@ -141,8 +140,7 @@ fn an_established_user_with_such_a_name_is_only_warned() {
 
 #[test]
 fn an_established_user_neither_recreates_nor_shares_a_reserved_secret_and_still_loses_rights() {
-    const NAME: &str = "kafka-0-cm";
-    const RESERVED: &str = "my-cluster-kafka-0-cm";
+    const NAME: &str = "my-cluster-kafka-0-cm";
     for is_shared in [false, true] {
         let mut cluster = Cluster::default();
         let acl = json!({"resource": {"type": "topic", "name": "orders"}, "operations": ["Read"]});
@@ -150,12 +148,11 @@ fn an_established_user_neither_recreates_nor_shares_a_reserved_secret_and_still_
         let mut established =
             user(NAME, json!({"authentication": {"type": "scram-sha-512"}, "authorization": authorization}));
         cluster.settle(&mut established);
-        cluster.controller.secret_prefix = "my-cluster-".to_owned();
+        cluster.controller.certified_cluster = Some("my-cluster".to_owned());
         let mut own = cluster.secrets.remove(NAME).unwrap();
-        own.key = ObjectKind::Secret.named(RESERVED);
         if is_shared {
             own.body["metadata"]["annotations"]["cert-manager.io/certificate-name"] = json!("my-cluster-kafka-0");
-            cluster.secrets.insert(RESERVED.to_owned(), own);
+            cluster.secrets.insert(NAME.to_owned(), own);
         }
         established.spec.json_mut()["authorization"]["acls"][0]["operations"] = json!(["Describe"]);
         let plan = cluster.plan(&established);
