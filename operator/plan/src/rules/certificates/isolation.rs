@@ -38,7 +38,7 @@ pub(super) fn decide(
     let [source, passwords, keys] = names::pool_secrets(&spec.name, &pool.name);
     let source = certificates.secrets.iter_mut().find(|object| object.key.name == source)?;
     if spec.isolates_keys {
-        guard_against_rollback(source, [passwords.as_str(), keys.as_str()], inquiry.world);
+        guard_against_rollback(spec, source, [passwords.as_str(), keys.as_str()], inquiry.world);
     }
     let source = secret(&source.key.name, Some(&source.body)).ok()?;
     // The stored keys are read only so that the plan can compare them with the wanted ones.
@@ -73,10 +73,12 @@ pub(super) fn decide(
 
 /// Makes a pool's other Secrets the owners of its plain keys, once they exist. Operators that would mount the plain keys
 /// then refuse the cluster. With two owners, the garbage collector keeps the keys if one is lost.
-fn guard_against_rollback(plain: &mut Object, owners: [&str; 2], world: &World) {
+fn guard_against_rollback(spec: &Spec, plain: &mut Object, owners: [&str; 2], world: &World) {
     let reference = |name: &str| {
-        let owner = world.named(ObjectKind::Secret, name).map(Meta::of).filter(|owner| !owner.is_terminating())?;
-        Some(json!({"apiVersion": "v1", "kind": "Secret", "name": name, "uid": owner.uid()}))
+        let owner = Meta::of(world.named(ObjectKind::Secret, name)?);
+        // The garbage collector may be about to delete a Secret that was restored with the uid of an earlier Kafka.
+        let stays = owner.is_owned_by(&spec.owner.uid) && !owner.is_terminating();
+        stays.then(|| json!({"apiVersion": "v1", "kind": "Secret", "name": name, "uid": owner.uid()}))
     };
     let references: Vec<Value> = owners.into_iter().filter_map(reference).collect();
     if !references.is_empty() {

@@ -82,6 +82,18 @@ fn the_guard_against_a_rollback_is_restored_and_ends_with_the_isolation() {
 }
 
 #[test]
+fn plain_keys_do_not_depend_on_secrets_of_an_earlier_kafka() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    for name in [PASSWORDS, KEYS] {
+        namespace.edit(secret(name), |body| body["metadata"]["ownerReferences"][0]["uid"] = json!("earlier"));
+    }
+    namespace.reconcile(&mut kafka, &mut pools);
+    assert_eq!(owners(&namespace, PLAIN), ["my-cluster"]);
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    check(&namespace);
+}
+
+#[test]
 fn plain_keys_that_any_other_secret_owns_are_foreign() {
     let (mut namespace, mut kafka, mut pools) = isolated();
     let other = json!({"kind": "Secret", "name": "other", "uid": "other"});
