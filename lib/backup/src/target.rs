@@ -36,6 +36,8 @@ pub(crate) struct Target<'a> {
     pub(crate) room: Room,
     /// True if the source was deleted or backed up during a restore of its own.
     is_source_unfinished: bool,
+    /// The brokers that take replicas. They are counted once, so that the topic gets as many as the user has accepted.
+    brokers: usize,
 }
 
 impl<'a> Target<'a> {
@@ -47,7 +49,9 @@ impl<'a> Target<'a> {
             wanted.topic.config.retain(|key, _| key != IMPORT_KEY && key != SIZE_KEY);
         }
         let room = retry(async || Room::observe(cluster, &wanted.name, source).await).await?;
-        Ok(Target { cluster, wanted, room, is_source_unfinished })
+        let mut target = Target { cluster, wanted, room, is_source_unfinished, brokers: 0 };
+        target.brokers = retry(async || Box::pin(target.usable_brokers()).await).await?;
+        Ok(target)
     }
 
     /// Returns the findings about the cluster. It changes nothing.
@@ -57,8 +61,7 @@ impl<'a> Target<'a> {
 
     async fn examine_once(&self, admin: &mut Admin, groups: &BTreeMap<String, Group>) -> Result<Verdict> {
         let existing = Box::pin(self.observe(admin)).await?;
-        let brokers = admin.registered_brokers().await?.len();
-        let mut destination = Destination { existing, brokers, ..Destination::default() };
+        let mut destination = Destination { existing, brokers: self.brokers, ..Destination::default() };
         for disk in self.room.disks(admin).await? {
             let room = destination.room.entry(disk.broker).or_default();
             *room = room.saturating_add(disk.spare).saturating_add(disk.held.unwrap_or(0));
@@ -75,7 +78,7 @@ impl<'a> Target<'a> {
             let resource = (ResourceType::Topic, self.wanted.name.as_str());
             Box::pin(admin.alter_config(resource, &changes(self.importing(), &KEYS), Effect::ValidateOnly)).await
         } else {
-            admin.check_new_topic(&self.new_topic(brokers)).await
+            admin.check_new_topic(&self.new_topic(self.brokers)).await
         };
         match accepted {
             Err(error) if !may_pass(&error) => verdict.obstacles.push(Obstacle::Refused(error.to_string())),
@@ -141,7 +144,7 @@ impl<'a> Target<'a> {
     async fn close_once(&self, admin: &mut Admin) -> Result<()> {
         let Wanted { name, source, sizes, .. } = &self.wanted;
         let Some(existing) = Box::pin(self.observe(admin)).await? else {
-            let new = self.new_topic(admin.registered_brokers().await?.len());
+            let new = self.new_topic(self.brokers);
             admin.create_topic(&new).await.with_context(|| format!("cannot create topic {name}"))?;
             return self.await_source(admin, Some(source.as_str())).await;
         };
@@ -161,6 +164,18 @@ impl<'a> Target<'a> {
         }
         self.alter(admin, &changes(self.importing(), &KEYS)).await.with_context(|| self.unfinished())?;
         self.await_source(admin, Some(source.as_str())).await
+    }
+
+    /// Returns the number of registered brokers, or fewer if the controller cannot place the replicas. Only the
+    /// controller knows which brokers were shut down or cordoned.
+    async fn usable_brokers(&self) -> Result<usize> {
+        let mut admin = self.cluster.admin().await?;
+        let mut brokers = admin.registered_brokers().await?.len();
+        let is_too_many = |error: ClientError| error.code() == Some(ErrorCode::InvalidReplicationFactor);
+        while 1 < brokers && admin.check_new_topic(&self.new_topic(brokers)).await.is_err_and(is_too_many) {
+            brokers = brokers.min(self.wanted.topic.replicas).max(2) - 1;
+        }
+        Ok(brokers)
     }
 
     async fn observe(&self, admin: &mut Admin) -> Result<Option<Existing>> {

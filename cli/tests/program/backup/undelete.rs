@@ -118,7 +118,9 @@ fn a_stale_copy_needs_consent_and_a_purge_names_absent_brokers() {
     shell.run("seq 2 | ottla produce orders --partition 0");
     let expected = state(&shell, "orders");
     delete(&shell, "orders");
-    shell.run("ottla topics restore orders");
+    // A broker that was shut down takes no replicas.
+    shell.fails("ottla topics restore orders", "the replication factor is 2 instead of 3");
+    shell.run("ottla topics restore orders --accept-loss");
     assert_eq!(state(&shell, "orders"), expected);
 
     cluster.start_node(4).unwrap();

@@ -141,7 +141,7 @@ pub struct Existing {
 pub struct Destination {
     /// The topic of the wanted name.
     pub existing: Option<Existing>,
-    /// The number of registered brokers.
+    /// The number of brokers that take new replicas.
     pub brokers: usize,
     /// The bytes that each running broker can hold of the topic, including those that it has.
     pub room: BTreeMap<NodeId, u64>,
