@@ -101,6 +101,9 @@ impl Writer<'_> {
         if stored.is_none() && Offset::ZERO < self.partition.log_end() && 0 < retention_ms {
             self.since_ms = self.now().wall.0.saturating_sub(retention_ms);
         }
+        // An empty log that has had another leadership may have lost its events in an unclean election.
+        let may_be_emptied = self.partition.log_end() == Offset::ZERO && LeaderEpoch(0) < self.led_since;
+        let stored = stored.or(may_be_emptied.then_some(Offset::ZERO));
         // A key beyond the image belongs to a history that the controllers have lost.
         let wanted = stored.unwrap_or(Offset::ZERO).min(end);
         let controller = Arc::clone(&self.broker.controller);
