@@ -36,6 +36,9 @@ pub(crate) struct Restore {
     /// Do not restore the offsets of groups, which may then keep running.
     #[arg(long)]
     skip_groups: bool,
+    /// Leave out the records that are only in tiered storage, if the store has lost them.
+    #[arg(long)]
+    skip_tiered: bool,
     /// Restore the records of transactions that were open, as if they had been committed.
     #[arg(long)]
     include_open_transactions: bool,
@@ -73,6 +76,7 @@ pub(super) async fn restore(cluster: &Cluster, arguments: Restore, output: Outpu
         name: arguments.new_name,
         config: values::settings(&arguments.config)?,
         skips_groups: arguments.skip_groups,
+        skips_tiered: arguments.skip_tiered,
         includes_open_transactions: arguments.include_open_transactions,
         excluded_brokers: arguments.exclude_brokers.into_iter().map(NodeId).collect(),
     };

@@ -35,3 +35,13 @@ fn every_planted_bug_is_found_and_nothing_without_it() {
         tally(seed);
     }
 }
+
+#[test]
+fn a_trail_that_an_unclean_election_has_emptied_reports_a_gap() {
+    tally(118);
+}
+
+#[test]
+fn a_copy_whose_first_segment_was_removed_by_hand_is_restored_without_it() {
+    tally(119);
+}

@@ -105,6 +105,11 @@ fn every_kind_of_topic_comes_back_as_it_was() {
     }
     assert_eq!(offsets(), committed);
     shell.run("echo more | ottla produce orders && ottla compare-replicas orders ledger diskless");
+    let local = "ottla topics restore tiered --as local --skip-tiered";
+    shell.fails(local, "without its records in tiered storage");
+    shell.run(&format!("{local} --accept-loss"));
+    assert_eq!(shell.cells("ottla topics offsets local", "logEndOffset"), "2048");
+    assert_ne!(shell.cells("ottla topics offsets local", "logStartOffset"), "0");
     shell.run("ottla topics purge tiered");
     assert_eq!(shell.cells("ottla topics list --deleted", "topic"), TOPICS[..4].join("; "));
 }

@@ -70,6 +70,8 @@ pub struct Replica {
     /// Its size without the segments that are only in tiered storage.
     pub bytes: u64,
     pub(crate) start: i64,
+    /// The first offset on the broker's disk.
+    local_start: i64,
     /// The log end offset. A follower's high watermark may lie before acknowledged records.
     pub(crate) end: i64,
     pub(crate) open_transactions: Vec<(ProducerId, Offset)>,
@@ -87,6 +89,8 @@ pub struct Options {
     pub config: Config,
     /// True if no group gets its offsets back.
     pub skips_groups: bool,
+    /// True if the records that are only in tiered storage are left out.
+    pub skips_tiered: bool,
     /// True if transactions without a marker count as committed.
     pub includes_open_transactions: bool,
     /// The brokers whose copies are not used.
@@ -178,6 +182,10 @@ impl Deleted {
             if !copy.was_in_sync {
                 plan.verdict.losses.push(Loss::StaleCopy { partition, end: copy.end });
             }
+            if options.skips_tiered && copy.start < copy.local_start {
+                copy.start = copy.local_start;
+                plan.verdict.losses.push(Loss::Tiered { partition, start: copy.start });
+            }
             if options.includes_open_transactions {
                 copy.open_transactions.clear();
             }
@@ -257,6 +265,7 @@ impl Replica {
             directory: directory.to_owned(),
             bytes: u64::try_from(replica.size_bytes).unwrap_or(0),
             start: replica.log_start_offset,
+            local_start: replica.local_start_offset,
             end: replica.log_end_offset,
             open_transactions: open.map(|one| (ProducerId(one.producer_id), Offset(one.first_offset))).collect(),
             was_leader: replica.was_leader,
@@ -275,7 +284,7 @@ impl Plan {
     pub fn wanted(&self) -> Wanted {
         let copies = Vec::from_iter((0..self.deleted.partitions as i32).map(|number| self.chosen.get(&number)));
         let choices = self.chosen.iter().flat_map(|(number, copy)| {
-            [i64::from(*number), i64::from(copy.broker.0), copy.end, copy.open_transactions.len() as i64]
+            [i64::from(*number), i64::from(copy.broker.0), copy.start, copy.end, copy.open_transactions.len() as i64]
         });
         let checksum = crc32c(&Vec::from_iter(choices.flat_map(i64::to_be_bytes)));
         Wanted {

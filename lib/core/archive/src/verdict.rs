@@ -69,6 +69,14 @@ pub enum Loss {
         /// The copy's log end offset.
         end: i64,
     },
+    /// The user has left out the records in tiered storage.
+    #[error("partition {partition} starts at offset {start}, without its records in tiered storage")]
+    Tiered {
+        /// The partition's number.
+        partition: i32,
+        /// The first offset on the broker's disk.
+        start: i64,
+    },
     /// A transaction has no marker.
     #[error(
         "partition {partition} has an open transaction from offset {first_offset}, which is left out although it may have \

@@ -85,7 +85,10 @@ impl Mixed {
         }
         let Some(deleted) = trash.topics.pop() else { return Ok(0) };
         tracing::info!(?deleted, "trash");
-        let mut options = Options { skips_groups: true, ..Options::default() };
+        // A segment that was removed by hand counts as tiered until the store has denied that, so its read fails.
+        let is_tiered = settings.get("remote.storage.enable").is_some_and(|value| value == "true");
+        let skips_tiered = !is_tiered && Offset::ZERO < cluster.agreement.witnesses[topic].removed_end;
+        let mut options = Options { skips_groups: true, skips_tiered, ..Options::default() };
         loop {
             let plan = deleted.clone().plan(&options);
             let is_stale = plan.verdict.losses.iter().any(|loss| matches!(loss, Loss::StaleCopy { .. }));
