@@ -45,3 +45,13 @@ fn a_trail_that_an_unclean_election_has_emptied_reports_a_gap() {
 fn a_copy_whose_first_segment_was_removed_by_hand_is_restored_without_it() {
     tally(119);
 }
+
+#[test]
+fn a_setting_that_is_published_with_the_deletion_is_restored() {
+    tally(220);
+}
+
+#[test]
+fn a_copy_is_stale_after_a_failed_sync_that_its_directory_could_not_record() {
+    tally(363);
+}

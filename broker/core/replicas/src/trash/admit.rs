@@ -267,11 +267,13 @@ impl Replicas {
         let own = self.view.identity.node_id;
         let Some(described) = removal.topic.partition(replica.name.partition) else { return false };
         let Some(registered) = removal.cluster.broker(own) else { return false };
-        let is_past = |trash: &Arc<Trash>| trash.past_incarnations.contain(registered.epoch, registered.incarnation);
+        // A directory whose sync has failed may be unable to record that. The others and the controller do.
+        let mut trashes = self.directories.iter().filter_map(|directory| directory.trash.as_ref());
+        let is_past = trashes.all(|trash| trash.past_incarnations.contain(registered.epoch, registered.incarnation))
+            && directory.id.is_some_and(|id| registered.has_online_directory(id));
         // A log that is open may have been created in place of a lost one.
         let may_be_lost = replica.log.is_some() && self.has_lost();
-        let is_intact = registered.incarnation == self.view.incarnation
-            || (directory.trash.as_ref().is_some_and(is_past) && !may_be_lost);
+        let is_intact = registered.incarnation == self.view.incarnation || (is_past && !may_be_lost);
         let is_latest = !replica.has_twin || described.directory_of(own) == directory.id;
         is_intact && is_latest && (described.isr.contains(&own) || described.elr.contains(&own))
     }

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use ottla_audit::{Action, Event, Kind, TOPIC};
 use ottla_metadata::Image;
+use ottla_metadata::image::Resource;
 use ottla_vocabulary::{Duration, Offset, PartitionIndex};
 
 use super::TOPICS;
@@ -95,6 +96,21 @@ impl Trail {
         }
         Ok(())
     }
+}
+
+/// Returns the settings of a topic at its deletion, given its last image. A change may be published with the deletion.
+pub(super) fn last_settings(cluster: &Cluster, image: &Image, topic: &str) -> BTreeMap<String, String> {
+    let mut settings = BTreeMap::clone(image.configs.get(&Resource::topic(topic)).expect("the topic has settings"));
+    let longest = (0..cluster.len()).map(|place| cluster.stored(place, &format!("{TOPIC}-0"))).max_by_key(Vec::len);
+    let events = longest.iter().flatten().filter_map(|record| Event::from_json(&record.value));
+    let later = events.filter(|event| Some(image.end.0) <= event.metadata_offset);
+    for change in
+        later.filter(|event| event.action == Action::Alter && event.name == topic).flat_map(|event| event.changes)
+    {
+        settings.remove(&change.key);
+        settings.extend(change.new.map(|new| (change.key, new)));
+    }
+    settings
 }
 
 fn values_of(image: &Image) -> Values {

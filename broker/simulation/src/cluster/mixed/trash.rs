@@ -9,7 +9,6 @@ use ottla_agreement::View;
 use ottla_archive::salvage::Salvage;
 use ottla_archive::trash::{Options, Plan, Replica, Trash};
 use ottla_archive::verdict::Loss;
-use ottla_metadata::image::Resource;
 use ottla_records::batches;
 use ottla_vocabulary::{Duration, NodeId, Offset};
 use ottla_wire::trash::{DESCRIBE, READ};
@@ -17,6 +16,7 @@ use ottla_wire::{DeleteTopicsRequest, DescribeLogDirsRequest, DescribeLogDirsRes
 
 use super::journal::Journal;
 use super::reader::{Reading, check};
+use super::trail::last_settings;
 use super::{Mixed, TOPICS};
 use crate::broken;
 use crate::cluster::Cluster;
@@ -76,7 +76,7 @@ impl Mixed {
     fn compare_trash(&self, cluster: &mut Cluster, topic: usize) -> Kept<usize> {
         let image = cluster.agreement.witnesses[topic].image.clone().expect("the topic was created");
         let id = image.topics.by_text(TOPICS[topic]).expect("the witness keeps an image with its topic").id;
-        let settings = image.configs.get(&Resource::topic(TOPICS[topic])).expect("the topic was created with settings");
+        let settings = last_settings(cluster, &image, TOPICS[topic]);
         let request = DescribeLogDirsRequest { trash_action: DESCRIBE, trash_topic_id: id.0, ..Default::default() };
         let mut trash = Trash::default();
         for place in self.brokers.clone() {
@@ -98,7 +98,7 @@ impl Mixed {
             compare(cluster, topic, &plan, copy)
                 .map_err(|violation| Violation(format!("{}: {copy:?}", violation.0)))?;
             let restored = plan.wanted().topic.config;
-            if restored != **settings {
+            if restored != settings {
                 broken!("a restore sets {restored:?} instead of {settings:?}");
             }
             options.excluded_brokers.push(copy.broker);

@@ -76,9 +76,10 @@ pub fn run_safety_net(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
         }
     }
     run.heal_and_delete(&mut mixed)?;
+    let is_trail_whole = trail.audit(&mut run.cluster)?;
     mixed.audit_trash(&mut run.cluster, is_calm && run.tally.replaced - replaced < 2)?;
     run.tally.mixed = mixed.tally;
-    if !trail.audit(&mut run.cluster)? {
+    if !is_trail_whole {
         run.tally.mixed.meetings = Meetings::default();
     }
     Ok(run.finish())
