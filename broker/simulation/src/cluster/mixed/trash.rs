@@ -86,11 +86,13 @@ impl Mixed {
         let Some(deleted) = trash.topics.pop() else { return Ok(0) };
         tracing::info!(?deleted, "trash");
         // A segment that was removed by hand counts as tiered until the store has denied that, so its read fails.
-        let is_tiered = settings.get("remote.storage.enable").is_some_and(|value| value == "true");
-        let skips_tiered = !is_tiered && Offset::ZERO < cluster.agreement.witnesses[topic].removed_end;
-        let mut options = Options { skips_groups: true, skips_tiered, ..Options::default() };
+        let removed_end = cluster.agreement.witnesses[topic].removed_end;
+        let was_removed = |loss: &Loss| matches!(loss, Loss::Tiered { start, .. } if Offset(*start) <= removed_end);
+        let mut options = Options { skips_groups: true, ..Options::default() };
         loop {
-            let plan = deleted.clone().plan(&options);
+            let local = deleted.clone().plan(&Options { skips_tiered: true, ..options.clone() });
+            let plan =
+                if local.verdict.losses.iter().any(was_removed) { local } else { deleted.clone().plan(&options) };
             let is_stale = plan.verdict.losses.iter().any(|loss| matches!(loss, Loss::StaleCopy { .. }));
             let Some(copy) = plan.chosen.get(&0).filter(|_| !is_stale) else {
                 return Ok(options.excluded_brokers.len());
