@@ -89,8 +89,9 @@ pub(crate) async fn open_directories(
 /// after the other, in the same order, and reports any error.
 fn read_ahead(team: &Arc<Team>, files: &Arc<dyn Files>, directory: &Path) {
     let mut entries = files.list(directory).unwrap_or_default();
+    entries.retain(|entry| entry.is_folder && !entry.name.ends_with("-delete"));
     entries.sort_unstable();
-    for entry in entries.into_iter().filter(|entry| entry.is_folder) {
+    for entry in entries {
         let (files, folder) = (files.clone(), directory.join(entry.name));
         team.queue(Box::new(move || drop(partition_metadata::read(&*files, &folder))));
     }
