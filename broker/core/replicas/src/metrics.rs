@@ -214,16 +214,20 @@ impl Replicas {
         &self,
         asked: Option<&BTreeSet<(TopicName, PartitionIndex)>>,
     ) -> Vec<DirectoryMetrics> {
+        // Trash must never look like live data. So it is counted first, and a volume is reported only together with it.
+        let trashes = self.directories.iter().map(|directory| directory.usable_trash());
+        let trash_bytes = Vec::from_iter(trashes.map(|trash| trash.map_or(Some(0), |trash| trash.known_bytes())));
         let volumes = self.measure_volumes().await;
-        let (directories, config) = (self.directories.iter().zip(volumes), self.view.config());
+        let config = self.view.config();
+        let directories = self.directories.iter().zip(volumes).zip(trash_bytes);
         let mut directories: Vec<DirectoryMetrics> = directories
-            .map(|(directory, volume)| DirectoryMetrics {
+            .map(|((directory, volume), trash_bytes)| DirectoryMetrics {
                 path: directory.path.display().to_string(),
                 code: directory.health.failure().map_or(ErrorCode::None, |_| ErrorCode::KafkaStorageError),
                 is_cordoned: directory.is_cordoned(&config),
                 logs: Vec::new(),
-                trash_bytes: directory.usable_trash().map_or(0, |trash| trash.bytes.load(Ordering::Relaxed)),
-                volume: volume.filter(|_| directory.health.failure().is_none()),
+                trash_bytes: trash_bytes.unwrap_or(0),
+                volume: volume.filter(|_| directory.health.failure().is_none() && trash_bytes.is_some()),
             })
             .collect();
         let mut logs: Vec<(usize, TopicPartition, LogMetrics)> = Vec::new();

@@ -61,7 +61,7 @@ pub struct Trash {
     is_loaded: AtomicBool,
     /// Set once the log has said that the volume is too full for a trash.
     has_warned: AtomicBool,
-    /// The size of the segments that an eviction would free.
+    /// The size of the segments that an eviction would free. They count until they are gone, or a volume would grow for them.
     pub bytes: AtomicU64,
     /// The number of replicas.
     pub replicas: AtomicU64,
@@ -118,6 +118,11 @@ impl Trash {
             replicas: AtomicU64::new(0),
             evictions: AtomicU64::new(0),
         }
+    }
+
+    /// Returns [`Trash::bytes`], unless notes from before the start are still unread.
+    pub(crate) fn known_bytes(&self) -> Option<u64> {
+        (self.is_loaded.load(Ordering::Acquire) || self.is_empty()).then(|| self.bytes.load(Ordering::Relaxed))
     }
 
     /// Returns whether no topic is kept. Never blocks.
@@ -195,7 +200,6 @@ impl Trash {
         let replicas =
             contents.topics.get_mut(&id).map(|topic| std::mem::take(&mut topic.replicas)).unwrap_or_default();
         for replica in &replicas {
-            self.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
             self.replicas.fetch_sub(1, Ordering::Relaxed);
             contents.resize(contents.memory_bytes - replica.memory_bytes());
         }

@@ -270,6 +270,9 @@ fn a_topic_that_is_deleted_from_a_full_volume_is_listed_as_evicted() {
         world.disk.set_capacity(Some(world.disk.used() * 100 / percent));
         delete(&world, "flights");
         world.pass(1500);
+        let answer = world.send(&DescribeLogDirsRequest::default(), 4).take().unwrap();
+        let bytes = read::<DescribeLogDirsResponse<'_>>(&answer, 4).results.iter().next().unwrap().trash_bytes;
+        assert_eq!((bytes == 0, 600_000 < bytes), (was_evicted, !was_evicted));
         world.disk.set_capacity(None);
         let after = start(world.disk.after_power_loss(1), "");
         let answer = ask(&after, LIST, Uuid::ZERO).take().unwrap();

@@ -118,6 +118,7 @@ impl Replicas {
                     } else {
                         self.remove(place, replica.folder);
                     }
+                    trash.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
                 }
                 trash.mark_evicted(topic.id).unwrap_or_else(|error| self.directories[place].on_trash_error(&error));
             }
@@ -167,9 +168,15 @@ impl Replicas {
 
     /// Removes a topic from a directory. Its strays stay on the disk.
     pub(super) fn erase(&self, place: usize, trash: &Trash, id: TopicId) -> Result<(), FileError> {
-        let folders = trash.forget(id)?.into_iter().map(|replica| replica.folder).chain([trash_folder(id)]);
+        let replicas = trash.forget(id)?;
         self.trash_readers[place].close(id);
-        folders.filter(|folder| folder.ends_with("-delete")).for_each(|folder| self.remove(place, folder));
+        for replica in replicas {
+            if replica.folder.ends_with("-delete") {
+                self.remove(place, replica.folder);
+            }
+            trash.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
+        }
+        self.remove(place, trash_folder(id));
         Ok(())
     }
 
