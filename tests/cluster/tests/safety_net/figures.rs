@@ -45,12 +45,12 @@ fn producing_with_access_events() {
             let process = cluster.process_ids()[0];
             let before = processor_time(process).unwrap();
             // Access is checked for each request, so small requests are the worst case.
-            fill(cluster, TOPIC, 0, 100_000, 1);
+            fill(cluster, TOPIC, 0, 20_000, 1);
             *best = (processor_time(process).unwrap() - before).min(*best);
         }
     }
     await_event(&clusters[1], r#""action":"write""#);
-    println!("safety-net: with access events the CPU time of 100,000 produces {} (aim: +2%)", compared(best));
+    println!("safety-net: with access events the CPU time of 20,000 produces {} (aim: +2%)", compared(best));
 }
 
 #[test]

@@ -72,6 +72,10 @@ fn a_volume_grows_with_its_records_but_not_with_its_trash() {
 
     write(0..30);
     namespace.ask(&["delete", TOPIC]).unwrap();
+    // A KafkaTopic that returns at once would keep its topic.
+    let folders = || std::fs::read_dir(path.join("kafka-log0")).unwrap().map(|entry| entry.unwrap().file_name());
+    let has_trash = |_: &Value| folders().any(|name| name.to_string_lossy().ends_with("-delete"));
+    namespace.wait(CLAIM, "with trash", has_trash).unwrap();
     write(0..170);
     let space = rustix::fs::statvfs(&path).unwrap();
     assert!(4 * space.f_bavail < space.f_blocks, "with its trash, the volume must be over 75% full");
