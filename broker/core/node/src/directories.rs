@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ottla_commit_log::layout::PartitionFolder;
 use ottla_commit_log::{DirectoryError, FileError, FileFault, Files, LogDirectory, partition_metadata};
 use ottla_config::BrokerConfig;
 use ottla_config::ottla::JOURNAL_BYTES;
@@ -89,7 +90,7 @@ pub(crate) async fn open_directories(
 /// after the other, in the same order, and reports any error.
 fn read_ahead(team: &Arc<Team>, files: &Arc<dyn Files>, directory: &Path) {
     let mut entries = files.list(directory).unwrap_or_default();
-    entries.retain(|entry| entry.is_folder && !entry.name.ends_with("-delete"));
+    entries.retain(|entry| entry.is_folder && PartitionFolder::of(&entry.name) != PartitionFolder::Deleted);
     entries.sort_unstable();
     for entry in entries {
         let (files, folder) = (files.clone(), directory.join(entry.name));

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::layout::stray_folder;
+use ottla_commit_log::layout::{PartitionFolder, stray_folder};
 use ottla_commit_log::{FileError, FoundLog, Log, LogDirectory};
 use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
@@ -176,8 +176,10 @@ impl Replicas {
         let (found, deleted) = directory.files.with(|files| {
             let Some(files) = files else { return (Vec::new(), Vec::new()) };
             let found = files.partitions().iter().filter(|found| found.partition != metadata_partition());
-            let deleted =
-                files.others().iter().filter(|(name, _)| name.ends_with("-delete") || name.ends_with("-stray"));
+            let deleted = files
+                .others()
+                .iter()
+                .filter(|(_, kind)| matches!(kind, PartitionFolder::Deleted | PartitionFolder::Stray));
             let found: Vec<TopicPartition> = found.map(|found| found.partition.clone()).collect();
             (found, deleted.map(|(name, _)| name.clone()).collect::<Vec<_>>())
         });

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::close::ClosingLog;
-use ottla_commit_log::layout::{TRASH_NOTE, topic_of_trash};
+use ottla_commit_log::layout::{PartitionFolder, TRASH_NOTE, topic_of_trash};
 use ottla_commit_log::{FileError, FileFault, Log, partition_metadata};
 use ottla_config::Properties;
 use ottla_config::trash::RETENTION;
@@ -324,7 +324,7 @@ impl Replicas {
         if trash.is_empty() {
             folders
                 .into_iter()
-                .filter(|folder| folder.ends_with("-delete"))
+                .filter(|folder| PartitionFolder::of(folder) == PartitionFolder::Deleted)
                 .for_each(|folder| self.queue_removal(place, folder));
             return trash.is_loaded.store(true, Ordering::Release);
         }
@@ -332,7 +332,9 @@ impl Replicas {
         self.disks.queue(directory.disk, Work::Upkeep, move || {
             for folder in folders {
                 match this.load_folder(&trash, &folder) {
-                    Ok(false) if folder.ends_with("-delete") => this.queue_removal(place, folder),
+                    Ok(false) if PartitionFolder::of(&folder) == PartitionFolder::Deleted => {
+                        this.queue_removal(place, folder);
+                    }
                     Ok(_) => {}
                     Err(error) => directory.on_trash_error(&error),
                 }
@@ -358,7 +360,7 @@ impl Replicas {
         let id = TopicId(note.read().topic_id);
         let is_stray = trash.with_topic(id, |topic| Ok(topic.is_stray))?;
         // A replica whose closing has failed can become a stray with a note, but without durable records.
-        Ok(is_stray == Some(folder.ends_with("-stray")) && trash.add_replica(folder, &note))
+        Ok(is_stray == Some(PartitionFolder::of(folder) == PartitionFolder::Stray) && trash.add_replica(folder, &note))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_audit::{Action, Author, Event, Kind};
-use ottla_commit_log::layout::{TRASH_NOTE, trash_folder};
+use ottla_commit_log::layout::{PartitionFolder, TRASH_NOTE, trash_folder};
 use ottla_commit_log::{FileError, FileFault};
 use ottla_vocabulary::{Now, TopicId};
 use ottla_wire::describe_log_dirs_response::TrashedTopic;
@@ -171,7 +171,7 @@ impl Replicas {
         let replicas = trash.forget(id)?;
         self.trash_readers[place].close(id);
         for replica in replicas {
-            if replica.folder.ends_with("-delete") {
+            if PartitionFolder::of(&replica.folder) == PartitionFolder::Deleted {
                 self.remove(place, replica.folder);
             }
             trash.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_audit::Author;
 use ottla_commit_log::files::{Durability, read_whole, replace_whole};
-use ottla_commit_log::layout::trash_folder;
+use ottla_commit_log::layout::{PartitionFolder, trash_folder};
 use ottla_commit_log::{FileError, partition_metadata};
 use ottla_metadata::Image;
 use ottla_vocabulary::TopicId;
@@ -137,7 +137,7 @@ impl Trash {
         let mut strays = Vec::new();
         for entry in self.files.list(&self.path)? {
             if entry.is_folder
-                && entry.name.ends_with("-stray")
+                && PartitionFolder::of(&entry.name) == PartitionFolder::Stray
                 && let Some(id) = partition_metadata::read(&*self.files, &self.path.join(&entry.name))?
             {
                 strays.push((id, entry.name));
