@@ -6,6 +6,7 @@ use ottla_commit_log::files::{Durability, read_whole, replace_whole};
 use ottla_commit_log::{Files, partition_metadata};
 use ottla_config::memory::Part;
 use ottla_records::batches;
+use ottla_replicas::trash::TrashAction;
 use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_vocabulary::{TopicId, Uuid};
 use ottla_wire::trash::{DESCRIBE, ERASED, LIST, PIN, PURGE, READ};
@@ -201,6 +202,41 @@ fn the_trash_counts_as_memory_and_stays_within_its_share() {
     assert!((900_000..1_020_000).contains(&(used() - before)), "{}", used() - before);
     let kept = listed(&world);
     assert!(!kept.contains("10") && kept.ends_with("54"), "{kept}");
+}
+
+#[test]
+fn an_open_log_counts_as_memory_until_it_is_idle() {
+    let world = start(SimulatedDisk::new(1), "");
+    let id = fill(&world, "flights", &[(KEY, "600000")], 10);
+    delete(&world, "flights");
+    world.pass(1500);
+    let used = || world.apis.node().view().usage(Part::Partitions).bytes();
+    let before = used();
+    for _ in 0..2 {
+        assert_eq!(batch_count(&world, id), Ok(3));
+        assert!((5000..10_000).contains(&(used() - before)), "{}", used() - before);
+    }
+    world.pass(65_000);
+    assert_eq!(used(), before);
+}
+
+#[test]
+fn the_offsets_in_a_description_count_as_memory_while_it_is_held() {
+    let world = start(SimulatedDisk::new(1), "");
+    let id = fill(&world, "flights", &[], 10);
+    let group = "g".repeat(200);
+    world.find_coordinator(&group);
+    world.commit(&group, 2);
+    delete(&world, "flights");
+    world.pass(1500);
+    let used = || world.apis.node().view().usage(Part::Partitions).bytes();
+    let before = used();
+    let coming = world.runtime.start(world.apis.node().replicas.ask_trash(TrashAction::Describe(TopicId(id))));
+    world.runtime.run();
+    let description = coming.take().unwrap();
+    assert!(before + 200 < used());
+    drop(description);
+    assert_eq!(used(), before);
 }
 
 #[test]
