@@ -182,7 +182,8 @@ impl Estimate {
     }
 }
 
-fn replica_bytes(topic: &TopicName) -> u64 {
+/// Estimates the memory of one open replica of a topic, without its producers.
+pub fn replica_bytes(topic: &TopicName) -> u64 {
     (REPLICA_BYTES + topic.as_str().len() * NAME_COPIES) as u64
 }
 

@@ -5,11 +5,13 @@ use std::sync::atomic::Ordering;
 
 use ottla_commit_log::FileError;
 use ottla_commit_log::layout::TRASH_NOTE;
+use ottla_config::memory::Part;
 use ottla_vocabulary::TopicId;
 use ottla_waiting::{BoxFuture, Work, all, before};
 use ottla_wire::describe_log_dirs_response::TrashedTopic;
 use ottla_wire::{Array, ErrorCode};
 
+use super::offsets::Saved;
 use super::{Erased, KeptTopic, Note, Trash, WAIT_MAX};
 use crate::replicas::Replicas;
 use crate::tiered::Hold;
@@ -44,7 +46,7 @@ struct ListedTopic {
     note: Note,
     replicas: Vec<Note>,
     /// Set only in a description.
-    offsets: Option<Vec<(i32, Option<Note>)>>,
+    offsets: Option<Saved>,
 }
 
 impl ListedDirectory {
@@ -65,11 +67,11 @@ impl ListedTopic {
         topic.replicas = self.replicas.iter().filter_map(|note| note.read().replicas.iter().next()).collect();
         let Some(saved) = &self.offsets else { return TrashedTopic { configs: Array::default(), ..topic } };
         let mut offsets = Vec::new();
-        for note in saved.iter().filter_map(|(_, note)| note.as_ref()) {
+        for note in saved.files.iter().filter_map(|(_, note)| note.as_ref()) {
             offsets.extend(note.read().offsets.iter());
         }
         topic.offsets = offsets.into();
-        topic.saved_coordinators = saved.iter().map(|(coordinator, _)| *coordinator).collect();
+        topic.saved_coordinators = saved.files.iter().map(|(coordinator, _)| *coordinator).collect();
         topic
     }
 }
@@ -130,7 +132,8 @@ impl Replicas {
                 ));
             }
             TrashAction::Describe(id) => trash.with_topic(id, |topic| {
-                Ok(ListedTopic { offsets: Some(trash.load_offsets(id)?), ..ListedTopic::of(topic) })
+                let saved = trash.load_offsets(id, self.view.usage(Part::Partitions).charge(0))?;
+                Ok(ListedTopic { offsets: Some(saved), ..ListedTopic::of(topic) })
             })?,
             TrashAction::Pin(id, millis) => trash.with_topic(id, |topic| {
                 let pinned_until_ms = topic.pinned_until_ms.max(self.wall_ms().saturating_add(millis));

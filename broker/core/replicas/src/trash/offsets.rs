@@ -4,6 +4,7 @@
 use ottla_commit_log::FileError;
 use ottla_commit_log::layout::TRASH_OFFSETS;
 use ottla_vocabulary::{LeaderEpoch, PartitionIndex, TopicId, TopicName};
+use ottla_waiting::Charge;
 use ottla_wire::describe_log_dirs_response::{TrashedOffset, TrashedTopic};
 
 use super::{Note, Trash};
@@ -15,6 +16,14 @@ pub(super) struct Unsaved {
     pub(super) name: TopicName,
     /// The leader epoch of that partition at the deletion.
     pub(super) epoch: LeaderEpoch,
+}
+
+/// The offsets of a topic, loaded for a response.
+#[derive(Debug)]
+pub(super) struct Saved {
+    /// The coordinators that have saved them, each with its file unless that is empty.
+    pub(super) files: Vec<(i32, Option<Note>)>,
+    _charge: Charge,
 }
 
 impl Trash {
@@ -51,20 +60,24 @@ impl Trash {
         saved.map(drop)
     }
 
-    /// Returns the coordinators that have saved a topic's offsets, each with its file unless that is empty.
-    pub(super) fn load_offsets(&self, id: TopicId) -> Result<Vec<(i32, Option<Note>)>, FileError> {
+    /// Reads a topic's offsets. The charge covers the files, and the entries that a response decodes from them.
+    pub(super) fn load_offsets(&self, id: TopicId, mut charge: Charge) -> Result<Saved, FileError> {
         let folder = self.folder(id);
         let mut saved = Vec::new();
+        let mut memory_bytes = 0;
         for entry in self.files.list(&folder)? {
             let Some(Ok(coordinator)) = entry.name.strip_prefix(TRASH_OFFSETS).map(str::parse::<i32>) else { continue };
             let path = folder.join(&entry.name);
             if self.files.facts(&path)?.is_some_and(|file| file.length == 0) {
                 saved.push((coordinator, None));
             } else if let Some(note) = Note::load(&*self.files, &path)? {
+                memory_bytes +=
+                    note.memory_bytes() + (note.read().offsets.len() * size_of::<TrashedOffset<'_>>()) as u64;
+                charge.resize(memory_bytes);
                 saved.push((coordinator, Some(note)));
             }
         }
         saved.sort_by_key(|(coordinator, _)| *coordinator);
-        Ok(saved)
+        Ok(Saved { files: saved, _charge: charge })
     }
 }

@@ -9,9 +9,11 @@ use std::sync::atomic::Ordering;
 
 use ottla_commit_log::{AbortedTransaction, Checkpointed, Log, ReadError, ReadLimits, Span};
 use ottla_config::Properties;
+use ottla_config::memory::Part;
+use ottla_metadata::decide::memory::replica_bytes;
 use ottla_metadata::image::Partition as Described;
 use ottla_vocabulary::{Duration, Instant, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
-use ottla_waiting::{BoxFuture, Lock, Work, before, ranks};
+use ottla_waiting::{BoxFuture, Charge, Lock, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
 use super::WAIT_MAX;
@@ -45,6 +47,8 @@ struct Reader {
     key: Key,
     partition: Arc<Partition>,
     used: Instant,
+    /// The partition charges its producers itself.
+    _charge: Charge,
 }
 
 impl Readers {
@@ -121,7 +125,9 @@ impl Replicas {
             if OPEN_MAX <= readers.len() {
                 readers.remove(0);
             }
-            readers.push(Reader { key, partition: Arc::clone(&partition), used: self.disks.runtime().now().instant });
+            let used = self.disks.runtime().now().instant;
+            let charge = self.view.usage(Part::Partitions).charge(replica_bytes(&partition.name.topic));
+            readers.push(Reader { key, partition: Arc::clone(&partition), used, _charge: charge });
             Ok(partition)
         })
     }
