@@ -4,9 +4,10 @@ use std::ops::Range;
 use std::path::Path;
 
 use ottla_commit_log::Files;
+use ottla_commit_log::files::{Durability, read_whole, replace_whole};
 use ottla_records::batches;
 use ottla_simulation::cluster::{Cluster, DIRECTORIES, Death};
-use ottla_vocabulary::Uuid;
+use ottla_vocabulary::{TopicId, Uuid};
 use ottla_wire::trash::{LIST, PIN, PURGE, READ};
 use ottla_wire::{DeleteTopicsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse};
 
@@ -142,6 +143,33 @@ fn a_purge_reaches_a_broker_that_was_down_although_the_others_have_restarted() {
         assert_eq!(BROKERS.map(|place| folder_count(&archive, place)), [0; 3], "{configs} {has_snapshots}");
         assert_eq!(archive.first_stored(), None);
     }
+}
+
+#[test]
+fn a_purge_is_remembered_until_every_broker_has_it_however_many_follow() {
+    let (mut archive, id) = miss_deletion("", "ottla.trash.retention.ms=3600000", false);
+    let paths = DIRECTORIES.map(|directory| Path::new(directory).join(".ottla_erased"));
+    let stored = |cluster: &Cluster, place: usize, path: &Path| {
+        String::from_utf8(read_whole(cluster.disk(place), path, 1 << 20).unwrap().unwrap()).unwrap()
+    };
+    let line = |number: u128| format!("{} {} true\n", TopicId(Uuid(number.to_be_bytes())), i64::MAX);
+    let later: String = (100..5100).map(line).collect();
+    for place in [1, 2] {
+        ask(&mut archive.cluster, place, PURGE, id);
+        for path in &paths {
+            let text = stored(&archive.cluster, place, path) + later.as_str();
+            replace_whole(archive.cluster.disk(place), path, text.as_bytes(), Durability::Synced).unwrap();
+        }
+        archive.cluster.end(place, Death::Kill);
+        archive.cluster.start(place);
+    }
+    assert!(archive.cluster.until(30_000, |cluster| cluster.serves(1) && cluster.serves(2)).unwrap());
+    archive.pass(15_000);
+    assert_eq!(folder_count(&archive, 3), 1);
+    start_all(&mut archive);
+    archive.pass(20_000);
+    assert_eq!(folder_count(&archive, 3), 0);
+    assert_eq!(stored(&archive.cluster, 1, &paths[0]).lines().count(), 5000);
 }
 
 #[test]
