@@ -33,6 +33,7 @@ impl Replicas {
         loop {
             let calls = self.begin_round(&applied);
             applied = all(calls).await.into_iter().collect();
+            self.forget_purges(&applied);
             self.disks.sleep(INTERVAL).await;
         }
     }
@@ -61,6 +62,17 @@ impl Replicas {
             }) as BoxFuture<Progress>
         });
         calls.collect()
+    }
+
+    /// Lets old purges go once every registered broker has applied them. A fenced one may return with its copies.
+    fn forget_purges(&self, applied: &BTreeMap<(NodeId, BrokerEpoch), Arc<Erased>>) {
+        let image = self.view.image();
+        let known: Option<Vec<&Arc<Erased>>> =
+            image.cluster.brokers.values().map(|broker| applied.get(&(broker.id, broker.epoch))).collect();
+        let Some(known) = known.filter(|known| !known.is_empty()) else { return };
+        for trash in self.directories.iter().filter_map(|directory| directory.trash.as_ref()) {
+            trash.tombstones.lock().trim_purges(|id| known.iter().all(|erased| erased.purged.contains(id)));
+        }
     }
 
     /// Leaves out the topics that were evicted here, until their retention is over.

@@ -20,8 +20,11 @@ use crate::tiered::Hold;
 /// Each line has a topic id, a time, and whether the topic was purged. Kafka ignores the file.
 const FILE: &str = ".ottla_erased";
 /// The number of purges that a directory remembers, and the number of expiries. Each change rewrites them all.
+/// Older purges stay while a broker lacks them, or it would keep their data.
 const COUNT_MAX: usize = 5000;
-/// An upper bound for one tombstone, in memory and in the file.
+/// The limit for the file, which is enough for millions of purges in one outage.
+const FILE_BYTES_MAX: u64 = 256 << 20;
+/// The memory of one tombstone.
 const TOMBSTONE_BYTES: u64 = 64;
 
 /// Topics that a broker has erased.
@@ -64,16 +67,24 @@ impl Tombstones {
         self.by_topic.entry(id).and_modify(|known| *known = tombstone.max(*known)).or_insert(tombstone);
     }
 
-    /// Drops the oldest tombstones of each kind. Every deletion ends in an expiry, so expiries must not displace purges.
-    fn trim(&mut self) {
-        for is_purged in [false, true] {
-            let of_kind = self.by_topic.iter().filter(|(_, one)| one.is_purged == is_purged);
-            let mut times: Vec<(i64, TopicId)> = of_kind.map(|(id, one)| (one.at_ms, *id)).collect();
-            if let Some(excess) = times.len().checked_sub(COUNT_MAX) {
-                times.select_nth_unstable(excess);
-                for (_, id) in &times[..excess] {
-                    self.by_topic.remove(id);
-                }
+    /// Drops the oldest expiries. Every deletion ends in one, so they must not displace purges.
+    fn trim_expiries(&mut self) {
+        self.trim(false, |_| true);
+    }
+
+    /// Drops the oldest purges, but only those that every broker has applied.
+    pub(super) fn trim_purges(&mut self, is_applied: impl Fn(&TopicId) -> bool) {
+        self.trim(true, is_applied);
+    }
+
+    fn trim(&mut self, is_purged: bool, may_drop: impl Fn(&TopicId) -> bool) {
+        let of_kind = self.by_topic.iter().filter(|(_, one)| one.is_purged == is_purged);
+        let mut times: Vec<(i64, TopicId)> = of_kind.map(|(id, one)| (one.at_ms, *id)).collect();
+        if let Some(excess) = times.len().checked_sub(COUNT_MAX) {
+            times.select_nth_unstable(excess);
+            for (_, id) in times[..excess].iter().filter(|(_, id)| may_drop(id)) {
+                self.by_topic.remove(id);
+                self.is_changed = true;
             }
         }
         self.charge.resize(self.by_topic.len() as u64 * TOMBSTONE_BYTES);
@@ -91,7 +102,7 @@ impl Trash {
     pub(super) fn add_tombstone(&self, id: TopicId, tombstone: Tombstone) {
         let mut tombstones = self.tombstones.lock();
         tombstones.insert(id, tombstone);
-        tombstones.trim();
+        tombstones.trim_expiries();
         tombstones.is_changed = true;
     }
 
@@ -100,7 +111,7 @@ impl Trash {
         if self.tombstones.lock().is_loaded {
             return Ok(());
         }
-        let bytes = read_whole(&*self.files, &self.path.join(FILE), 2 * COUNT_MAX as u64 * TOMBSTONE_BYTES)?;
+        let bytes = read_whole(&*self.files, &self.path.join(FILE), FILE_BYTES_MAX)?;
         let bytes = bytes.unwrap_or_default();
         let mut tombstones = self.tombstones.lock();
         for (id, tombstone) in String::from_utf8_lossy(&bytes).lines().filter_map(parse) {
@@ -111,7 +122,7 @@ impl Trash {
                 tombstones.insert(id, tombstone);
             }
         }
-        tombstones.trim();
+        tombstones.trim_expiries();
         tombstones.is_loaded = true;
         Ok(())
     }
