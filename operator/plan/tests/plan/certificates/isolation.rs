@@ -14,6 +14,7 @@ use crate::support::{Namespace, annotate, parsed, pool, smallest};
 const PLAIN: &str = "my-cluster-dual-node-certs";
 const PASSWORDS: &str = "my-cluster-dual-node-passwords";
 const KEYS: &str = "my-cluster-dual-node-keys";
+const CONFIG: &str = "my-cluster-dual-config";
 
 fn isolated() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
     let (mut namespace, mut kafka, mut pools) = several();
@@ -33,8 +34,10 @@ fn roll(namespace: &mut Namespace, kafka: &mut Kafka, pools: &mut [KafkaNodePool
 pub(super) fn check(namespace: &Namespace) {
     assert_ne!(namespace.world.pods().count(), 0);
     for (name, pod) in namespace.world.pods() {
-        let [source, of_passwords, keys] = names::pool_secrets("my-cluster", pod.label(names::POOL_NAME).unwrap());
-        assert_eq!(owners(namespace, &source), [of_passwords.as_str(), keys.as_str()]);
+        let pool = pod.label(names::POOL_NAME).unwrap();
+        let [source, of_passwords, keys] = names::pool_secrets("my-cluster", pool);
+        let config = names::pool_config("my-cluster", pool);
+        assert_eq!(owners(namespace, &source), [of_passwords.as_str(), keys.as_str(), config.as_str()]);
         let passwords = namespace.data(&of_passwords);
         assert_eq!(BTreeSet::from_iter(passwords.values()).len(), passwords.len());
         let volumes = pod.body()["spec"]["volumes"].as_array().unwrap();
@@ -51,13 +54,14 @@ pub(super) fn check(namespace: &Namespace) {
     }
 }
 
-/// Returns the names of a Secret's owners. Asserts that no reference is to a lost Secret.
+/// Returns the names of a Secret's owners. Asserts that no reference is to a lost object.
 fn owners(namespace: &Namespace, name: &str) -> Vec<String> {
-    let metadata = |name: &str| namespace.world.get(&secret(name)).unwrap()["metadata"].clone();
+    let metadata = |kind: ObjectKind, name: &str| namespace.world.named(kind, name).unwrap()["metadata"].clone();
     let mut found = Vec::new();
-    for owner in metadata(name)["ownerReferences"].as_array().unwrap() {
+    for owner in metadata(ObjectKind::Secret, name)["ownerReferences"].as_array().unwrap() {
         let name = owner["name"].as_str().unwrap();
-        assert!(owner["kind"] == "Kafka" || owner["uid"] == metadata(name)["uid"], "{owner}");
+        let kind = if owner["kind"] == "Secret" { ObjectKind::Secret } else { ObjectKind::ConfigMap };
+        assert!(owner["kind"] == "Kafka" || owner["uid"] == metadata(kind, name)["uid"], "{owner}");
         found.push(name.to_owned());
     }
     found
@@ -72,7 +76,7 @@ fn the_guard_against_a_rollback_is_restored_and_ends_with_the_isolation() {
     };
     namespace.edit(secret(PLAIN), |body| body["metadata"]["ownerReferences"] = json!([]));
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
-    assert_eq!(owners(&namespace, PLAIN), [PASSWORDS, KEYS]);
+    assert_eq!(owners(&namespace, PLAIN), [PASSWORDS, KEYS, CONFIG]);
     assert!(has_note(&namespace));
 
     kafka.metadata.annotations.as_mut().unwrap().remove(ISOLATE_KEYS);
@@ -88,9 +92,28 @@ fn plain_keys_do_not_depend_on_secrets_of_an_earlier_kafka() {
         namespace.edit(secret(name), |body| body["metadata"]["ownerReferences"][0]["uid"] = json!("earlier"));
     }
     namespace.reconcile(&mut kafka, &mut pools);
-    assert_eq!(owners(&namespace, PLAIN), ["my-cluster"]);
+    assert_eq!(owners(&namespace, PLAIN), [CONFIG]);
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
     check(&namespace);
+}
+
+#[test]
+fn plain_keys_and_their_guard_outlive_both_other_secrets() {
+    let (mut namespace, mut kafka, mut pools) = isolated();
+    let before = namespace.entry(PLAIN, "my-cluster-dual-0.pem");
+    for name in [PASSWORDS, KEYS] {
+        namespace.world.remove(&secret(name)).unwrap();
+        // The garbage collector removes the reference, or the object if no other owner is left.
+        namespace.edit(secret(PLAIN), |body| {
+            body["metadata"]["ownerReferences"].as_array_mut().unwrap().retain(|owner| owner["name"] != name);
+        });
+    }
+    assert_eq!(owners(&namespace, PLAIN), [CONFIG]);
+    namespace.reconcile(&mut kafka, &mut pools);
+    assert_eq!(owners(&namespace, PLAIN), [CONFIG]);
+    roll(&mut namespace, &mut kafka, &mut pools);
+    check(&namespace);
+    assert_eq!(namespace.entry(PLAIN, "my-cluster-dual-0.pem"), before);
 }
 
 #[test]
@@ -153,7 +176,7 @@ fn lost_passwords_are_replaced_before_the_keys_and_roll_the_pool() {
 fn pods_keep_their_provider_until_they_have_restarted_without_isolation() {
     let (mut namespace, mut kafka, mut pools) = isolated();
     let is_declared = |namespace: &Namespace| {
-        let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-dual-config").unwrap();
+        let config = namespace.world.named(ObjectKind::ConfigMap, CONFIG).unwrap();
         config["data"].to_string().contains("config.providers=ottla-key")
     };
     annotate(&mut kafka, ISOLATE_KEYS, "false");
