@@ -107,14 +107,21 @@ fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -
     }
 }
 
-/// Returns whether a Secret has the plain keys of a pool with isolated keys. The pool's other Secrets own it.
+/// Returns the owners of the plain keys of a pool with isolated keys. The ConfigMap lasts until the pool's nodes have
+/// left, which a KafkaNodePool or a StatefulSet does not.
+pub(crate) fn owners_of_plain_keys(cluster: &str, pool: &str) -> [ObjectKey; 3] {
+    let [_, passwords, keys] = names::pool_secrets(cluster, pool).map(|name| ObjectKind::Secret.named(name));
+    [passwords, keys, ObjectKind::ConfigMap.named(names::pool_config(cluster, pool))]
+}
+
+/// Returns whether a Secret has the plain keys of a pool with isolated keys.
 fn holds_isolated_keys(cluster: &str, name: &str, body: &Value) -> bool {
     let Some(pool) = Meta::of(body).label(names::POOL_NAME) else { return false };
-    let [plain, passwords, keys] = names::pool_secrets(cluster, pool);
+    let wanted = owners_of_plain_keys(cluster, pool);
     let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-    name == plain
+    name == names::pool_certificates(cluster, pool)
         && Meta::of(body).has_our_labels(cluster)
-        && owners.any(|owner| owner["kind"] == "Secret" && (owner["name"] == passwords || owner["name"] == keys))
+        && owners.any(|owner| wanted.iter().any(|key| owner["kind"] == key.kind.name() && owner["name"] == key.name))
 }
 
 /// Returns whether a claim holds data of this cluster.

@@ -5,7 +5,7 @@
 
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::Meta;
-use ottla_model::{Object, ObjectKind, names};
+use ottla_model::{Object, ObjectKey, names};
 use ottla_pki::{Identity, KeySize, Secret, derived_password};
 use serde_json::{Value, json};
 
@@ -13,6 +13,7 @@ use super::{Certificates, secret, stored};
 use crate::model::{Pool, Spec};
 use crate::question::Inquiry;
 use crate::render;
+use crate::rules::ownership;
 use crate::world::World;
 
 /// The entry from which a pool's passwords are derived. No pod mounts it, or has this name.
@@ -38,7 +39,7 @@ pub(super) fn decide(
     let [source, passwords, keys] = names::pool_secrets(&spec.name, &pool.name);
     let source = certificates.secrets.iter_mut().find(|object| object.key.name == source)?;
     if spec.isolates_keys {
-        guard_against_rollback(spec, source, [passwords.as_str(), keys.as_str()], inquiry.world);
+        guard_against_rollback(spec, pool, source, inquiry.world);
     }
     let source = secret(&source.key.name, Some(&source.body)).ok()?;
     // The stored keys are read only so that the plan can compare them with the wanted ones.
@@ -71,15 +72,16 @@ pub(super) fn decide(
     id
 }
 
-/// Makes a pool's other Secrets the owners of its plain keys, once they exist. Operators that would mount the plain keys
-/// then refuse the cluster. With two owners, the garbage collector keeps the keys if one is lost.
-fn guard_against_rollback(spec: &Spec, plain: &mut Object, owners: [&str; 2], world: &World) {
-    let reference = |name: &str| {
-        let owner = Meta::of(world.named(ObjectKind::Secret, name)?);
-        // The garbage collector may be about to delete a Secret that was restored with the uid of an earlier Kafka.
+/// Makes a pool's other Secrets and its ConfigMap the owners of its plain keys, once they exist. Operators that would
+/// mount the plain keys then refuse the cluster. The garbage collector keeps the keys while any owner is left.
+fn guard_against_rollback(spec: &Spec, pool: &Pool, plain: &mut Object, world: &World) {
+    let reference = |key: ObjectKey| {
+        let owner = Meta::of(world.get(&key)?);
+        // The garbage collector may be about to delete an object that was restored with the uid of an earlier Kafka.
         let stays = owner.is_owned_by(&spec.owner.uid) && !owner.is_terminating();
-        stays.then(|| json!({"apiVersion": "v1", "kind": "Secret", "name": name, "uid": owner.uid()}))
+        stays.then(|| json!({"apiVersion": "v1", "kind": key.kind.name(), "name": key.name, "uid": owner.uid()}))
     };
+    let owners = ownership::owners_of_plain_keys(&spec.name, &pool.name);
     let references: Vec<Value> = owners.into_iter().filter_map(reference).collect();
     if !references.is_empty() {
         plain.body["metadata"]["ownerReferences"] = references.into();
