@@ -6,9 +6,11 @@ use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_model::names::{self, ISOLATE_KEYS};
 use ottla_pki::{FORCE_RENEW, PrivateKey, Problem};
+use ottla_plan::adoption::{ADOPT, CONFIRMED, STAGE};
 use serde_json::json;
 
 use super::{CERTIFICATE, ask, check_said, restarts, secret, several};
+use crate::support::strimzi::Strimzi;
 use crate::support::{Namespace, annotate, parsed, pool, smallest};
 
 const PLAIN: &str = "my-cluster-dual-node-certs";
@@ -114,6 +116,33 @@ fn plain_keys_and_their_guard_outlive_both_other_secrets() {
     roll(&mut namespace, &mut kafka, &mut pools);
     check(&namespace);
     assert_eq!(namespace.entry(PLAIN, "my-cluster-dual-0.pem"), before);
+}
+
+/// An earlier operator deletes the pod sets of a confirmed cluster, and then refuses to create anything.
+#[test]
+fn a_confirmed_adoption_has_its_stateful_sets_at_every_step() {
+    for mut cluster in [Strimzi::new(), Strimzi::without_broker(4)] {
+        cluster.annotate(ISOLATE_KEYS, "true");
+        let progress = cluster.ask("true");
+        assert!(progress.starts_with("Adopted 5 of 5"), "{progress}");
+        assert_eq!(cluster.namespace.world.of_kind(ObjectKind::StatefulSet).count(), 0);
+        cluster.annotate(ADOPT, "confirm");
+        for _ in 0..200 {
+            if !cluster.step() {
+                break;
+            }
+            let count = cluster.namespace.world.of_kind(ObjectKind::StatefulSet).count();
+            assert!(count == 2 || cluster.kafka.annotation(STAGE) != Some(CONFIRMED));
+            assert_eq!(owners(&cluster.namespace, "my-cluster-b-node-certs").len(), 3, "the guard stays");
+            if 0 < count {
+                // It is too late to return.
+                cluster.annotate(ADOPT, "false");
+            }
+        }
+        assert_eq!(cluster.kafka.annotation(STAGE), Some(CONFIRMED));
+        cluster.finish();
+        check(&cluster.namespace);
+    }
 }
 
 #[test]
