@@ -147,7 +147,9 @@ impl<'a> Adoption<'a> {
             return if self.is_confirming() { self.confirm() } else { self.blocked(obstacles::NO_POD_SETS) };
         }
         if self.has_stateful_sets() {
-            return self.blocked(obstacles::STRIMZI_IS_BACK);
+            let is_committed = self.pass.kafka.annotation(STAGE).is_some()
+                && self.members.iter().all(|member| members::is_ottla(member.entry));
+            return if is_committed { self.commit() } else { self.blocked(obstacles::STRIMZI_IS_BACK) };
         }
         if self.has_taken_store() {
             return self.finish_tiered();
@@ -220,7 +222,7 @@ impl<'a> Adoption<'a> {
             return plan;
         }
         if self.is_confirming() {
-            return self.confirm();
+            return self.commit();
         }
         let next = if count == self.members.len() { "confirm to finish" } else { "true to go on" };
         self.resting(count, &format!("set {ADOPT} to {next}"))
@@ -277,7 +279,20 @@ impl<'a> Adoption<'a> {
         self.annotate(keys.map(|key| (key, None)))
     }
 
-    /// Stores the confirmation. Nothing irreversible happens before that is done.
+    /// Confirms a cluster whose nodes are all Ottla's. With isolated keys it creates the StatefulSets first, and cannot
+    /// return once one exists. An earlier operator would delete the StrimziPodSets, and then refuse to create them.
+    fn commit(&self) -> Plan {
+        let (rendered, findings) = self.render();
+        let Some(rendered) = rendered.filter(|_| findings.refusals.is_empty()) else {
+            self.pass.inquiry.withdraw_key_requests();
+            return self.refused(&findings);
+        };
+        let missing = rendered.early_sets.into_iter().filter(|set| self.pass.world.get(&set.key).is_none());
+        let actions: Vec<Action> = missing.map(Action::Apply).collect();
+        if actions.is_empty() { self.confirm() } else { self.moving("Confirming: creating the StatefulSets", actions) }
+    }
+
+    /// Stores the confirmation. Nothing of Strimzi's is deleted before that is done.
     fn confirm(&self) -> Plan {
         self.annotate([(STAGE, Some(CONFIRMED.to_owned())), (PROGRESS, Some("Confirming".to_owned()))])
     }

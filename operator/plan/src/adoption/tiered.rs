@@ -130,7 +130,7 @@ impl Adoption<'_> {
             pod["metadata"]["annotations"][VERSION] = LOCKED.into();
         }
         let starting = self.replace_together(brokers, &pods[controllers..], BROKER, "starting Ottla's brokers");
-        starting.or_else(|| self.step_towards(&pods)).unwrap_or_else(|| self.confirm())
+        starting.or_else(|| self.step_towards(&pods)).unwrap_or_else(|| self.commit())
     }
 
     /// Finishes an adoption that cannot return. It restores a removed pause, but does not wait for Strimzi to report it,
