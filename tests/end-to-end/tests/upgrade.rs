@@ -123,6 +123,7 @@ fn an_earlier_operator_leaves_isolated_keys_alone_until_the_owner_gives_them_up(
     namespace.ask(&["annotate", &kafka(), "ottla.io/isolate-keys=true"]).unwrap();
     change_operator(namespace, &current, UPGRADE);
     cluster.await_nodes(3, &current);
+    await_names(namespace);
     let template = || namespace.get(STATEFUL_SET).unwrap()["spec"]["template"].take();
     let before = (template(), uids(namespace));
     assert!(!before.0.to_string().contains(PLAIN));
