@@ -1,11 +1,11 @@
 //! The audit trail of a cluster with separate controllers, which lack its settings.
 
-use ottla_audit::{Action, Author, Event, Kind, TOPIC};
+use ottla_audit::{Action, Author, Change, Event, Kind, TOPIC};
 use ottla_simulation::cluster::{Client, Cluster, Death, Layout, THREE};
 use ottla_vocabulary::{PartitionIndex, Principal};
 use ottla_wire::fetch_request::ReplicaState;
 use ottla_wire::metadata_request::MetadataRequestTopic;
-use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, MetadataRequest};
+use ottla_wire::{ElectLeadersRequest, ErrorCode, FetchRequest, FetchResponse, MetadataRequest};
 
 use crate::configs::{BROKER, set};
 
@@ -82,6 +82,25 @@ fn each_change_has_exactly_one_event_across_failovers() {
     assert!(!events.iter().any(is_gap_of_metadata));
     let changes = events.into_iter().flat_map(|event| event.changes).filter(|change| change.key == "log.retention.ms");
     assert_eq!(Vec::from_iter(changes.map(|change| (change.old, change.new))), expected);
+}
+
+#[test]
+fn a_requested_election_is_recorded_and_a_failover_is_not() {
+    let mut cluster = started();
+    let preferred = leader(&cluster);
+    cluster.end(preferred, Death::Kill);
+    assert!(cluster.until(30_000, |cluster| leader(cluster) != preferred).unwrap());
+    cluster.start(preferred);
+    await_in_sync(&mut cluster);
+    let [old, new] = [leader(&cluster), preferred].map(|place| (place + 1).to_string());
+    let client = Client { principal: Principal::new("User", "ops"), address: [10, 0, 0, 7], ..Client::named("tool") };
+    let request = ElectLeadersRequest { election_type: 0, topic_partitions: None, timeout_ms: 5000 };
+    cluster.ask_as(&client, preferred, &request, 2, 6000).unwrap().unwrap();
+
+    let elections = events(&mut cluster).into_iter().filter(|event| event.action == Action::Elect);
+    let author = Author::new("User:ops", "10.0.0.7", "tool", "ElectLeaders");
+    let change = Change::new(&format!("{TOPIC}-0"), Some(&old), Some(&new));
+    assert_eq!(Vec::from_iter(elections.map(|event| (event.author, event.changes))), [(Some(author), vec![change])]);
 }
 
 #[test]

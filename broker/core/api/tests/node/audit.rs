@@ -7,18 +7,20 @@ use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
 use ottla_vocabulary::{Duration, PartitionIndex, Principal, SaslMechanism, TopicId};
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
+use ottla_wire::delete_acls_request::DeleteAclsFilter;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::frame::request_frame;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::trash::{ERASED, PURGE, READ};
 use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_wire::{
-    CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse, DeleteGroupsRequest, DeleteRecordsRequest,
-    DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest, ErrorCode,
-    OffsetCommitRequest, WriteTxnMarkersRequest,
+    CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse, DeleteAclsRequest, DeleteGroupsRequest,
+    DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest,
+    ErrorCode, OffsetCommitRequest, WriteTxnMarkersRequest,
 };
 
 use crate::configs::{alter, is_fine};
+use crate::delegation_tokens as tokens;
 use crate::sasl::set_password;
 use crate::world::{World, batch, read, reply, values};
 
@@ -111,7 +113,7 @@ fn each_change_has_one_event_with_its_values_also_after_a_restart() {
 }
 
 #[test]
-fn a_decision_that_needs_several_batches_loses_and_repeats_no_event() {
+fn each_created_or_deleted_acl_has_one_event_even_across_several_batches() {
     let folder = tempfile::tempdir().unwrap();
     let settings =
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:deploy";
@@ -131,6 +133,38 @@ fn a_decision_that_needs_several_batches_loses_and_repeats_no_event() {
         lines(&mut world),
         Vec::from_iter((0..1500).map(|number| format!("create_acl topic t{number:04} {rule}")))
     );
+    // The code 1 matches any value, so the event's values must come from the rule.
+    let filter = DeleteAclsFilter {
+        resource_type_filter: 1,
+        resource_name_filter: Some("t0007".into()),
+        pattern_type_filter: 1,
+        principal_filter: None,
+        host_filter: None,
+        operation: 1,
+        permission_type: 1,
+    };
+    world.ask(&DeleteAclsRequest { filters: vec![filter].into() }, 3);
+    let deletion =
+        "delete_acl topic t0007 principal:User:a> host:*> operation:READ> permission:ALLOW> pattern:LITERAL>";
+    assert_eq!(lines(&mut world)[1500..], [deletion]);
+}
+
+#[test]
+fn a_token_is_recorded_with_its_owner_and_expiry_but_no_secret() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "delegation.token.secret.key=secret");
+    let id = tokens::create(&mut world).unwrap();
+    let first = world.node.image().tokens.get(&id).unwrap().expires.0;
+    let renewed = tokens::renew(&mut world, &id, 60_000).unwrap() + world.now.wall.0;
+    tokens::expire(&mut world, &id, -1).unwrap();
+    let expected = [
+        format!("create token User:deploy expires_ms:>{first}"),
+        format!("alter token User:deploy expires_ms:{first}>{renewed}"),
+        format!("delete token User:deploy expires_ms:{renewed}>"),
+    ];
+    assert_eq!(lines(&mut world), expected);
+    // The lines omit ids, and the password is derived from this one.
+    assert!(events(&mut world).iter().all(|event| !event.to_json().contains(&id)));
 }
 
 #[test]

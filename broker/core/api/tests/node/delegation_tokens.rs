@@ -40,19 +40,19 @@ fn create_by(world: &mut World, request: &CreateDelegationTokenRequest<'_>) -> R
     result(response.error_code, response.token_id.into_owned())
 }
 
-fn create(world: &mut World) -> Result<String, ErrorCode> {
+pub(crate) fn create(world: &mut World) -> Result<String, ErrorCode> {
     create_by(world, &CreateDelegationTokenRequest::default())
 }
 
 /// Returns the remaining lifetime in milliseconds.
-fn renew(world: &mut World, id: &str, renew_period_ms: i64) -> Result<i64, ErrorCode> {
+pub(crate) fn renew(world: &mut World, id: &str, renew_period_ms: i64) -> Result<i64, ErrorCode> {
     let bytes = world.ask(&RenewDelegationTokenRequest { hmac: key().hmac(id).into(), renew_period_ms }, 2);
     let response: RenewDelegationTokenResponse = read(&bytes, 2);
     result(response.error_code, response.expiry_timestamp_ms - world.now.wall.0)
 }
 
 /// Returns the remaining lifetime in milliseconds.
-fn expire(world: &mut World, id: &str, expiry_time_period_ms: i64) -> Result<i64, ErrorCode> {
+pub(crate) fn expire(world: &mut World, id: &str, expiry_time_period_ms: i64) -> Result<i64, ErrorCode> {
     let bytes = world.ask(&ExpireDelegationTokenRequest { hmac: key().hmac(id).into(), expiry_time_period_ms }, 2);
     let response: ExpireDelegationTokenResponse = read(&bytes, 2);
     result(response.error_code, response.expiry_timestamp_ms - world.now.wall.0)
