@@ -3,7 +3,10 @@
 use ottla_backup::store::Store;
 use ottla_backup::{Outcome, Progress, single, undelete};
 use ottla_client::{Admin, GroupConsumer, Offset, Settings};
+use ottla_test_cluster::leader::connect_patiently;
 use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape, until};
+use ottla_wire::CreateTopicsRequest;
+use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
@@ -119,15 +122,26 @@ fn a_stale_copy_needs_consent_and_a_purge_names_absent_brokers() {
     let store = tempfile::tempdir().unwrap();
     let (mut cluster, shell) = start(&store);
     shell.run("seq 3 | ottla produce orders --partition 0");
+    // The controller excludes a stopped broker from new topics only if it had a leadership to hand over.
+    let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![4, 2].into() }].into();
+    let led = CreatableTopic {
+        name: "led".into(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments,
+        ..Default::default()
+    };
+    let request = CreateTopicsRequest { topics: vec![led].into(), timeout_ms: 30_000, validate_only: false };
+    connect_patiently(&shell.bootstrap).unwrap().ask(&request, 5).unwrap();
+    cluster.wait_until_in_sync("led").unwrap();
     cluster.end_node(4).unwrap();
     shell.run("seq 2 | ottla produce orders --partition 0");
     let expected = state(&shell, "orders");
     delete(&shell, "orders");
-    // A stopped broker takes no replicas if it had leaderships to hand over. The restore must announce either outcome.
-    let verdict = shell.run("ottla topics restore orders --dry-run 2>&1 || true");
-    let factor = if verdict.contains("the replication factor is 2 instead of 3") { 2 } else { 3 };
+    shell.fails("ottla topics restore orders", "loss: the replication factor is 2 instead of 3");
+    shell.fails("ottla topics describe orders", "there is no topic");
     shell.run("ottla topics restore orders --accept-loss");
-    assert_eq!(cluster.partitions("orders").unwrap()[0].replicas.len(), factor, "{verdict}");
+    assert_eq!(cluster.partitions("orders").unwrap()[0].replicas.len(), 2);
     assert_eq!(state(&shell, "orders"), expected);
 
     cluster.start_node(4).unwrap();
