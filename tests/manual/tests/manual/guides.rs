@@ -39,11 +39,9 @@ fn a_deleted_topic_comes_back_as_its_guide_shows() {
     let terminal = Terminal(Local::new(), &[".ottla"]);
     let steps = prepare_page("docs/run/undelete.md", &terminal.0.manifests(), terminal.0.host()).unwrap();
     assert!(!steps.is_empty(), "the guide has no commands");
-    // The trash must stay on a machine whose disk is nearly full.
-    let config = "    config:\n      ottla.trash.disk.used.percent.max: 100\n";
-    let manifest = terminal.0.manifests().join("kafka.yaml");
-    std::fs::write(&manifest, std::fs::read_to_string(CLUSTER).unwrap().replace("    config:\n", config)).unwrap();
-    let started = terminal.shell(&format!("ottla up --detach -f '{}'", manifest.display())).output().unwrap();
+    std::fs::copy(CLUSTER, terminal.0.manifests().join("kafka.yaml")).unwrap();
+    terminal.keep_trash("kafka.yaml");
+    let started = terminal.shell("ottla up --detach -f kafka.yaml").output().unwrap();
     assert!(started.status.success(), "{started:?}");
     for step in steps {
         step.check(&mut terminal.shell(&step.command), (terminal.0.host(), "127.0.0.1")).unwrap();

@@ -20,10 +20,7 @@ fn a_cluster_starts_without_a_manifest_and_changes_as_the_guide_shows() {
 fn the_audit_trail_names_an_author_as_its_guide_shows() {
     let terminal = Terminal(Local::new(), &[".ottla"]);
     let steps = prepare_page("docs/observe/audit.md", &terminal.0.manifests(), terminal.0.host()).unwrap();
-    // On a machine whose disk is nearly full, the trail would also show an early purge.
-    let config = "    config:\n      ottla.trash.disk.used.percent.max: 100\n";
-    let manifest = terminal.0.manifests().join("audited.yaml");
-    std::fs::write(&manifest, std::fs::read_to_string(&manifest).unwrap().replace("    config:\n", config)).unwrap();
+    terminal.keep_trash("audited.yaml");
     assert!(!steps.is_empty(), "the guide has no commands");
     for step in steps {
         step.check(&mut terminal.shell(&step.command), (terminal.0.host(), "127.0.0.1")).unwrap();

@@ -21,6 +21,13 @@ impl Terminal {
         shell
     }
 
+    /// Edits a manifest, so that its cluster keeps its trash on a machine whose disk is nearly full.
+    pub(crate) fn keep_trash(&self, file: &str) {
+        let manifest = std::fs::read_to_string(self.0.manifests().join(file)).unwrap();
+        let config = "    config:\n      ottla.trash.disk.used.percent.max: 100\n";
+        self.0.write(file, &manifest.replace("    config:\n", config)).unwrap();
+    }
+
     /// Checks that the console serves its page. Its command does not end by itself.
     pub(crate) fn visit_console(&self, command: &str) {
         let mut shell = self.shell(&format!("exec {command} --no-browser --port 0"));
