@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::relay::Route;
 use ottla_client::{Answers, ClientError, ConfigEntry, Isolation};
+use ottla_config::catalogue::IMPORT_SOURCE_KEY;
 use ottla_mirroring::failback::{Copies, Refusal};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::recovery::{fingerprint, is_source_replaced, witness};
@@ -15,9 +16,6 @@ use super::{Facts, Located, Recoverer, Request};
 use crate::connector::cut_over::imports;
 use crate::reading::{read, topics};
 use crate::report::Failure;
-
-/// The topic key that a restore into a running cluster sets until it has finished.
-const IMPORT_SOURCE: &str = "ottla.import.source";
 
 impl Facts {
     /// Returns whether a source partition has records, and no restore is adding more.
@@ -148,7 +146,7 @@ impl Recoverer {
 pub(super) fn restoring_topics(configs: &Answers<BTreeMap<String, ConfigEntry>>) -> BTreeSet<String> {
     let restoring = configs.iter().filter(|(_, config)| match config {
         Ok(config) => {
-            let source = config.get(IMPORT_SOURCE).and_then(|entry| entry.value.as_deref());
+            let source = config.get(IMPORT_SOURCE_KEY).and_then(|entry| entry.value.as_deref());
             imports(config) && source.is_some_and(|source| !source.is_empty())
         }
         Err(error) => error.is_unknown_topic(),
