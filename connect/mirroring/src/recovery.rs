@@ -159,6 +159,58 @@ pub fn abandon_tail(cursor: Cursor, target_end: Offset, producer: ProducerId) ->
         .after_producer(cursor.producer)
 }
 
+/// The hashes and timestamps of some source records, to be searched for at any offset of the target.
+#[derive(Debug, Default)]
+pub struct Fingerprints(BTreeSet<(u64, Timestamp)>);
+
+impl Fingerprints {
+    /// Adds the records of a source batch from an offset on.
+    ///
+    /// # Errors
+    /// If the batch is malformed.
+    pub fn add(
+        &mut self,
+        batch: &BatchView<'_>,
+        from: Offset,
+        decompressor: &mut Decompressor,
+    ) -> Result<(), BatchError> {
+        for record in records(batch, decompressor)? {
+            let record = record?;
+            if from <= record.offset {
+                self.0.insert((content(&record), record.timestamp));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the number of different records.
+    pub fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns the earliest timestamp.
+    pub fn oldest(&self) -> Option<Timestamp> {
+        self.0.iter().map(|(_, timestamp)| *timestamp).min()
+    }
+
+    /// Returns whether a target batch has one of the records. Timestamps that the target has set are not compared.
+    ///
+    /// # Errors
+    /// If the batch is malformed.
+    pub fn overlaps(&self, batch: &BatchView<'_>, decompressor: &mut Decompressor) -> Result<bool, BatchError> {
+        let is_stamped = batch.header().attributes.timestamp_type() == TimestampType::LogAppendTime;
+        for record in records(batch, decompressor)? {
+            let record = record?;
+            let content = content(&record);
+            let times = if is_stamped { [i64::MIN, i64::MAX].map(Timestamp) } else { [record.timestamp; 2] };
+            if self.0.range((content, times[0])..=(content, times[1])).next().is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
 /// The records that an earlier task wrote after its cursor.
 #[derive(Debug)]
 pub struct Tail {

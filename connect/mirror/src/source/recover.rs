@@ -3,6 +3,7 @@
 //! It has connections of its own, so the other partitions of the task keep moving meanwhile.
 
 mod failback;
+mod repeats;
 mod restored;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -260,7 +261,8 @@ impl Recoverer {
         }
         // A group's offset continues an earlier mirror, so the target's records are copies and not foreign.
         let stored = committed.copied().map_or(request.stored, Stored::Position);
-        let recovery = if let Some(record) = Box::pin(self.find_witness(request, located, facts)).await? {
+        let witness = Box::pin(self.find_witness(request, located, facts)).await?;
+        let recovery = if let Some(record) = witness {
             tracing::info!(topic, partition, "a topic has a new id and the same records; continuing after them");
             Recovery::Ready(after_restore(stored, record, logs, facts.producer), None)
         } else {
@@ -269,6 +271,7 @@ impl Recoverer {
         let mut progress = match recovery {
             Recovery::Ready(progress, None) => progress,
             Recovery::Ready(progress, Some(warning)) => {
+                Box::pin(self.check_repeats(request, (located, facts), progress.cursor(), witness)).await?;
                 tracing::warn!(topic, partition, "{warning}");
                 return Ok(progress);
             }
@@ -293,6 +296,7 @@ impl Recoverer {
                 }
             }
         };
+        Box::pin(self.check_repeats(request, (located, facts), progress.cursor(), witness)).await?;
         adjust(&mut progress, request, facts, (source_start..=source_end, reset));
         Ok(progress)
     }

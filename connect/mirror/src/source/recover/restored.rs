@@ -30,7 +30,9 @@ impl Recoverer {
     pub(super) fn unfamiliar_targets<'a>(&self, requests: &'a [(usize, Request)]) -> Vec<&'a str> {
         let unfamiliar = requests.iter().filter(|(_, request)| match request.stored {
             Stored::Cursor(cursor) => {
-                self.target.route(&request.target).is_ok_and(|route| route.topic_id != cursor.ids.target)
+                // A restore fills an empty topic without changing its id.
+                let was_empty = cursor.run.target_end() == Offset::ZERO;
+                self.target.route(&request.target).is_ok_and(|route| was_empty || route.topic_id != cursor.ids.target)
             }
             Stored::Nothing | Stored::Position(_) => self.opposite.is_some(),
         });
@@ -85,7 +87,7 @@ impl Recoverer {
         if matches!(facts.copies.get(&request.source), Some(Ok(copies)) if copies.began_empty) {
             return Ok(None);
         }
-        // Another topic may have had the name in between. In a compacted copy, its values must be replaced again.
+        // Another topic may have had the name in between. In a compacted copy, continuing would keep its values.
         if cursor.run.count == 0 || !facts.compacted.contains(&request.source.0) {
             let mut earlier = facts.history.last_records(&request.target, source_end, logs.target_end);
             earlier.retain(|(ids, _)| ids.target == logs.ids.target && *ids != cursor.ids);
