@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use ottla_client::relay::{Relay, Route};
 use ottla_client::{ClientError, Edge, Isolation, OffsetQuery};
 use ottla_mirroring::failback::Copies;
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::Cursor;
-use ottla_mirroring::recovery::Fingerprints;
+use ottla_mirroring::recovery::{Fingerprints, is_source_replaced};
 use ottla_mirroring::runs::Run;
 use ottla_vocabulary::{Offset, ProducerId, Timestamp};
 
@@ -48,14 +49,26 @@ impl Recoverer {
         if located.source_end <= position || located.logs.target_end <= from {
             return Ok(());
         }
-        let may_repeat = if cursor.ids.agree(located.logs.ids) {
+        let has_same_ids = cursor.ids.agree(located.logs.ids);
+        if has_same_ids && Offset::ZERO < next.run.target_end() {
+            return Ok(());
+        }
+        let start = self.target_start(located).await?;
+        let target_end = located.logs.target_end;
+        let may_repeat = if has_same_ids {
             // An empty target keeps its id in a restore. Other writers are far more common, so a doubt is not enough.
-            next.run.target_end() == Offset::ZERO
-                && !copies.is_some_and(Copies::may_have_imports)
-                && self.may_be_imported(located).await?
-                && self.find_overlap(located, copies, (position, from)).await? == Overlap::Found
+            !copies.is_some_and(Copies::may_have_imports)
+                && may_be_imported(&mut self.target, located.routes.1, (start, target_end), &located.writing).await?
+                && self.find_overlap(located, copies, (position, from), start).await? == Overlap::Found
+        } else if start == target_end {
+            // Nothing is left to compare. A new topic rarely is as long as the old one, and also lacks producer ids.
+            let range = (position, located.source_end);
+            is_source_replaced(request.stored, located.logs.ids)
+                && position < cursor.position
+                && cursor.position <= located.source_end
+                && may_be_imported(&mut self.source, located.routes.0, range, &located.reading).await?
         } else {
-            self.find_overlap(located, copies, (position, from)).await? != Overlap::Absent
+            self.find_overlap(located, copies, (position, from), start).await? != Overlap::Absent
         };
         if !may_repeat {
             return Ok(());
@@ -68,24 +81,13 @@ impl Recoverer {
         )))
     }
 
-    /// Returns whether the target's first batch can be read, and has no producer id.
-    async fn may_be_imported(&mut self, located: &Located<'_>) -> Result<bool, Failure> {
-        let range = (self.target_start(located).await?, located.logs.target_end);
-        let mut is_import = false;
-        let reading = read(&mut self.target, (located.routes.1, Isolation::ReadUncommitted), range, |batch, _| {
-            is_import = batch.header().producer_id == ProducerId::NONE;
-            Ok(false)
-        });
-        let error = reading.await.err().filter(ClientError::is_retriable);
-        error.map_or(Ok(is_import), |error| Err(Failure::of(&located.writing, &error)))
-    }
-
-    /// Searches the target, starting at `from`, for the source's originals from `position` on.
+    /// Searches the target from `from` on for the source's originals from `position` on. The target begins at `start`.
     async fn find_overlap(
         &mut self,
         located: &Located<'_>,
         copies: Option<&Copies>,
         (position, from): (Offset, Offset),
+        start: Offset,
     ) -> Result<Overlap, Failure> {
         let mut originals = Fingerprints::default();
         let mut bytes = 0;
@@ -100,7 +102,6 @@ impl Recoverer {
         });
         let has_all = reading.await.map_err(|error| Failure::of(&located.reading, &error))?;
         let Some(oldest) = originals.oldest() else { return Ok(Overlap::Absent) };
-        let start = self.target_start(located).await?;
         // The records of a new topic are usually later than all of the target, which then need not be read.
         let Some(first) = self.first_since(located, oldest).await? else { return Ok(Overlap::Absent) };
         let may_have_expired = from < start && first <= start;
@@ -140,4 +141,20 @@ impl Recoverer {
         self.target.refresh(&[&name.0]).await.map_err(|error| Failure::of(&located.writing, &error))?;
         edge(&self.target.edges([name], Edge::Beginning, Isolation::ReadUncommitted).await, name, &located.writing)
     }
+}
+
+/// Returns whether the first batch of a range can be read, and has no producer id.
+async fn may_be_imported(
+    relay: &mut Relay,
+    route: &Route,
+    range: (Offset, Offset),
+    attempt: &str,
+) -> Result<bool, Failure> {
+    let mut is_import = false;
+    let reading = read(relay, (route, Isolation::ReadUncommitted), range, |batch, _| {
+        is_import = batch.header().producer_id == ProducerId::NONE;
+        Ok(false)
+    });
+    let error = reading.await.err().filter(ClientError::is_retriable);
+    error.map_or(Ok(is_import), |error| Err(Failure::of(attempt, &error)))
 }

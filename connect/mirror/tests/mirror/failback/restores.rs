@@ -178,6 +178,24 @@ async fn a_restored_topic_whose_copies_have_expired_stops() {
 }
 
 #[tokio::test]
+async fn a_restored_topic_stops_although_retention_has_emptied_its_copy() {
+    let mut pair = mirrored().await;
+    delete_orders(&mut pair.source).await;
+    pair.source.create("orders", 1, &[FOREVER, ("ottla.import", "true")]).await;
+    pair.turn();
+    import_orders(&pair).await;
+    pair.turn();
+    pair.config.remove(FAILBACK);
+    set_import(&mut pair.source, false).await;
+    write(&pair.source, "orders", 5..7).await;
+    pair.target.admin.delete_records(&at("orders", 5)).await.unwrap();
+    copy(&pair).wait_for_problem(REPEATS).await;
+    pair.store.set_offset("orders", 0, 4);
+    let _task = copy(&pair);
+    holds(&pair.target, "orders", 5..7).await;
+}
+
+#[tokio::test]
 async fn a_restored_target_with_copies_after_the_cursor_stops() {
     let mut pair = mirrored().await;
     pair.config.remove(FAILBACK);
