@@ -5,6 +5,7 @@ use ottla_config::memory::Part;
 use ottla_replicas::partition::{Acks, Admission};
 use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
 use ottla_vocabulary::{Duration, PartitionIndex, Principal, SaslMechanism, TopicId};
+use ottla_wire::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_acls_request::DeleteAclsFilter;
@@ -14,14 +15,16 @@ use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetComm
 use ottla_wire::trash::{ERASED, PURGE, READ};
 use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_wire::{
-    CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse, DeleteAclsRequest, DeleteGroupsRequest,
-    DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest,
-    ErrorCode, OffsetCommitRequest, WriteTxnMarkersRequest,
+    AlterReplicaLogDirsRequest, CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse,
+    DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
+    DeleteTopicsResponse, DescribeLogDirsRequest, ErrorCode, OffsetCommitRequest, WriteTxnMarkersRequest,
 };
 
 use crate::configs::{alter, is_fine};
 use crate::delegation_tokens as tokens;
+use crate::directories::NAMES;
 use crate::sasl::set_password;
+use crate::start::TwoDisks;
 use crate::world::{World, batch, read, reply, values};
 
 /// Starts a node with an audit topic. Its client is `User:deploy`.
@@ -182,6 +185,21 @@ fn changes_of_offsets_are_recorded_unless_they_are_refused_or_keep_coming() {
     expected.extend((0..10).map(|offset| format!("set_offsets group g t-0:>{offset}")));
     expected.push("delete group g".to_owned());
     assert_eq!(lines(&mut world)[2..], expected[..]);
+}
+
+#[test]
+fn a_move_between_log_directories_names_both() {
+    let disks = TwoDisks::begin();
+    let mut world = disks.world("ottla.audit.enable=true");
+    world.pass(1000);
+    let name = disks.topics[0][0];
+    let [from, to] = [0, 1].map(|disk| disks.path(NAMES[disk]).display().to_string());
+    let topics = vec![AlterReplicaLogDirTopic { name: name.into(), partitions: vec![0].into() }].into();
+    let dirs = vec![AlterReplicaLogDir { path: to.clone().into(), topics }].into();
+    world.ask(&AlterReplicaLogDirsRequest { dirs }, 2);
+    let mut moves = lines(&mut world);
+    moves.retain(|line| line.starts_with("reassign"));
+    assert_eq!(moves, [format!("reassign topic {name} {name}-0:{from}>{to}")]);
 }
 
 #[test]
