@@ -4,7 +4,7 @@
 //! A move that is interrupted by a stop restarts at the next start. One that hits an I/O error is abandoned.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_commit_log::LogCopy;
@@ -139,12 +139,12 @@ impl Relocations {
 }
 
 impl Replicas {
-    /// Starts moving this broker's replica of a partition to another log directory, and returns immediately.
+    /// Starts moving this broker's replica of a partition to another log directory. Returns the one that it leaves.
     ///
     /// # Errors
     /// Kafka's error code if the directory is unknown, offline or cordoned, or if there is no replica. A replica that
     /// is created later goes into that directory.
-    pub fn relocate(self: &Arc<Self>, name: &TopicPartition, path: &str) -> Result<(), ErrorCode> {
+    pub fn relocate(self: &Arc<Self>, name: &TopicPartition, path: &str) -> Result<PathBuf, ErrorCode> {
         let is_name_cut = partition_of_future(&future_folder(name, Uuid::ONE)).as_ref() != Some(name);
         if is_name_cut {
             return Err(ErrorCode::InvalidTopicException);
@@ -167,8 +167,9 @@ impl Replicas {
         if partition.directory().health.failure().is_some() {
             return Err(ErrorCode::KafkaStorageError);
         }
+        let from = partition.directory().path.clone();
         self.begin_relocation((topic.id, name.partition), partition, to.place);
-        Ok(())
+        Ok(from)
     }
 
     fn begin_relocation(self: &Arc<Self>, key: Key, partition: Arc<Partition>, to: usize) {

@@ -41,9 +41,9 @@ pub(crate) fn handle<'a>(
             Err(_) if TopicName::LENGTH_MAX < topic.len() => Err(ErrorCode::InvalidTopicException),
             _ => Err(ErrorCode::UnknownTopicOrPartition),
         };
-        if moved.is_ok() {
+        if let Ok(from) = &moved {
             let event = context.event(Action::Reassign, Kind::Topic, &topic);
-            context.record(event.with(&format!("{topic}-{index}"), None, Some(&*path)));
+            context.record(event.with(&format!("{topic}-{index}"), from.to_str(), Some(&*path)));
         }
         let error_code = moved.err().unwrap_or_default().code();
         let result = AlterReplicaLogDirPartitionResult { partition_index: index, error_code };
