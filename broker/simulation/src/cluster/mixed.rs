@@ -4,7 +4,7 @@
 //! Clients know only their responses. The checks also see the disks: a `witness` adds each committed batch to a
 //! `journal`, which must agree with what the `producer`s were told. The `reader` compares replicas with the journal's
 //! model, `policy` says what the settings allow to disappear, and `progress` says what must.
-//! Some runs also check the audit `trail`, and end with their topics in the `trash`.
+//! Some runs also check the audit `trail`, and end with their topics in the `trash` and a `purge`.
 
 mod changes;
 mod producer;
@@ -19,6 +19,8 @@ mod reader;
 
 mod trail;
 mod trash;
+
+mod purge;
 
 use std::ops::Range;
 

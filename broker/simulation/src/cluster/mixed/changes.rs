@@ -96,29 +96,35 @@ impl Change {
 impl Mixed {
     /// Creates the topics and that of the transaction coordinator, and draws the first settings.
     pub(super) fn create_topics(&mut self, cluster: &mut Cluster) -> Kept {
+        self.create(cluster, &TOPICS)?;
+        for change in self.changes.clone().into_iter().filter(|change| !change.settings().is_empty()) {
+            (0..TOPICS.len()).try_for_each(|topic| self.change(cluster, change, topic))?;
+        }
+        Ok(())
+    }
+
+    /// Creates topics without features of their own.
+    pub(super) fn create(&self, cluster: &mut Cluster, names: &[&'static str]) -> Kept {
         let asked = self.brokers.start;
         let configs = [("min.insync.replicas", 2), ("internal.segment.bytes", SEGMENT_BYTES)]
             .map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.to_string().into()) });
-        let topics = TOPICS.map(|name| CreatableTopic {
+        let topics = names.iter().map(|&name| CreatableTopic {
             name: name.into(),
             num_partitions: 1,
             replication_factor: self.brokers.len().min(3) as i16,
             configs: configs.to_vec().into(),
             ..CreatableTopic::default()
         });
-        let create = CreateTopicsRequest { topics: topics.to_vec().into(), timeout_ms: 5000, validate_only: false };
+        let create = CreateTopicsRequest { topics: topics.collect(), timeout_ms: 5000, validate_only: false };
         let find = FindCoordinatorRequest { key: "mixer".into(), key_type: 1, ..Default::default() };
         let mut attempts = 0..100;
-        while TOPICS.iter().chain(&[TRANSACTIONS]).any(|topic| Ledger::leader_of(cluster, asked, topic, 0).is_none()) {
+        while names.iter().chain(&[TRANSACTIONS]).any(|topic| Ledger::leader_of(cluster, asked, topic, 0).is_none()) {
             if attempts.next().is_none() {
-                broken!("a new cluster creates no topics");
+                broken!("a cluster without faults creates no topics");
             }
             cluster.ask(asked, &create, 7, 6000)?;
             cluster.ask(asked, &find, 3, 1000)?;
             cluster.pass(200)?;
-        }
-        for change in self.changes.clone().into_iter().filter(|change| !change.settings().is_empty()) {
-            (0..TOPICS.len()).try_for_each(|topic| self.change(cluster, change, topic))?;
         }
         Ok(())
     }

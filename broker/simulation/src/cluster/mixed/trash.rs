@@ -22,9 +22,9 @@ use crate::broken;
 use crate::cluster::Cluster;
 use crate::model::{Kept, Violation};
 
-const VERSION: i16 = 4;
+pub(super) const VERSION: i16 = 4;
 /// The time in which a healed cluster must carry out a request. A call to the store may still hang from before.
-const DONE_WITHIN: Duration = Duration::from_secs(120);
+pub(super) const DONE_WITHIN: Duration = Duration::from_secs(120);
 /// The time in which a broker without faults moves a replica to the trash.
 const ARRIVAL_MS: u64 = 3000;
 
@@ -73,7 +73,7 @@ impl Mixed {
     }
 
     /// Compares the copies in the order in which a restore prefers them, and returns their number.
-    fn compare_trash(&self, cluster: &mut Cluster, topic: usize) -> Kept<usize> {
+    pub(super) fn compare_trash(&self, cluster: &mut Cluster, topic: usize) -> Kept<usize> {
         let image = cluster.agreement.witnesses[topic].image.clone().expect("the topic was created");
         let id = image.topics.by_text(TOPICS[topic]).expect("the witness keeps an image with its topic").id;
         let settings = last_settings(cluster, &image, TOPICS[topic]);
@@ -161,7 +161,7 @@ fn salvage(cluster: &mut Cluster, plan: &Plan, copy: &Replica, journal: &mut Jou
 }
 
 /// Repeats a request until its response has no error.
-fn ask(cluster: &mut Cluster, place: usize, request: &DescribeLogDirsRequest<'_>) -> Kept<Vec<u8>> {
+pub(super) fn ask(cluster: &mut Cluster, place: usize, request: &DescribeLogDirsRequest<'_>) -> Kept<Vec<u8>> {
     let until = cluster.now().instant + DONE_WITHIN;
     loop {
         let Some(bytes) = cluster.ask(place, request, VERSION, 30_000)? else {
@@ -179,7 +179,7 @@ fn ask(cluster: &mut Cluster, place: usize, request: &DescribeLogDirsRequest<'_>
     }
 }
 
-fn decode<'a>(cluster: &Cluster, bytes: &'a [u8]) -> Kept<DescribeLogDirsResponse<'a>> {
+pub(super) fn decode<'a>(cluster: &Cluster, bytes: &'a [u8]) -> Kept<DescribeLogDirsResponse<'a>> {
     let mut response = cluster.read(bytes, VERSION)?;
     if let Some(mutant) = cluster.mutant {
         mutant.alter_trash(&mut response);

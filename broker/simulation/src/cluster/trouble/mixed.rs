@@ -44,7 +44,7 @@ pub fn run_journaled(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
 }
 
 /// Like [`run_mixed`], with an audit trail, and with topics that end in the trash. Features count as having met only if
-/// the trail has no gap, and their topic can be restored.
+/// the trail has no gap, and their topic can be restored. One topic is purged at the end.
 ///
 /// # Errors
 /// The first violation.
@@ -82,6 +82,7 @@ pub fn run_safety_net(seed: u64, mutant: Option<Mutant>) -> Kept<Tally> {
     if !is_trail_whole {
         run.tally.mixed.meetings = Meetings::default();
     }
+    run.purge(&mut mixed)?;
     Ok(run.finish())
 }
 
@@ -125,6 +126,21 @@ impl Run {
         self.recover()?;
         self.await_sync()?;
         mixed.delete_topics(&mut self.cluster)
+    }
+
+    /// Purges a topic. One broker is down meanwhile, or fails just after it has received the request.
+    fn purge(&mut self, mixed: &mut Mixed) -> Kept {
+        let mut purge = mixed.prepare_purge(&mut self.cluster)?;
+        let victim = self.any_broker();
+        if self.random.percent(50) {
+            self.end(victim, Death::Kill);
+        }
+        mixed.request_purge(&mut self.cluster, &mut purge, victim)?;
+        let may_lose = self.cluster.begin_loss(victim, self.scenario.syncs);
+        self.end(victim, if may_lose { Death::PowerLoss } else { Death::Kill });
+        self.recover()?;
+        self.await_sync()?;
+        mixed.audit_purge(&mut self.cluster, &purge)
     }
 
     /// Faults are rarer than in other runs, so that records flow while a replica is away.
