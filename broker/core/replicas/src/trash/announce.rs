@@ -16,6 +16,8 @@ use crate::replicas::Replicas;
 
 /// The time between two rounds. A broker that returns lists a purged topic for about this long.
 const INTERVAL: Duration = Duration::from_secs(5);
+/// The number of purges in one request. Those of a long outage could exceed `socket.request.max.bytes`.
+const PURGES_MAX: usize = 5000;
 
 /// A broker's registration, with the tombstones that it has applied.
 type Progress = ((NodeId, BrokerEpoch), Arc<Erased>);
@@ -47,13 +49,17 @@ impl Replicas {
         let calls = image.cluster.brokers.values().filter(|broker| !broker.fenced).map(|broker| {
             let key = (broker.id, broker.epoch);
             let known = applied.get(&key).cloned().unwrap_or_default();
-            let news =
-                Erased { purged: &due.purged - &known.purged, expired: &due.expired - &known.expired, author: None };
-            let due = Arc::clone(&due);
+            let purged = due.purged.difference(&known.purged).take(PURGES_MAX).copied().collect();
+            let news = Erased { purged, expired: &due.expired - &known.expired, author: None };
+            let reached = if news.purged.len() < PURGES_MAX {
+                Arc::clone(&due)
+            } else {
+                Arc::new(Erased { purged: &known.purged | &news.purged, expired: due.expired.clone(), author: None })
+            };
             let this = Arc::clone(self);
             Box::pin(async move {
                 match this.announce(key.0, news).await {
-                    Ok(()) => (key, due),
+                    Ok(()) => (key, reached),
                     Err(error) => {
                         tracing::debug!("tell broker {} of erased topics: {error}", key.0);
                         (key, known)
