@@ -149,10 +149,14 @@ impl<'a> Adoption<'a> {
         if self.has_stateful_sets() {
             let is_committed = self.pass.kafka.annotation(STAGE).is_some()
                 && self.members.iter().all(|member| members::is_ottla(member.entry));
-            return if is_committed { self.commit() } else { self.blocked(obstacles::STRIMZI_IS_BACK) };
+            return if is_committed {
+                self.keep_paused(self.commit())
+            } else {
+                self.blocked(obstacles::STRIMZI_IS_BACK)
+            };
         }
         if self.has_taken_store() {
-            return self.finish_tiered();
+            return self.keep_paused(self.take(self.members.len()));
         }
         if let Some(plan) = self.unlock() {
             return plan;
@@ -277,6 +281,15 @@ impl<'a> Adoption<'a> {
         }
         let keys = [PROGRESS, STAGE, VOTERS, FOLLOWED].into_iter().chain(has_begun.then_some(names::PAUSE));
         self.annotate(keys.map(|key| (key, None)))
+    }
+
+    /// Restores a removed pause for an adoption that cannot return. It does not wait for Strimzi to report the pause,
+    /// because a GitOps tool may remove it again and again.
+    fn keep_paused(&self, mut plan: Plan) -> Plan {
+        if let Some(report) = plan.adoption.as_mut().filter(|_| !self.has_paused()) {
+            report.annotations.insert(names::PAUSE, Some("true".to_owned()));
+        }
+        plan
     }
 
     /// Confirms a cluster whose nodes are all Ottla's. With isolated keys it creates the StatefulSets first, and cannot

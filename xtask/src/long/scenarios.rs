@@ -88,6 +88,8 @@ pub(super) fn strimzi(is_older: bool) -> Result<Finding> {
     let (name, test) = if is_older { ("strimzi --older", "older_releases") } else { ("strimzi", "recent_releases") };
     let mut command = ignored_tests("ottla-test-end-to-end", "--test strimzi")?;
     let (figures, failure) =
-        listen(command.arg(test), "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
+        listen(command.args([test, "--test-threads=1"]), "strimzi", "adoptions and returns", |line| {
+            line.contains("records arrived")
+        })?;
     Ok(Finding::new(name, "three round trips each".to_owned(), figures.join("; "), failure))
 }

@@ -133,16 +133,6 @@ impl Adoption<'_> {
         starting.or_else(|| self.step_towards(&pods)).unwrap_or_else(|| self.commit())
     }
 
-    /// Finishes an adoption that cannot return. It restores a removed pause, but does not wait for Strimzi to report it,
-    /// because a GitOps tool may remove it again and again.
-    pub(super) fn finish_tiered(&self) -> Plan {
-        let mut plan = self.take(self.members.len());
-        if let Some(report) = plan.adoption.as_mut().filter(|_| !self.has_paused()) {
-            report.annotations.insert(names::PAUSE, Some("true".to_owned()));
-        }
-        plan
-    }
-
     /// Keeps Strimzi from bringing Kafka back. Returns `None` once all pods are [`LOCKED`].
     fn lock(&self) -> Option<Plan> {
         let open = self.members.iter().filter(|member| member.pod.is_some_and(|pod| !is_locked(pod)));

@@ -243,8 +243,11 @@ fn decide(pass: &Pass<'_>, name: &str, set: StatefulSet<'_>) -> Vec<Action> {
     let mut actions: Vec<Action> = wanted.iter().flat_map(|pod| create(pass, set, pod)).collect();
     let is_detached =
         |pod: Pod<'_>| pod.label(LABEL).is_some() && pod.label(names::POOL_NAME) == set.label(names::POOL_NAME);
+    // An adoption can create the StatefulSet while a StrimziPodSet still controls the pods.
+    let pod_sets = pass.world.pod_sets(pass.kafka.name());
+    let is_free = |pod: Pod<'_>| pod_sets.iter().all(|(_, owner)| !pod.is_owned_by(owner.uid()));
     let pods = pass.world.pods_of(pass.kafka.name());
-    for (pod_name, pod) in pods.filter(|(_, pod)| is_detached(*pod) && !pod.is_terminating()) {
+    for (pod_name, pod) in pods.filter(|(_, pod)| is_detached(*pod) && is_free(*pod) && !pod.is_terminating()) {
         let key = ObjectKind::Pod.named(pod_name);
         let is_wanted = wanted.contains(&key.name);
         if pod.has_ended() || !(is_wanted || is_in_range(pod_name, name, set)) {
