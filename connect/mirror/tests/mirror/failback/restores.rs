@@ -205,8 +205,8 @@ async fn a_restored_target_with_copies_after_the_cursor_stops() {
     holds(&pair.target, "orders", 0..7).await;
 }
 
-#[tokio::test]
-async fn an_empty_target_that_is_restored_during_a_failback_stops_until_its_offset_is_set() {
+/// Restores the target into a topic that the mirror has seen empty, and gives the source two more records.
+async fn restored_into_an_empty_target() -> Pair {
     let mut pair = mirrored().await;
     delete_orders(&mut pair.target).await;
     // The task saves a cursor for the new topic, which rejects its records.
@@ -217,6 +217,20 @@ async fn an_empty_target_that_is_restored_during_a_failback_stops_until_its_offs
     import_orders(&pair).await;
     set_import(&mut pair.target, false).await;
     write(&pair.source, "orders", 5..7).await;
+    pair
+}
+
+#[tokio::test]
+async fn an_empty_target_that_is_restored_during_a_failback_continues_after_its_records() {
+    let pair = restored_into_an_empty_target().await;
+    let _task = copy(&pair);
+    holds(&pair.target, "orders", 0..7).await;
+}
+
+#[tokio::test]
+async fn an_empty_target_that_is_restored_stops_a_one_way_mirror_until_its_offset_is_set() {
+    let mut pair = restored_into_an_empty_target().await;
+    pair.config.remove(FAILBACK);
     copy(&pair).wait_for_problem(REPEATS).await;
     pair.store.set_offset("orders", 0, 4);
     let _task = copy(&pair);
