@@ -55,3 +55,13 @@ fn a_setting_that_is_published_with_the_deletion_is_restored() {
 fn a_copy_is_stale_after_a_failed_sync_that_its_directory_could_not_record() {
     tally(363);
 }
+
+#[test]
+fn a_hold_that_arrives_after_a_purge_keeps_no_records() {
+    tally(620);
+}
+
+#[test]
+fn a_late_deletion_spares_the_topic_that_reuses_the_name() {
+    tally(622);
+}

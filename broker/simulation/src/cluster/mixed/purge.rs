@@ -8,7 +8,7 @@ use ottla_wire::DescribeLogDirsRequest;
 use ottla_wire::trash::PURGE;
 
 use super::producer::Producer;
-use super::trash::{DONE_WITHIN, VERSION, ask, decode};
+use super::trash::{DONE_WITHIN, VERSION, ask, decode, witnessed_id};
 use super::{Mixed, TOPICS, Witness};
 use crate::broken;
 use crate::cluster::{Cluster, DIRECTORIES};
@@ -32,9 +32,8 @@ impl Mixed {
         let name = TOPICS[topic];
         let kept = (topic + 1) % TOPICS.len();
         let kept_copies = self.compare_trash(cluster, kept)?;
-        let witness = std::mem::replace(&mut cluster.agreement.witnesses[topic], Witness::new(name));
-        let image = witness.image.expect("the topic was created");
-        let id = image.topics.by_text(name).expect("the witness keeps an image with its topic").id;
+        let id = witnessed_id(cluster, topic);
+        cluster.agreement.witnesses[topic] = Witness::new(name);
         self.create(cluster, &[name])?;
         self.producers = vec![Producer::idempotent(topic, self.brokers.clone(), self.random.fork())];
         (0..3).try_for_each(|_| self.write(cluster))?;
@@ -106,7 +105,12 @@ impl Mixed {
         });
         folder.or_else(|| {
             let bucket = self.store.as_ref()?.store.bucket();
-            bucket.objects.keys().find(|key| key.contains(&text)).map(|key| format!("the store has {key}"))
+            let mut names = Vec::from_iter(bucket.objects.keys().filter_map(|key| Some(key.split_once(&text)?.1)));
+            // A hold that reaches the store after the sweep stays with its marks until it expires. They have no records.
+            if names.contains(&"/kept-until") {
+                names.retain(|name| !["/kept-until", "/exists", "/inherited"].contains(name));
+            }
+            (!names.is_empty()).then(|| format!("the store has {names:?} of {id}"))
         })
     }
 }

@@ -10,7 +10,8 @@ use ottla_archive::salvage::Salvage;
 use ottla_archive::trash::{Options, Plan, Replica, Trash};
 use ottla_archive::verdict::Loss;
 use ottla_records::batches;
-use ottla_vocabulary::{Duration, NodeId, Offset};
+use ottla_vocabulary::{Duration, NodeId, Offset, TopicId};
+use ottla_wire::delete_topics_request::DeleteTopicState;
 use ottla_wire::trash::{DESCRIBE, READ};
 use ottla_wire::{DeleteTopicsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse};
 
@@ -32,12 +33,14 @@ impl Mixed {
     /// Lets the producers write, and requests the deletion of a topic while their last batches are in flight.
     pub(in crate::cluster) fn request_deletion(&mut self, cluster: &mut Cluster) -> Kept {
         self.write(cluster)?;
-        let name = TOPICS[self.random.index(TOPICS.len())];
-        let request =
-            DeleteTopicsRequest { topic_names: vec![name.into()].into(), timeout_ms: 5000, ..Default::default() };
+        let topic = self.random.index(TOPICS.len());
+        let name = TOPICS[topic];
+        // A request by name that is still on its way would delete the topic that reuses the name.
+        let wanted = DeleteTopicState { name: None, topic_id: witnessed_id(cluster, topic).0 };
+        let request = DeleteTopicsRequest { topics: vec![wanted].into(), timeout_ms: 5000, ..Default::default() };
         tracing::info!(ms = cluster.now().instant.as_millis(), name, "delete");
         // The wait is short, so that the next fault can interrupt the deletion.
-        cluster.ask(self.any_broker(), &request, 5, 1 + self.random.below(50)).map(drop)
+        cluster.ask(self.any_broker(), &request, 6, 1 + self.random.below(50)).map(drop)
     }
 
     /// Deletes the topics that a healed cluster still has.
@@ -75,7 +78,7 @@ impl Mixed {
     /// Compares the copies in the order in which a restore prefers them, and returns their number.
     pub(super) fn compare_trash(&self, cluster: &mut Cluster, topic: usize) -> Kept<usize> {
         let image = cluster.agreement.witnesses[topic].image.clone().expect("the topic was created");
-        let id = image.topics.by_text(TOPICS[topic]).expect("the witness keeps an image with its topic").id;
+        let id = witnessed_id(cluster, topic);
         let settings = last_settings(cluster, &image, TOPICS[topic]);
         let request = DescribeLogDirsRequest { trash_action: DESCRIBE, trash_topic_id: id.0, ..Default::default() };
         let mut trash = Trash::default();
@@ -185,4 +188,10 @@ pub(super) fn decode<'a>(cluster: &Cluster, bytes: &'a [u8]) -> Kept<DescribeLog
         mutant.alter_trash(&mut response);
     }
     Ok(response)
+}
+
+/// Returns the id of a topic, also after its deletion.
+pub(super) fn witnessed_id(cluster: &Cluster, topic: usize) -> TopicId {
+    let image = cluster.agreement.witnesses[topic].image.as_ref().expect("the topic was created");
+    image.topics.by_text(TOPICS[topic]).expect("the witness keeps an image with its topic").id
 }
