@@ -86,7 +86,7 @@ pub fn describe_group(broker: &BrokerConfig, overrides: &Properties) -> Vec<Desc
         let set_on_broker = key.broker_synonyms.first().is_some_and(|name| broker.merged.contains(name));
         !key.internal || overrides.contains(key.name) || set_on_broker
     };
-    let known = catalogue::GROUP.iter().filter(is_shown).map(|key| {
+    let known = catalogue::GROUP.iter().chain(catalogue::GROUP_HOLD).filter(is_shown).map(|key| {
         let mut chain = match key.broker_synonyms.first() {
             Some(name) => broker_chain(&broker.layers, name, key.is_sensitive()),
             None => of_default(key),

@@ -23,7 +23,7 @@ pub fn pages() -> Vec<(&'static str, String)> {
                 + &table(DISKLESS, catalogue::DISKLESS, false)
                 + &table(TRASH, catalogue::TRASH, false),
         ),
-        ("group.md", one_table(GROUP, catalogue::GROUP, true)),
+        ("group.md", one_table(GROUP, catalogue::GROUP, true) + &table(GROUP_HOLD, catalogue::GROUP_HOLD, false)),
         ("client-metrics.md", one_table(CLIENT_METRICS, catalogue::CLIENT_METRICS, false)),
     ]
 }
@@ -45,7 +45,7 @@ Apache Kafka does not have [this key](../audit.md#protection-from-deletion).
 const IMPORTS: &str = "
 ## Imports
 
-Apache Kafka does not have this key either.
+Apache Kafka does not have these keys either.
 ";
 
 const DISKLESS: &str = "
@@ -69,6 +69,12 @@ Apache Kafka does not have the keys of [schema validation](../../integrate/schem
 const GROUP: &str = "# Group configuration
 
 The keys that a group can override. A key that it does not set comes from the broker key in the last column.
+";
+
+const GROUP_HOLD: &str = "
+## Migrations
+
+Apache Kafka does not have the key of [migrations](../../migrate/new-cluster.md).
 ";
 
 const CLIENT_METRICS: &str = "# Client-metrics configuration

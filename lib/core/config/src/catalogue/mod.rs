@@ -68,8 +68,13 @@ pub const IMPORT_KEY: &str = "ottla.import";
 /// The topic key that marks a topic while it is restored into a running cluster.
 pub const IMPORT_SOURCE_KEY: &str = "ottla.import.source";
 
+/// The key of a topic or a group whose clients wait until a migration has moved it.
+pub const HOLD_KEY: &str = "ottla.hold";
+
 /// The topic keys of imports, which Kafka does not have.
-pub const IMPORT: &[Key] = &[boolean(IMPORT_KEY, false).cluster_wide().internal().by("produce").doc(
+pub const IMPORT: &[Key] = &[string(HOLD_KEY, "").one_of(&["", "wait", "fence", "confirm"]).cluster_wide().internal().by("produce").doc(
+    "Makes the producers of an importing topic wait instead of fail. A migration sets `wait`, and `ottla migrate release` requests the cut-over with `fence` or `confirm`.",
+), boolean(IMPORT_KEY, false).cluster_wide().internal().by("produce").doc(
     "Whether only a mirror or a restore may write to the topic. Their records keep their offsets and timestamps.",
 ), string(IMPORT_SOURCE_KEY, "").cluster_wide().internal().by("restore").doc(
 "The source of an unfinished restore of this topic. The restore sets and removes it, and KafkaTopics wait meanwhile.",
@@ -88,8 +93,13 @@ pub const TRASH: &[Key] = &[unset(crate::trash::RETENTION, Kind::Long).at_least(
     "The time for which the topic is kept after its deletion; 0 erases it at once. It overrides the broker's key of the same name.",
 )];
 
-/// The keys of a group, sorted by name.
+/// Kafka's keys of a group, sorted by name.
 pub const GROUP: &[Key] = group_level::GROUP;
+
+/// The group key of migrations, which Kafka does not have.
+pub const GROUP_HOLD: &[Key] = &[string(HOLD_KEY, "").one_of(&["", "wait", "confirm"]).cluster_wide().internal().by("groups").doc(
+    "Makes joining members wait. A migration sets `wait`, and `ottla migrate release` requests the hand-over with `confirm`.",
+)];
 
 /// The keys of a client-metrics subscription, sorted by name.
 pub const CLIENT_METRICS: &[Key] = metrics::CLIENT_METRICS;
@@ -146,7 +156,7 @@ pub fn topic_key(name: &str) -> Option<&'static Key> {
 
 /// Looks up a group key.
 pub fn group_key(name: &str) -> Option<&'static Key> {
-    find(GROUP, name)
+    find(GROUP, name).or_else(|| find(GROUP_HOLD, name))
 }
 
 /// Looks up a client-metrics key.

@@ -43,6 +43,8 @@ pub struct TopicConfig {
     pub follower_throttled_replicas: Vec<String>,
     /// `ottla.import`.
     pub imports: bool,
+    /// `ottla.hold` has a value.
+    pub is_held: bool,
     /// `index.interval.bytes`.
     pub index_interval_bytes: u32,
     /// `leader.replication.throttled.replicas`, as written.
@@ -191,6 +193,7 @@ impl TopicConfig {
             flush_ms: 0,
             follower_throttled_replicas: Vec::new(),
             imports: false,
+            is_held: false,
             index_interval_bytes: 0,
             leader_throttled_replicas: Vec::new(),
             compaction_lag_max_ms: 0,
@@ -240,6 +243,7 @@ impl TopicConfig {
             ("errors.deadletterqueue.group.enable", Value::Boolean(on)) => self.takes_dead_letters = *on,
             (catalogue::DISKLESS_KEY, Value::Boolean(on)) => self.is_diskless = *on,
             (catalogue::IMPORT_KEY, Value::Boolean(on)) => self.imports = *on,
+            (catalogue::HOLD_KEY, Value::Text(mark)) => self.is_held = !mark.is_empty(),
             ("unclean.leader.election.enable", Value::Boolean(on)) => self.unclean_leader_election = *on,
             ("remote.storage.enable", Value::Boolean(on)) => self.tiering.is_enabled = *on,
             ("remote.log.copy.disable", Value::Boolean(on)) => self.tiering.is_copy_disabled = *on,

@@ -28,6 +28,7 @@ fn tables() -> Vec<&'static [Key]> {
             catalogue::TRASH,
             ottla_config::diskless::KEYS,
             catalogue::GROUP,
+            catalogue::GROUP_HOLD,
             catalogue::CLIENT_METRICS,
         ])
         .collect()
