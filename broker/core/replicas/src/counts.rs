@@ -66,7 +66,7 @@ pub struct CodecCosts {
     pub conversion_micros: Histogram,
 }
 
-/// A counter that Kafka keeps only for the whole broker.
+/// A counter that is kept only for the whole broker.
 #[derive(Clone, Copy, Debug)]
 pub enum BrokerCount {
     /// Bytes received from leaders.
@@ -79,6 +79,8 @@ pub enum BrokerCount {
     IsrExpands,
     /// Failed requests to change an ISR.
     FailedIsrUpdates,
+    /// Batches with acks=0 that waited for the end of a hold in vain.
+    DroppedHeldBatches,
     /// Records without a key for a compacted topic.
     MissingKeys,
     /// Batches with a wrong checksum.

@@ -445,7 +445,13 @@ impl Partition {
     /// Applies the topic's configuration.
     pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
         let this = Arc::clone(self);
-        self.replace_settings(settings);
+        let before = self.settings.load_full();
+        let is_released = before.is_held && !settings.is_held;
+        let released_at = if is_released { Some(disks.runtime().now().instant) } else { before.released_at };
+        self.replace_settings(TopicSettings { released_at, ..settings });
+        if is_released {
+            drop(self.status.update_and_wake(|_| ()).1);
+        }
         self.schedule_all();
         disks.queue(self.disk(), Work::Serve, move || {
             this.with_log(|log| this.apply_settings(log));

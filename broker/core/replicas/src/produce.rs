@@ -1,6 +1,7 @@
 //! Appends a produced batch to its partition, and waits until it can be acknowledged.
 
 mod outcome;
+mod parked;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -143,7 +144,7 @@ impl Replicas {
     }
 
     /// Appends a batch. The result is ready immediately, unless the disk is slow, a schema id is unknown, or the batch
-    /// must be synced or replicated first.
+    /// must be parked, synced or replicated first.
     pub fn produce(
         self: &Arc<Self>,
         topic: TopicId,
@@ -152,10 +153,22 @@ impl Replicas {
         options: &ProduceOptions,
         now: Now,
     ) -> Produced {
-        let partition = match self.get(topic, index) {
-            Ok(partition) => partition,
-            Err(code) => return Produced::now(Err(code.into())),
-        };
+        match self.get(topic, index) {
+            Ok(partition) if options.acks == Acks::None && partition.is_held_for(batch) => {
+                self.park_batch(partition, batch, options, now)
+            }
+            Ok(partition) => self.produce_to(partition, batch, options, now),
+            Err(code) => Produced::now(Err(code.into())),
+        }
+    }
+
+    fn produce_to(
+        self: &Arc<Self>,
+        partition: Arc<Partition>,
+        batch: &[u8],
+        options: &ProduceOptions,
+        now: Now,
+    ) -> Produced {
         let appended =
             partition.now(&self.disks, |_| self.append(&partition, batch, options, false, Work::Serve, now)).flatten();
         let needs_schemas = matches!(appended, Some(Ok(None)));

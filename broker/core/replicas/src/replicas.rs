@@ -24,7 +24,9 @@ use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Timer, WallClock, Work, all, before, ranks};
+use ottla_waiting::{
+    BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Timer, Usage, WallClock, Work, all, before, ranks,
+};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
@@ -94,6 +96,7 @@ pub struct Replicas {
     pub(crate) decompressors: Shelves<Decompressor>,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
+    pub(crate) parked: Arc<Usage>,
     is_closing: AtomicBool,
     /// A log was found to have lost synced records.
     has_lost: AtomicBool,
@@ -128,7 +131,6 @@ impl Replicas {
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
         let found = found_folders(&directories);
-        let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
         let backlogs = Arc::clone(view.usage(Part::Backlog));
         let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
@@ -161,8 +163,8 @@ impl Replicas {
             assignments: Assignments::new(),
             entropy,
             table: Table::new(),
+            held: Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect()))),
             found: Lock::new(ranks::TABLE, Some(found)),
-            held,
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             counts: BrokerCounts::default(),
@@ -170,6 +172,7 @@ impl Replicas {
             refusals: RefusalLog::default(),
             refused_openings: RefusedOpenings::new(&producers.usage),
             waiting_produces: Arc::default(),
+            parked: Arc::default(),
             is_closing: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),
             relocations: Relocations::new(),

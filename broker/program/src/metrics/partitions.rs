@@ -26,6 +26,7 @@ pub(super) fn render(page: &mut Page, node: &Node, measures: &NodeMetrics) {
         ("kafka_server_brokertopicmetrics_nokeycompactedtopicrecords_total", BrokerCount::MissingKeys),
         ("kafka_server_brokertopicmetrics_invalidmessagecrcrecords_total", BrokerCount::InvalidCrcs),
         ("kafka_server_brokertopicmetrics_invalidoffsetorsequencerecords_total", BrokerCount::InvalidOffsets),
+        ("ottla_held_batches_dropped_total", BrokerCount::DroppedHeldBatches),
     ] {
         page.add(name, &[], node.replicas.counts.get(count));
     }

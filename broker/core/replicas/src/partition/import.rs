@@ -6,11 +6,39 @@ use ottla_records::BatchHeader;
 use ottla_vocabulary::{Offset, Timestamp, TopicName};
 use ottla_wire::ErrorCode;
 
-use super::NotWritten;
+use super::{NotWritten, Partition, PartitionStatus, Phase};
+use crate::settings::TopicSettings;
 
-/// Returns the error for an import to an ordinary topic, or for an ordinary batch to a topic that `imports`.
-pub(super) fn mismatch(topic: &TopicName, imports: bool) -> NotWritten {
-    let message = if imports {
+impl Partition {
+    /// Returns whether this leader can take a batch only after the end of a hold.
+    pub(crate) fn is_held_for(&self, batch: &[u8]) -> bool {
+        self.settings.load().is_held
+            && self.is_leader()
+            && BatchHeader::parse(batch).is_ok_and(|header| ottla_records::import::follows(&header).is_none())
+    }
+
+    /// Waits until the hold ends. Fails if this broker stops leading first.
+    pub(crate) async fn released(&self) -> Result<(), ErrorCode> {
+        let is_decided = |status: &mut PartitionStatus, _| {
+            if !status.role.is_leader || status.phase == Phase::Closed {
+                return Some(Err(ErrorCode::NotLeaderOrFollower));
+            }
+            (!self.settings.load().is_held).then_some(Ok(()))
+        };
+        self.status.until(Offset(i64::MAX), is_decided).await
+    }
+}
+
+/// Returns the error for an import to an ordinary topic, or for an ordinary batch to a topic that imports.
+pub(super) fn mismatch(topic: &TopicName, settings: &TopicSettings) -> NotWritten {
+    if settings.is_held {
+        let message = format!(
+            "Topic {topic} is still copied from another cluster. It accepts producers after `ottla migrate release`."
+        );
+        // Every client retries this code, without asking for metadata.
+        return NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() };
+    }
+    let message = if settings.imports {
         format!(
             "Topic {topic} has {IMPORT_KEY}=true, so only a mirror or a restore may write to it. Remove the setting \
              when that has finished."

@@ -156,7 +156,7 @@ impl Partition {
             self.counts.produce_failed(bytes.len() as u64, ErrorCode::InvalidRecord);
             let role = self.status().role;
             return Err(if role.is_leader {
-                import::mismatch(&self.name.topic, settings.imports)
+                import::mismatch(&self.name.topic, &settings)
             } else {
                 NotWritten::not_leader(role)
             });
@@ -323,7 +323,8 @@ impl Partition {
     /// Checks again under the log's lock, because a restore may have closed the topic while a batch was validated. That
     /// batch would take the offsets of restored records.
     fn check_not_importing(&self) -> Result<(), NotWritten> {
-        if self.settings.load().imports { Err(import::mismatch(&self.name.topic, true)) } else { Ok(()) }
+        let settings = self.settings.load();
+        if settings.imports { Err(import::mismatch(&self.name.topic, &settings)) } else { Ok(()) }
     }
 
     /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another broker.
@@ -350,7 +351,8 @@ impl Partition {
         let may_have_moved_at = if is_routed || self.may_have_stand_ins() {
             Some(now.instant)
         } else {
-            (LeaderEpoch(0) < role.led_since).then_some(role.elected_at)
+            // A hold may have refused more first batches than are remembered, so its end counts as an election.
+            (LeaderEpoch(0) < role.led_since).then_some(role.elected_at).max(self.settings.load().released_at)
         };
         // With acks=0 nothing is retried.
         let demands_retry = |at| acks != Acks::None && refused.demands_retry(header, &self.name, at, now.instant);
