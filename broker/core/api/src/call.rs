@@ -8,6 +8,7 @@ mod context;
 mod creations;
 mod decided;
 mod error_counts;
+mod held_groups;
 mod hooks;
 mod inquiry;
 mod metadata_cache;

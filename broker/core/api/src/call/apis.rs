@@ -17,6 +17,7 @@ use ottla_waiting::backlog::Backlog;
 use super::answer::{Answer, Answered, now};
 use super::context::{Context, OwnedContext, View};
 use super::creations::{CreationFailures, InFlight};
+use super::held_groups::HeldGroups;
 use super::hooks::Hooks;
 use super::metadata_cache::MetadataCache;
 use super::peer::{ListenerRole, Peer};
@@ -35,6 +36,7 @@ pub struct Apis {
     pub(crate) creating: Arc<InFlight>,
     /// The internal topics of streams groups that could not be created.
     pub(crate) creation_failures: CreationFailures,
+    pub(crate) held_groups: HeldGroups,
     /// The bytes of records that were received and sent.
     pub zone_traffic: ZoneTraffic,
 }
@@ -86,6 +88,7 @@ impl Apis {
             metadata_cache: MetadataCache::new(),
             creating: Arc::default(),
             creation_failures: CreationFailures::default(),
+            held_groups: HeldGroups::default(),
             zone_traffic: ZoneTraffic::default(),
         })
     }

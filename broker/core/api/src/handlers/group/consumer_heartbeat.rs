@@ -29,6 +29,11 @@ pub(crate) fn handle(
     if let Err(refusal) = authorize(context, request).and_then(|()| validate(context, request)) {
         return answer(context, Ok(refused(refusal))).map(now);
     }
+    if request.member_epoch == JOIN
+        && let Err(code) = apis.held_groups.admit(context, &request.group_id)
+    {
+        return answer(context, Ok(refused(code.into()))).map(now);
+    }
     let heartbeat = read(context, request, budget)?;
     let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
     let partition = partitions(context.view.image)(&heartbeat.group);

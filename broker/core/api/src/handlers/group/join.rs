@@ -19,7 +19,8 @@ pub(crate) fn handle(
     budget: &mut Budget,
 ) -> Answered {
     let member = MemberId::new(&request.member_id);
-    if let Err(code) = may(context, Operation::Read, &request.group_id) {
+    let authorized = may(context, Operation::Read, &request.group_id);
+    if let Err(code) = authorized.and_then(|()| apis.held_groups.admit(context, &request.group_id)) {
         let member = if code == ErrorCode::GroupAuthorizationFailed { MemberId::new("") } else { member };
         return answer(context, member, Err(code)).map(now);
     }

@@ -3,12 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use ottla_groups::describe::Listed;
 use ottla_groups::{Reply, Request};
 use ottla_wire::list_groups_response::ListedGroup;
 use ottla_wire::{Budget, ErrorCode, ListGroupsRequest, ListGroupsResponse};
 
 use super::GroupReply;
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
+
+/// A filter with only this state, which Kafka does not have, lists the held groups that a member is trying to join.
+const WAITING: &str = "OttlaWaiting";
 
 /// The requested states and types, in lower case. An empty set matches everything.
 #[derive(Clone, Debug, Default)]
@@ -33,6 +37,11 @@ pub(crate) fn handle(
             .collect(),
         types: request.types_filter.iter().map(|kind| kind.to_lowercase()).collect(),
     };
+    if request.states_filter.len() == 1 && request.states_filter.iter().all(|state| state == WAITING) {
+        let listed = |group| Listed { group, protocol_type: String::new(), state: WAITING, group_type: "" };
+        let waiting = apis.held_groups.waiting(context).into_iter().map(listed).collect();
+        return answer(context, &filter, vec![Ok(Reply::List(waiting))]).map(now);
+    }
     let groups = Arc::clone(&apis.node.groups);
     let listed = async move { groups.handle_all(Request::List).await };
     Ok(apis.answer_later(context, listed, move |context, replies| answer(context, &filter, replies)))

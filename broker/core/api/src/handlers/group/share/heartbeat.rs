@@ -27,6 +27,11 @@ pub(crate) fn handle(
         return answer(context, Err(refusal)).map(now);
     }
     apis.on_share_client(context);
+    if request.member_epoch == JOIN
+        && let Err(code) = apis.held_groups.admit(context, &request.group_id)
+    {
+        return answer(context, Err(code.into())).map(now);
+    }
     let topics = request.subscribed_topic_names.as_ref();
     budget.charge::<String>(topics.map_or(0, |topics| topics.len()))?;
     let heartbeat = Heartbeat {

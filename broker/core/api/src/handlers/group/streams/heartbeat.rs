@@ -36,6 +36,11 @@ pub(crate) fn handle(
     if let Err(refusal) = authorized.and_then(|()| validate(request, topology.as_ref())) {
         return refuse(context, refusal).map(now);
     }
+    if request.member_epoch == JOIN
+        && let Err(code) = apis.held_groups.admit(context, &request.group_id)
+    {
+        return refuse(context, code.into()).map(now);
+    }
     let heartbeat = read(context, request, topology, budget)?;
     let (this, group, member) = (Arc::clone(apis), heartbeat.group.clone(), heartbeat.member.clone());
     apis.call_group(
