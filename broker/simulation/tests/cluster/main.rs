@@ -13,6 +13,7 @@ mod fencing;
 mod forwarding;
 mod free_space;
 mod history;
+mod holds;
 mod interruptions;
 mod journal;
 mod lanes;

@@ -13,6 +13,7 @@ mod directories;
 mod disk;
 mod diskless;
 mod features;
+mod holds;
 mod large;
 mod late;
 mod nearest;
