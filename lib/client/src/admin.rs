@@ -16,6 +16,7 @@ mod elections;
 pub mod features;
 pub mod groups;
 pub mod members;
+mod migration;
 pub mod partitions;
 pub mod quotas;
 pub mod reset;

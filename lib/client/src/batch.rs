@@ -222,8 +222,16 @@ impl Admin {
         &mut self,
         changes: &[(&str, &BTreeMap<String, ConfigChange>)],
     ) -> Result<Answers<()>, ClientError> {
+        self.alter_configs(ResourceType::Topic, changes).await
+    }
+
+    pub(crate) async fn alter_configs(
+        &mut self,
+        kind: ResourceType,
+        changes: &[(&str, &BTreeMap<String, ConfigChange>)],
+    ) -> Result<Answers<()>, ClientError> {
         let resources = changes.iter().map(|(name, changes)| AlterConfigsResource {
-            resource_type: TOPIC,
+            resource_type: kind as i8,
             resource_name: (*name).into(),
             configs: alterable(changes),
         });

@@ -168,7 +168,7 @@ pub(crate) fn alterable(changes: &BTreeMap<String, ConfigChange>) -> Array<'_, A
     operations.collect()
 }
 
-fn origin(source: i8) -> Origin {
+pub(super) fn origin(source: i8) -> Origin {
     match source {
         1 => Origin::Dynamic(ResourceType::Topic),
         2 => Origin::Dynamic(ResourceType::Broker),

@@ -7,7 +7,7 @@ use ottla_wire::offset_delete_request::{OffsetDeleteRequest, OffsetDeleteRequest
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DeleteGroupsRequest, DeleteGroupsResponse,
     DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode, ListGroupsRequest, ListGroupsResponse, Message,
-    OffsetDeleteResponse,
+    OffsetDeleteResponse, OffsetFetchRequest,
 };
 
 use super::members::PartitionName;
@@ -147,19 +147,28 @@ impl Admin {
     /// # Errors
     /// The first retriable error that outlasts the timeout. Any other error is the result of its group.
     pub async fn commits_of_groups(&mut self, ids: &[String]) -> Result<Answers<Commits>, ClientError> {
-        let requests = ids.iter().map(|id| (Key::Group(id.clone()), offsets::fetch_all(id))).collect();
+        self.fetch_commits(ids, false).await
+    }
+
+    pub(super) async fn fetch_commits(
+        &mut self,
+        ids: &[String],
+        require_stable: bool,
+    ) -> Result<Answers<Commits>, ClientError> {
+        let request = |id: &str| OffsetFetchRequest { require_stable, ..offsets::fetch_all(id) };
+        let requests = ids.iter().map(|id| (Key::Group(id.clone()), request(id))).collect();
         let pipelined = self
             .coordinators
             .try_all(offsets::FETCH_VERSION, requests, |socket, asked| offsets::commits_in(&socket.answer(asked)?));
         let (mut found, mut answers) = (pipelined.await, Answers::new());
         for id in ids {
             let commits = match found.remove(&Key::Group(id.clone())) {
-                Some(commits) => Ok(commits),
-                None => self.group_commits(id).await,
+                Some(commits) => Ok(Ok(commits)),
+                None => self.call_group(id, offsets::FETCH_VERSION, &request(id), read_unless_unstable).await,
             };
             match commits {
                 Err(error) if error.is_retriable() => return Err(error),
-                settled => answers.insert(id.clone(), settled),
+                settled => answers.insert(id.clone(), settled.flatten()),
             };
         }
         Ok(answers)
@@ -224,6 +233,14 @@ impl Admin {
         read: impl Fn(&Answer<'_>) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
         self.coordinators.call(&self.leaders, (&Key::Group(id.to_owned()), version_max), request, read).await
+    }
+}
+
+/// Returns `UnstableOffsetCommit` as the inner error, which is not retried: a transaction may stay open for minutes.
+fn read_unless_unstable(answer: &Answer<'_>) -> Result<Result<Commits, ClientError>, ClientError> {
+    match offsets::read_commits(answer) {
+        Err(error) if error.code() == Some(ErrorCode::UnstableOffsetCommit) => Ok(Err(error)),
+        read => read.map(Ok),
     }
 }
 

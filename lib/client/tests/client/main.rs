@@ -9,6 +9,7 @@ mod groups;
 mod imports;
 mod leaders;
 mod logins;
+mod migration;
 mod proxy;
 mod records;
 mod scripted;
