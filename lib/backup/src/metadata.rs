@@ -12,7 +12,7 @@ use ottla_client::authorization::{Code, Pattern, Permission, Rule};
 use ottla_client::{
     Admin, ClientError, ConfigChange, ConfigSource, Effect, ErrorCode, LeaderEpoch, Offset, ScramMechanism,
 };
-use ottla_config::catalogue::IMPORT_KEY;
+use ottla_config::catalogue::{HOLD_KEY, IMPORT_KEY};
 
 use crate::marker::Marker;
 use crate::{defaults, journal, pins};
@@ -42,10 +42,10 @@ pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {
             let attempted = || format!("cannot read the settings of topic {}", topic.name);
             let all = configs.remove(&topic.name).with_context(attempted)?.with_context(attempted)?;
             let value = |key: &str| all.get(key).and_then(|entry| entry.value.as_deref()).unwrap_or_default();
-            // Throttles name the brokers of a reassignment.
-            let own = all
-                .iter()
-                .filter(|(key, entry)| entry.source == ConfigSource::Topic && !key.ends_with(".throttled.replicas"));
+            // Throttles name the brokers of a reassignment, and no migration would end a restored hold.
+            let own = all.iter().filter(|(key, entry)| {
+                entry.source == ConfigSource::Topic && !key.ends_with(".throttled.replicas") && *key != HOLD_KEY
+            });
             let described = Topic {
                 id: topic.id.to_string(),
                 // A partition that is being moved has additional replicas.
@@ -219,6 +219,8 @@ async fn read_configs(admin: &mut Admin, warnings: &mut Vec<String>) -> Result<V
                 match entry.value {
                     // It names the brokers of this cluster, and would keep those of a new one empty.
                     Some(_) if key == ottla_config::emptied::KEY => {}
+                    // No migration would end a restored hold.
+                    Some(_) if key == HOLD_KEY => {}
                     Some(value) => drop(config.insert(key, value)),
                     None if key.starts_with(pins::PREFIX) => drop(config.insert(key, pins::VALUE.to_owned())),
                     None => warnings.push(format!("the backup lacks the setting {key}, which brokers keep secret")),

@@ -18,7 +18,7 @@ use ottla_client::{
     Admin, ClientError, ConfigChange, ConfigSource, Edge, Effect, ErrorCode, Isolation, NewTopic, Offset, OffsetQuery,
     Offsets,
 };
-use ottla_config::catalogue::{DISKLESS_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
+use ottla_config::catalogue::{DISKLESS_KEY, HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 
 use crate::Cluster;
 use crate::cluster::{edges, retry, retry_if};
@@ -44,6 +44,8 @@ impl<'a> Target<'a> {
     pub(crate) async fn new(cluster: &'a Cluster, mut wanted: Wanted, source: Option<&Deleted>) -> Result<Target<'a>> {
         let name = TopicName::new(&wanted.name).with_context(|| format!("{:?} cannot name a topic", wanted.name))?;
         ensure!(!name.is_internal(), "the name must not be that of an internal topic (got {name})");
+        // The trash keeps all settings, but no migration would end a restored hold.
+        wanted.topic.config.remove(HOLD_KEY);
         let is_source_unfinished = wanted.topic.config.remove(IMPORT_SOURCE_KEY).is_some();
         if is_source_unfinished {
             wanted.topic.config.retain(|key, _| key != IMPORT_KEY && key != SIZE_KEY);

@@ -367,3 +367,21 @@ fn a_marker_topic_alone_counts_only_if_the_other_topics_bear_it_out() {
     new.run(RESTORE);
     assert_eq!(records(&new, "orders"), records(&old, "orders"));
 }
+
+#[test]
+fn the_holds_of_a_migration_are_not_restored() {
+    let store = tempfile::tempdir().unwrap();
+    let (old, _old) = start(&store, &[]);
+    old.run("echo 1 | ottla produce orders");
+    let resources = ["--topic orders", "--group shop"];
+    for resource in resources {
+        old.run(&format!("ottla configs alter {resource} --add-config ottla.hold=wait"));
+        old.await_cells(&format!("ottla configs describe {resource} ottla.hold"), "value", "wait");
+    }
+    old.run(BACKUP);
+    let (new, _new) = start(&store, &[]);
+    new.run(RESTORE);
+    for resource in resources {
+        assert!(!new.run(&format!("ottla configs describe {resource}")).contains("ottla.hold"));
+    }
+}
