@@ -14,12 +14,17 @@ use crate::response::{Code, Failure};
 use crate::scope::{self, Numbered};
 
 pub(crate) fn register(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
+    submit(exchange, true)
+}
+
+fn submit(exchange: &Exchange<'_>, may_import: bool) -> Result<Reply, Failure> {
     let subject = exchange.subject();
     exchange.guard.read(&subject)?;
     scope::check_subject(&subject)?;
     let Submission { mut schema, id, target } = Submission::parse(exchange.body)?;
     let config = exchange.config(&subject);
-    let is_import = matches!(exchange.mode(&subject), Mode::Import | Mode::Forward);
+    let is_import_mode = matches!(exchange.mode(&subject), Mode::Import | Mode::Forward);
+    let is_import = is_import_mode && may_import;
     let latest = exchange.version(&subject, None, false).map(|(_, version)| &*version.schema);
     if let Some(latest) = latest.filter(|_| !is_import && schema.text.trim().is_empty()) {
         // The request only changes the metadata or the rules.
@@ -28,6 +33,7 @@ pub(crate) fn register(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
     // An import copies a schema as it is.
     let validation = if is_import { Validation::Stored } else { candidate::validation(exchange, &config) };
     let normalize = !is_import && candidate::normalizes(exchange, &config);
+    let verbatim = (is_import && exchange.call.flag("verbatim")).then(|| schema.text.clone());
     let candidate = Candidate::new(exchange, &subject, schema, validation, normalize)?;
     let contract = if is_import { candidate.own_contract() } else { candidate.full_contract(&config, latest) };
 
@@ -41,13 +47,19 @@ pub(crate) fn register(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
         let view = View::new(exchange, &subject, found.guid, &found.schema)?;
         return Ok(Reply::json(&View { id: Some(found.id), version: Some(number), ..view }));
     }
+    if is_import && id.is_none() {
+        // A serializer must still find a schema that was normalized, or that has inherited its metadata.
+        drop(candidate);
+        return submit(exchange, false);
+    }
 
     // Serializers also register the shared schemas that they import, which changes nothing.
     exchange.guard.write(&subject)?;
-    check_mode(exchange, &subject, is_import, id)?;
+    check_mode(exchange, &subject, is_import_mode, id)?;
     let Candidate { mut schema, parsed, objection } = candidate;
     objection.map_or(Ok(()), Err)?;
     let number = decide_number(exchange, &subject, target, is_import)?;
+    schema.text = verbatim.unwrap_or(schema.text);
     (schema.metadata, schema.rule_set) = contract;
     candidate::check_sensitive(exchange, "metadata", schema.metadata.as_ref())?;
     if !is_import {

@@ -106,7 +106,7 @@ pub(crate) static ROUTES: &[Route] = &[
     Route {
         method: "POST", template: "/subjects/{subject}/versions", kind: Kind::Write,
         summary: "Registers a schema, unless the subject already has it",
-        query: &["normalize", "force", "format", "withinQuota"],
+        query: &["normalize", "force", "format", "verbatim", "withinQuota"],
         handler: register::register, body: Some("Submission"), response: "Registered",
     },
     Route {
