@@ -1,9 +1,11 @@
 //! The three connectors. Each creates the topics that its tasks need, and divides the work among them.
 //!
-//! The source connector also keeps the target's topics in line with the source, in `topics` and `acls`, and runs the `cut_over`.
+//! The source connector also keeps the target's topics in line with the source, in `topics` and `acls`, and runs the `cut_over`
+//! or a whole `migration`.
 
 mod acls;
 pub(crate) mod cut_over;
+mod migration;
 mod topics;
 
 use std::collections::BTreeSet;
@@ -36,7 +38,13 @@ pub(crate) async fn run(kind: Kind, context: &Context, tasks: &Tasks) -> Result<
                 create(context, opposite).await?;
                 create(context, syncs).await
             };
-            tokio::try_join!(internal, topics::run(context, tasks), Box::pin(cut_over::run(context)))?;
+            tokio::try_join!(
+                internal,
+                topics::run(context, tasks),
+                Box::pin(cut_over::run(context)),
+                Box::pin(migration::run(context, tasks)),
+                Box::pin(crate::schemas::run(context))
+            )?;
         }
         Kind::Checkpoint if settings.is_enabled => {
             let topic = InternalTopic::checkpoints(context)?;

@@ -1,8 +1,12 @@
 //! Reads the connection settings of a connector's clients, and refuses those that only Java's clients can honor.
 
+mod iam;
+
 use ottla_client::{Admin, ClientError};
 pub use ottla_endpoint::Endpoint;
 use ottla_mirroring::{Config, SettingError, client};
+use ottla_objects::AwsIdentity;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// An admin client that connects when it is first used.
 #[derive(Debug)]
@@ -19,11 +23,20 @@ pub fn read_endpoint(config: &Config, client_id: &str) -> Result<Endpoint, Setti
     if config.get("security.protocol").is_some_and(|protocol| protocol.trim().to_ascii_uppercase().ends_with("SSL")) {
         let mut keys = config.iter().filter(|(key, _)| key.starts_with("ssl."));
         let unsupported = keys.find_map(|(key, value)| Some(SettingError::new(key, client::unsupported(key, value)?)));
-        if let Some(error) = unsupported.or_else(|| client::unsupported_store(config)) {
+        if let Some(error) = unsupported {
             return Err(error);
         }
     }
+    if client::uses_iam(config) {
+        return iam::endpoint(config, client_id, AwsIdentity::from_env);
+    }
     Endpoint::read(&config.iter().collect(), client_id).map_err(|error| SettingError::new(error.key, error.message))
+}
+
+/// Escapes a part of a URL. AWS's signatures need exactly the unreserved characters of RFC 3986 to stay.
+pub(crate) fn escape(text: &str) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 impl LazyAdmin {
@@ -45,9 +58,17 @@ mod tests {
     use super::*;
 
     #[test]
+    fn every_key_of_a_store_is_supported() {
+        for key in ottla_keystores::STORE_KEYS {
+            assert_eq!(client::unsupported(key, "PKCS12"), None, "{key}");
+        }
+    }
+
+    #[test]
     fn a_setting_that_needs_java_is_named() {
         for (entry, expected) in [
-            (("ssl.truststore.location", "/trust.jks"), "ssl.truststore.type: is JKS"),
+            (("ssl.truststore.type", "BKS"), "ssl.truststore.type: the native mirror"),
+            (("ssl.truststore.location", "/missing.jks"), "ssl.*: ssl.truststore.location=/missing.jks: the file"),
             (("ssl.cipher.suites", "X"), "ssl.cipher.suites: the native mirror"),
             (("bootstrap.servers", " "), "bootstrap.servers: must list"),
         ] {

@@ -1,4 +1,5 @@
-//! The mirror's own topics: runs, offset syncs, checkpoints and heartbeats. Each is compacted and has one partition.
+//! The mirror's own topics: runs, offset syncs, checkpoints, heartbeats and a migration's status. Each is compacted and has
+//! one partition.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -10,6 +11,7 @@ use ottla_client::{
 };
 use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::KeyValue;
+use ottla_mirroring::migration::status_topic;
 use ottla_mirroring::policy::HEARTBEATS_TOPIC;
 use parking_lot::Mutex;
 
@@ -55,6 +57,11 @@ impl InternalTopic {
         let name = context.settings.policy.opposite_runs_topic();
         let replication_factor = context.settings.syncs_replication_factor;
         Ok(InternalTopic { name, replication_factor, admin: context.endpoint(Role::SourceAdmin)? })
+    }
+
+    /// Returns the status topic of a migration.
+    pub(crate) fn migration(context: &Context) -> Result<InternalTopic, SettingError> {
+        Ok(InternalTopic { name: status_topic(&context.settings.policy.source), ..InternalTopic::runs(context)? })
     }
 
     /// Returns the checkpoints topic.
@@ -176,6 +183,11 @@ impl<T: Default> Follower<T> {
             Err(error) if error.is_unknown_topic() || is_denied(&error) => Ok(T::default()),
             read => read.map(|(_, contents)| contents),
         }
+    }
+
+    /// Like [`Follower::read_once`], but fails for a missing or forbidden topic.
+    pub(crate) async fn read_existing(&self) -> Result<T, ClientError> {
+        Ok(self.read_to_end().await?.1)
     }
 
     async fn read(&self, report: &Report) -> Result<Infallible, ClientError> {

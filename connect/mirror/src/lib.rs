@@ -12,6 +12,8 @@ mod internal;
 mod opposite;
 mod reading;
 mod report;
+pub mod rights;
+pub mod schemas;
 mod source;
 
 use ottla_mirroring::client::Role;

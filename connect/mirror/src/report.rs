@@ -17,6 +17,8 @@ use tokio::time::Instant;
 const GRACE: Duration = Duration::from_secs(30);
 /// The length of a metrics window. Rates and extremes cover the current and the previous window, as in Java.
 const WINDOW: Duration = Duration::from_secs(30);
+/// The most problems, and the most notes, in a migration's summary. It must fit into one record.
+const SUMMARY_LINES_MAX: usize = 100;
 
 /// A handle that a connector or task shares with its worker.
 #[derive(Clone, Debug, Default)]
@@ -62,6 +64,8 @@ pub(crate) struct Failure {
 struct State {
     /// The current failures by subject.
     failures: BTreeMap<String, Ongoing>,
+    /// The notes of a migration by subject.
+    notes: BTreeMap<&'static str, Vec<String>>,
     topics: BTreeSet<String>,
     records_written: u64,
     record_failures: u64,
@@ -187,6 +191,25 @@ impl Report {
     /// Records the result of an attempt, and returns its value.
     pub(crate) fn outcome<T>(&self, subject: &str, result: Result<T, Failure>) -> Option<T> {
         result.inspect(|_| self.resolve(subject)).map_err(|failure| self.fail(subject, failure)).ok()
+    }
+
+    /// Returns the first of the current problems.
+    pub(crate) fn problems(&self) -> Vec<String> {
+        let state = self.state.lock();
+        let problems = state.failures.values().filter(|ongoing| ongoing.is_problem);
+        problems.take(SUMMARY_LINES_MAX).map(|ongoing| ongoing.text.clone()).collect()
+    }
+
+    /// Replaces a subject's notes in the summary of a migration.
+    pub(crate) fn note(&self, subject: &'static str, lines: Vec<String>) {
+        self.state.lock().notes.insert(subject, lines);
+    }
+
+    /// Returns the first notes of each subject, so that no subject hides another.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let state = self.state.lock();
+        let share = SUMMARY_LINES_MAX / state.notes.values().filter(|lines| !lines.is_empty()).count().max(1);
+        state.notes.values().flat_map(|lines| lines.iter().take(share)).cloned().collect()
     }
 
     fn publish(&self, state: &State) {

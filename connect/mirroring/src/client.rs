@@ -1,12 +1,28 @@
 //! The settings of Java's Kafka clients: which keys apply to which client of a connector, and which of them the native
 //! mirror honors.
 
+use ottla_config::broker::oauth_client::{self, HANDLER, OAuthClientConfig};
+use ottla_config::jaas::LoginModule;
+use ottla_vocabulary::Secret;
+
 use crate::settings::{Config, SettingError, list};
 
 pub(crate) const UNKNOWN: &str = "the native mirror does not have this setting";
+/// The reason for a handler class that only Java can run.
+pub const FOREIGN_HANDLER: &str = "the native mirror has only the handlers of Kafka, Strimzi and Amazon MSK";
+
+const JAAS: &str = "sasl.jaas.config";
+const CLIENT_HANDLER: &str = "sasl.client.callback.handler.class";
+const IAM: &str = "AWS_MSK_IAM";
+const IAM_HANDLERS: [&str; 2] = [
+    "software.amazon.msk.auth.iam.IAMClientCallbackHandler",
+    "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler",
+];
+/// The options of an IAM login that do not choose an identity. Only the region has an effect.
+const IAM_OPTIONS: [&str; 4] = ["awsRegion", "awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs"];
 
 /// Keys that are honored with any valid value.
-const HONORED: [&str; 11] = [
+const HONORED: [&str; 15] = [
     "bootstrap.servers",
     "client.id",
     "client.rack",
@@ -18,6 +34,10 @@ const HONORED: [&str; 11] = [
     "ssl.keystore.certificate.chain",
     "ssl.keystore.key",
     "ssl.keystore.location",
+    "ssl.keystore.key.location",
+    "ssl.key.password",
+    "ssl.keystore.password",
+    "ssl.truststore.password",
 ];
 
 /// Keys that only tune Java's clients. The native mirror has bounded buffers of its own, retries until it is stopped,
@@ -132,14 +152,21 @@ pub fn unsupported(key: &str, value: &str) -> Option<&'static str> {
     let only = |values: &[&str], why| (!values.contains(&value) && !has_placeholder(value)).then_some(why);
     match key {
         _ if HONORED.contains(&key) || TUNING.contains(&key) => None,
-        "ssl.truststore.type" | "ssl.keystore.type" => only(&["PEM"], "the native mirror reads only PEM"),
+        HANDLER | CLIENT_HANDLER if value.is_empty() || IAM_HANDLERS.contains(&value) => None,
+        HANDLER => only(&oauth_client::HANDLERS, FOREIGN_HANDLER),
+        CLIENT_HANDLER => only(&[], FOREIGN_HANDLER),
+        _ if oauth_client::KEYS.contains(&key) => None,
+        "ssl.truststore.type" | "ssl.keystore.type" => {
+            only(&["PEM", "JKS", "PKCS12", "jks", "pkcs12"], "the native mirror reads only PEM, JKS and PKCS12")
+        }
         "ssl.endpoint.identification.algorithm" => {
             only(&["https", "HTTPS"], "the native mirror always verifies host names")
         }
         "ssl.protocol" => only(&["TLS", "TLSv1.3"], "the native mirror always offers TLS 1.2 and 1.3"),
-        "sasl.mechanism" => {
-            only(&["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"], "the native mirror logs in only by PLAIN or SCRAM")
-        }
+        "sasl.mechanism" => only(
+            &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", IAM],
+            "the native mirror logs in only by PLAIN, SCRAM, OAUTHBEARER or AWS_MSK_IAM",
+        ),
         "isolation.level" => {
             only(&["read_committed", "read_uncommitted"], "must be read_committed or read_uncommitted")
         }
@@ -156,13 +183,32 @@ pub fn unsupported(key: &str, value: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns an error if a client's trust store or key store is a file of Java's default type, JKS.
-pub fn unsupported_store(client: &Config) -> Option<SettingError> {
-    let is_jks = |store: &&str| {
-        client.contains_key(&format!("{store}.location")) && !client.contains_key(&format!("{store}.type"))
-    };
-    let store = ["ssl.truststore", "ssl.keystore"].into_iter().find(is_jks)?;
-    Some(SettingError::new(format!("{store}.type"), "is JKS by default, and the native mirror reads only PEM"))
+/// Returns whether a client logs in to Amazon MSK with an identity of IAM.
+pub fn uses_iam(client: &Config) -> bool {
+    let value = |key: &str| client.get(key).map_or("", |value| value.trim());
+    let mechanism = value("sasl.mechanism");
+    mechanism == IAM || (mechanism == "OAUTHBEARER" && IAM_HANDLERS.contains(&value(HANDLER)))
+}
+
+/// Returns an error if a login by OAuth or IAM needs Java's handler, which has more options and also reads variables.
+pub fn unsupported_login(client: &Config) -> Option<SettingError> {
+    /// Replaces a value that is not known yet. It is valid as a URL, a path, a name and a secret.
+    const ANY: &str = "https://unresolved.invalid";
+    let mut module = LoginModule::parse(client.get(JAAS)?).ok()?;
+    if uses_iam(client) {
+        let option = module.options.keys().find(|name| !IAM_OPTIONS.contains(&name.as_str()))?;
+        let remedy = "give the role to the pod or the machine, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+        return Some(SettingError::new(JAAS, format!("option {option} is not supported; {remedy}")));
+    }
+    let is_oauth = client.get("sasl.mechanism")?.trim() == "OAUTHBEARER";
+    if !is_oauth || client.get(HANDLER).is_some_and(|class| has_placeholder(class)) {
+        return None;
+    }
+    for value in module.options.values_mut().filter(|value| has_placeholder(value.reveal())) {
+        *value = Secret::new(ANY);
+    }
+    let known = client.iter().map(|(key, value)| (key, if has_placeholder(value) { ANY } else { value.as_str() }));
+    OAuthClientConfig::read(&known.collect(), &module).err().map(|(key, why)| SettingError::new(key, why))
 }
 
 /// Returns whether a key says where a cluster is or how to authenticate to it.

@@ -187,6 +187,9 @@ pub enum Delay {
     /// The source has not been seen idle.
     #[error("waiting until the source gets no more records; stop its producers")]
     Busy,
+    /// The topics have different numbers of partitions.
+    #[error("it has {0} partitions on the source and {1} on the target; wait for the mirror, or add the missing ones")]
+    Partitions(usize, usize),
     /// A partition has different ends.
     #[error(
         "partition {0} ends at offset {1} on the source and at {2} on the target; wait until the mirror has caught \
@@ -203,6 +206,9 @@ pub enum Delay {
 pub fn decide_cut_over(earlier: &[Offset], source: &[Offset], target: &[Offset]) -> Result<(), Delay> {
     if earlier != source {
         return Err(Delay::Busy);
+    }
+    if source.len() != target.len() {
+        return Err(Delay::Partitions(source.len(), target.len()));
     }
     let different = source.iter().zip(target).position(|(source, target)| source != target);
     different.map_or(Ok(()), |index| Err(Delay::Behind(index, source[index], target[index])))
@@ -253,6 +259,7 @@ mod tests {
         let (old, new) = ([Offset(3), Offset(5)], [Offset(3), Offset(6)]);
         assert_eq!(decide_cut_over(&old, &new, &new), Err(Delay::Busy));
         assert_eq!(decide_cut_over(&new, &new, &old), Err(Delay::Behind(1, Offset(6), Offset(5))));
+        assert_eq!(decide_cut_over(&new, &new, &new[..1]), Err(Delay::Partitions(2, 1)));
         assert_eq!(decide_cut_over(&new, &new, &new), Ok(()));
     }
 }

@@ -9,9 +9,11 @@
 //! | [`audit`] | finding the keys whose tombstones the mirror has missed |
 //! | [`runs`], [`translation`], [`sharing`], [`formats`] | translating the offsets of groups |
 //! | [`identical`] | keeping the offsets of the source, and the cut-over |
+//! | [`arrival`], [`migration`] | moving in: the settings that arrive, and when topics and groups change clusters |
 //! | [`failback`] | two mirrors in opposite directions: returning records and offsets |
 
 pub mod acls;
+pub mod arrival;
 pub mod audit;
 pub mod batches;
 pub mod client;
@@ -21,6 +23,7 @@ pub mod filter;
 pub mod formats;
 pub mod identical;
 pub mod kind;
+pub mod migration;
 pub mod offsets;
 pub mod policy;
 pub mod progress;

@@ -19,6 +19,8 @@ pub struct Policy {
     pub target: String,
     /// Whether this is the identity policy, which renames only heartbeats and so cannot detect other cycles.
     pub keeps_names: bool,
+    /// Whether the identity policy renames every topic that ends in `heartbeats`, as MirrorMaker's does.
+    pub renames_heartbeats: bool,
     /// The text between an alias and a topic's name.
     pub separator: String,
     /// The separator in the names of internal topics.
@@ -102,7 +104,7 @@ impl Policy {
     }
 
     fn is_renamed(&self, topic: &str) -> bool {
-        !self.keeps_names || topic.ends_with(HEARTBEATS_TOPIC)
+        !self.keeps_names || (self.renames_heartbeats && topic.ends_with(HEARTBEATS_TOPIC))
     }
 
     /// Iterates over the clusters that a topic came from, the nearest first, each with the topic's name there.

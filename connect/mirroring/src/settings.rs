@@ -4,6 +4,7 @@
 //! Kafka clients are in [`crate::client`].
 
 mod definitions;
+mod migration;
 mod support;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use crate::filter::{Filter, Patterns};
 use crate::kind::Kind;
 use crate::policy::Policy;
 pub use definitions::{DEFINITIONS, Definition};
+pub use migration::{FENCE, KAFKA_USERS, MIGRATION, PUBLISHED, is_migration};
 pub use support::unsupported;
 
 /// The configuration of a worker, a connector, a task or a client.
@@ -98,6 +100,12 @@ pub struct Settings {
     pub start_group: Option<String>,
     /// See [`IDENTICAL_OFFSETS`].
     pub keeps_offsets: bool,
+    /// See [`MIGRATION`].
+    pub migrates: bool,
+    /// See [`FENCE`].
+    pub may_fence: bool,
+    /// See [`KAFKA_USERS`].
+    pub has_kafka_users: bool,
     /// See [`CUT_OVER`].
     pub cut_over: Option<Patterns>,
     /// See [`SKIP_FOREIGN`].
@@ -179,6 +187,7 @@ impl Settings {
 /// Returns every reason why the native mirror rejects a connector's configuration.
 pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
     let (settings, mut errors) = read(config);
+    errors.extend(migration::validate(kind, config, &settings));
     if kind == Kind::Checkpoint && settings.is_enabled {
         if !settings.emits_syncs {
             let message = "must be true, because offsets cannot be translated without offset syncs";
@@ -279,6 +288,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         source: reader.text("source.cluster.alias").to_owned(),
         target: reader.text("target.cluster.alias").to_owned(),
         keeps_names: reader.text("replication.policy.class") == IDENTITY_POLICY,
+        renames_heartbeats: !is_migration(config),
         internal_separator: if separates_internal { separator.clone() } else { ".".to_owned() },
         separator,
         home: Some(reader.text(FAILBACK).to_owned()).filter(|alias| !alias.is_empty()),
@@ -303,6 +313,9 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         starts_at_end: consumer_has("auto.offset.reset", "latest"),
         start_group: Some(reader.text(START_FROM_GROUP).to_owned()).filter(|group| !group.is_empty()),
         keeps_offsets: reader.boolean(IDENTICAL_OFFSETS),
+        migrates: reader.boolean(MIGRATION),
+        may_fence: reader.boolean(FENCE),
+        has_kafka_users: reader.boolean(KAFKA_USERS),
         cut_over: (!reader.text(CUT_OVER).is_empty()).then(|| reader.patterns(CUT_OVER)),
         skip_foreign: (!reader.text(SKIP_FOREIGN).is_empty()).then(|| reader.patterns(SKIP_FOREIGN)),
         copy_late: (!reader.text(COPY_LATE).is_empty()).then(|| reader.patterns(COPY_LATE)),
@@ -333,7 +346,8 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn text(&self, key: &str) -> &'a str {
         let default = || DEFINITIONS.iter().find(|definition| definition.name == key)?.default;
-        self.config.get(key).map(|value| value.trim()).or_else(default).unwrap_or_default()
+        let implied = || migration::implied(self.config, key);
+        self.config.get(key).map(|value| value.trim()).or_else(implied).or_else(default).unwrap_or_default()
     }
 
     fn reject(&mut self, key: &str, rule: &str) {

@@ -12,10 +12,10 @@ const COMPACTION_KEYS: [&str; 2] = ["delete.retention.ms", "min.compaction.lag.m
 
 /// The key of diskless topics. It is never copied: the target may lack racks or a store, refuses it during an import, and
 /// gives it another storage format if it implements KIP-1150.
-const DISKLESS: &str = "diskless.enable";
+pub(crate) const DISKLESS: &str = "diskless.enable";
 
 /// The prefix of the keys for imports, the trash and protection. Each cluster sets its own, and Apache Kafka refuses them.
-const OWN_PREFIX: &str = "ottla.";
+pub(crate) const OWN_PREFIX: &str = "ottla.";
 
 /// The keys that turn on schema validation. The target would refuse records whose ids or subjects its registry lacks, so they
 /// are copied only with identical offsets: an import is not validated.

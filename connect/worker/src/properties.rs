@@ -9,6 +9,7 @@ use ottla_coordination::Config;
 use ottla_coordination::settings::WorkerSettings;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint};
+use ottla_mirroring::client::FOREIGN_HANDLER;
 use ottla_mirroring::settings::conceal;
 use ottla_mirroring::worker::{UNKNOWN, unsupported};
 
@@ -36,7 +37,7 @@ impl WorkerProperties {
         // `Providers` has refused the foreign providers that are used. Converters are checked with each connector.
         for (key, value) in file.iter().filter(|(key, _)| !is_declaration(key) && !CONVERTERS.contains(key)) {
             match unsupported(key, value) {
-                Some(UNKNOWN) => tracing::warn!("{key}: {UNKNOWN}, so it has no effect"),
+                Some(why @ (UNKNOWN | FOREIGN_HANDLER)) => tracing::warn!("{key}: {why}, so it has no effect"),
                 Some(why) => bail!("{key}: {why}; remove the setting, or run Apache's worker"),
                 None => {}
             }

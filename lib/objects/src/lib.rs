@@ -6,6 +6,7 @@ mod backends;
 mod bucket;
 mod directory;
 mod federation;
+mod identity;
 mod monitored;
 mod redact;
 mod transport;
@@ -20,6 +21,7 @@ use ottla_store::{ObjectStore, StoreError, Stored};
 use crate::bucket::Bucket;
 use crate::directory::Directory;
 pub use crate::directory::MARKER as DIRECTORY_MARKER;
+pub use crate::identity::{AwsIdentity, AwsKeys};
 pub use crate::monitored::Monitored;
 pub use crate::redact::redact;
 

@@ -101,7 +101,7 @@ pub async fn reconcile(
         {
             *plan = refusal;
         }
-        let change = std::mem::take(&mut plan.change);
+        let change = users.keep_denials(std::mem::take(&mut plan.change));
         if change != UserChange::default() {
             tracing::info!(
                 target: "ottla_operator::user",

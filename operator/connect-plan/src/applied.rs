@@ -22,10 +22,11 @@ pub(crate) const BEFORE_FINGERPRINT: &str = " #";
 /// The settings that are recorded for every connector.
 const IDENTITY: [&str; 3] = ["connector.class", "source.cluster.bootstrap.servers", "target.cluster.bootstrap.servers"];
 /// The settings that decide which topics a source connector writes.
-const FLOW: [&str; 11] = [
+const FLOW: [&str; 12] = [
     "enabled",
     "heartbeats.replication.enabled",
     ottla_mirroring::FAILBACK,
+    ottla_mirroring::settings::MIGRATION,
     "replication.policy.class",
     "replication.policy.separator",
     "source.cluster.alias",

@@ -24,7 +24,7 @@ pub mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_config::catalogue::{self, DELETION_PROTECTION_KEY, IMPORT_SOURCE_KEY};
+use ottla_config::catalogue::{self, DELETION_PROTECTION_KEY, HOLD_KEY, IMPORT_SOURCE_KEY};
 use ottla_crds::raw::KafkaTopic;
 use ottla_crds::{Condition, Fault, Kind, Path, Status};
 use ottla_model::condition::{self, with_conditions};
@@ -107,7 +107,7 @@ pub struct TopicPlan {
     pub commands: Vec<TopicCommand>,
     /// The replication factor that the topic may not have reached yet; see [`replicas`].
     pub replication_factor: Option<i16>,
-    /// True if the topic is left alone until its restore has ended.
+    /// True if the topic is left alone until its restore or its migration has ended.
     pub awaits_restore: bool,
     /// The status to write. `None` while commands are pending, or if the resource is being deleted.
     pub status: Option<Value>,
@@ -332,6 +332,9 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
         if key == IMPORT_SOURCE_KEY {
             odd.push(format!("{} must be set only by a restore (got {text:?}): remove it", path_of(&key)));
         }
+        if key == HOLD_KEY {
+            odd.push(format!("{} must be set only by a migration (got {text:?}): remove it", path_of(&key)));
+        }
         // An unknown key is left to the brokers, which may run another version.
         if let Some(Err(problem)) = catalogue::topic_key(&key).map(|row| row.parse(&text)) {
             odd.push(format!("{} is refused by brokers: {problem}", path_of(&key)));
@@ -393,7 +396,10 @@ fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicComm
         wanted.iter().filter(is_other).map(|(key, value)| (key.clone(), value.clone())).collect();
     // A mirror or a restore removes its own key when it has finished.
     let is_extra = |key: &&String| {
-        !wanted.contains_key(*key) && *key != catalogue::IMPORT_KEY && !THROTTLES.contains(&key.as_str())
+        !wanted.contains_key(*key)
+            && *key != catalogue::IMPORT_KEY
+            && *key != HOLD_KEY
+            && !THROTTLES.contains(&key.as_str())
     };
     let mut remove: BTreeSet<String> = observed.config.keys().filter(is_extra).cloned().collect();
     // Only an explicit `false` ends the protection, so that an outdated manifest cannot.
@@ -448,7 +454,7 @@ fn not_ready(warnings: &[Condition], reason: &str, message: &str) -> Vec<Conditi
     let mut conditions = vec![condition::with_status("Ready", "False", reason, message)];
     conditions.extend_from_slice(warnings);
     // An error from the brokers may pass, and a topic may be applied before its cluster.
-    let may_pass = ["KafkaError", "NotServed", "Restoring"].contains(&reason);
+    let may_pass = ["KafkaError", "NotServed", "Restoring", "Migrating"].contains(&reason);
     conditions.extend((!may_pass).then(|| condition::for_kstatus(true, reason, message)));
     conditions
 }

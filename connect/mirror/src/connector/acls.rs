@@ -15,7 +15,7 @@ use crate::report::Failure;
 use crate::{Context, SettingError};
 
 /// The number of ACLs in one request, well below a controller's limit of 10,000 records.
-const ROUND_RULES_MAX: usize = 1000;
+pub(super) const ROUND_RULES_MAX: usize = 1000;
 const OF_TOPICS: Filter = Filter { resource_type: ResourceType::Topic, ..acls::ALL };
 
 /// The state between two syncs.

@@ -1,6 +1,10 @@
 //! The source connector's work: creates mirrored topics and partitions, and syncs their configurations and ACLs.
 //!
 //! The three activities run side by side, so a slow comparison of configurations does not delay a new topic.
+//! A migration has its own rules for topics, in `held`, and for ACLs, in `rights`.
+
+mod held;
+mod rights;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,12 +17,14 @@ use ottla_mirroring::client::Role;
 use ottla_mirroring::failback::is_reordered;
 use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::kind::source_tasks;
+use ottla_mirroring::migration::RIGHTS;
 use ottla_mirroring::runs::TopicIds;
 use ottla_mirroring::topics::{Origin, plan_config, withhold_compaction};
 use ottla_mirroring::translation::Pages;
 use ottla_vocabulary::TopicId;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 
+use self::rights::RightsSync;
 use super::acls::AclSync;
 use super::cut_over::imports;
 use super::{Tasks, impatient, publish, within_timeout};
@@ -52,6 +58,8 @@ struct Clusters<'a> {
     reordered: Vec<String>,
     /// The source topics that are known to have had an original in the target.
     returned: BTreeSet<TopicId>,
+    /// The notes of the current sync on the settings that a migration does not copy, by key.
+    left: BTreeMap<String, String>,
 }
 
 /// Runs the three activities until the future is dropped, or all of them are disabled.
@@ -65,6 +73,7 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
         Pages::replay,
     );
     let acls = AclSync::new(context)?;
+    let rights = context.settings.migrates.then(|| RightsSync::new(context).map(Mutex::new)).transpose()?;
     let clusters = || Clusters {
         context,
         source: LazyAdmin::new(source.clone()),
@@ -73,21 +82,32 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
         opposite,
         reordered: Vec::new(),
         returned: BTreeSet::new(),
+        left: BTreeMap::new(),
     };
     let (known, topics) = watch::channel(Vec::new());
     tokio::join!(
-        clusters().refresh(tasks, &known),
+        clusters().refresh(tasks, &known, rights.as_ref()),
         clusters().sync_configs(topics.clone()),
-        Box::pin(sync_acls(context, acls, topics))
+        Box::pin(async {
+            match &rights {
+                Some(rights) => Box::pin(sync_rights(context, rights)).await,
+                None => Box::pin(sync_acls(context, acls, topics.clone())).await,
+            }
+        })
     );
     Ok(())
 }
 
 impl Clusters<'_> {
-    async fn refresh(mut self, tasks: &Tasks, known: &watch::Sender<Vec<Mirrored>>) {
+    async fn refresh(
+        mut self,
+        tasks: &Tasks,
+        known: &watch::Sender<Vec<Mirrored>>,
+        rights: Option<&Mutex<RightsSync<'_>>>,
+    ) {
         let context = self.context;
         loop {
-            let refreshed = self.refresh_once(tasks, known).await.map_err(|failure| impatient(tasks, failure));
+            let refreshed = self.refresh_once(tasks, known, rights).await.map_err(|failure| impatient(tasks, failure));
             match (context.report.outcome("mirrored topics", refreshed), context.settings.refresh_topics) {
                 (Some(()), Some(interval)) => tokio::time::sleep(interval).await,
                 (Some(()), None) => return,
@@ -98,9 +118,23 @@ impl Clusters<'_> {
 
     /// Lists the source's topics, creates what the target lacks, and assigns the partitions. A topic that cannot be
     /// created does not hold up the others.
-    async fn refresh_once(&mut self, tasks: &Tasks, known: &watch::Sender<Vec<Mirrored>>) -> Result<(), Failure> {
+    async fn refresh_once(
+        &mut self,
+        tasks: &Tasks,
+        known: &watch::Sender<Vec<Mirrored>>,
+        rights: Option<&Mutex<RightsSync<'_>>>,
+    ) -> Result<(), Failure> {
         let context = self.context;
         let topics = within_timeout(context, self.list()).await?;
+        // The rights are read after the topics, so they include every denial that is older than a topic.
+        let is_due = tasks.borrow().is_none() || *known.borrow() != topics || context.report.is_problem(RIGHTS);
+        if let Some(rights) = rights.filter(|_| is_due)
+            && !Box::pin(rights.lock().await.round()).await
+        {
+            return Err(
+                Failure::transient("no new topic is copied until the source's ACLs protect it".to_owned()).logged()
+            );
+        }
         let mut rejections = Vec::new();
         for chunk in topics.chunks(ROUND_TOPICS_MAX) {
             rejections.extend(within_timeout(context, self.create_missing(chunk)).await?);
@@ -138,7 +172,9 @@ impl Clusters<'_> {
         let target = self.target.get().await.map_err(on_target)?;
         let names: Vec<&str> = topics.iter().map(|topic| topic.target.as_str()).collect();
         let mut existing = target.topics_named(&names).await.map_err(on_target)?;
-        let (mut new, mut grown, mut failures) = (Vec::new(), Vec::new(), Vec::new());
+        let mut missing = Vec::new();
+        let mut grown = Vec::new();
+        let mut failures = Vec::new();
         let is_missing = |one: &&Mirrored| !matches!(existing.get(&one.target), Some(Ok(_)));
         self.find_returned(topics.iter().filter(is_missing).collect()).await.map_err(on_target)?;
         for topic in topics {
@@ -147,11 +183,18 @@ impl Clusters<'_> {
                 Some(Ok(_)) => grown.push((topic.target.as_str(), topic.partitions)),
                 Some(Err(error)) if !error.is_unknown_topic() => failures.push(of_topic(&topic.target, error)),
                 _ if self.returned.contains(&topic.source_id) => failures.push(deleted(context, topic)),
-                _ => match new_topic(context, &mut self.source, topic).await {
-                    Ok(topic) => new.push(topic),
-                    Err(failure) => failures.push(failure),
-                },
+                _ => missing.push(topic),
             }
+        }
+        let mut new = Vec::new();
+        for topic in Box::pin(self.new_topics(&missing)).await {
+            match topic {
+                Ok(topic) => new.push(topic),
+                Err(failure) => failures.push(failure),
+            }
+        }
+        if context.settings.migrates && !grown.is_empty() {
+            self.retain_held(&mut grown).await.map_err(on_target)?;
         }
         let target = self.target.get().await.map_err(on_target)?;
         let mut results = BTreeMap::new();
@@ -181,6 +224,17 @@ impl Clusters<'_> {
         }
         self.configure_new(&created).await;
         Ok(failures)
+    }
+
+    async fn new_topics(&mut self, missing: &[&Mirrored]) -> Vec<Result<NewTopic, Failure>> {
+        if self.context.settings.migrates && !missing.is_empty() {
+            return self.held_topics(missing).await;
+        }
+        let mut new = Vec::new();
+        for topic in missing {
+            new.push(new_topic(self.context, &mut self.source, topic).await);
+        }
+        new
     }
 
     /// Finds those missing topics that a failback has written to before. A cluster that was set up again has no such runs.
@@ -231,13 +285,18 @@ impl Clusters<'_> {
                 Some(topic) => context.report.fail("compaction", reordered(context, topic)),
                 None => context.report.resolve("compaction"),
             }
-            context.report.outcome("configurations", result.map_err(Failure::logged));
+            context.report.note("configurations", std::mem::take(&mut self.left).into_values().collect());
+            let result = if context.settings.migrates { result } else { result.map_err(Failure::logged) };
+            context.report.outcome("configurations", result);
             tokio::time::sleep(interval).await;
         }
     }
 
     async fn sync_configs_of(&mut self, topics: &[Mirrored]) -> Result<(), ClientError> {
         let settings = &self.context.settings;
+        if settings.migrates {
+            return Box::pin(self.carry_configs(topics)).await;
+        }
         // A copy's overrides hide the target's defaults. The mirror's own topics show them, without a right on the cluster.
         let runs = settings.policy.runs_topic();
         let internal = Vec::from_iter(settings.storage_topics.iter().chain([&runs]).map(String::as_str));
@@ -304,6 +363,15 @@ impl Clusters<'_> {
         Ok(starts
             .iter()
             .any(|(name, start)| is_reordered((&(topic.source.clone(), name.1), name), ids, (&own, &opposite), *start)))
+    }
+}
+
+async fn sync_rights(context: &Context, rights: &Mutex<RightsSync<'_>>) {
+    // The settings of groups are copied even if ACLs are not.
+    let Some(interval) = context.settings.sync_acls.or(context.settings.sync_configs) else { return };
+    loop {
+        rights.lock().await.round().await;
+        tokio::time::sleep(interval).await;
     }
 }
 

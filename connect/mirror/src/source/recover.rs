@@ -251,7 +251,7 @@ impl Recoverer {
             let imports = facts.importing.get(&request.target.0).map_or(Ok(&false), Result::as_ref);
             let standing = Standing {
                 imports: *imports.map_err(|error| Failure::of(writing, error))?,
-                is_cut_over: self.context.settings.is_cut_over(topic),
+                is_cut_over: self.context.settings.migrates || self.context.settings.is_cut_over(topic),
                 source_end,
                 truncated: if let Reason::Truncated(end) = request.reason { Some(end) } else { None },
             };

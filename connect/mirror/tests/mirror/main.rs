@@ -11,6 +11,7 @@ mod identical;
 mod losses;
 mod migration;
 mod mixed;
+mod moving;
 mod pair;
 mod resources;
 mod sharing;

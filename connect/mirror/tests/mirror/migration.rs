@@ -1,17 +1,23 @@
 //! A copy takes the place of its source: it keeps as much, is open to no one else, and has the offsets of sink connectors.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use ottla_client::admin::quotas::user_entity;
 use ottla_client::admin::{acls, configs};
 use ottla_client::{ConfigChange, Effect};
 use ottla_mirror::Kind;
-use ottla_mirroring::settings::REVOKE_ACLS;
+use ottla_mirror::rights::{Acls, Rights, extra_permissions, group_configs, openness};
+use ottla_mirroring::migration::{banner, fence};
+use ottla_mirroring::settings::{KAFKA_USERS, MIGRATION, REVOKE_ACLS};
 
-use crate::pair::{Cluster, Pair, until};
+use crate::pair::{Cluster, Connector, Pair, until};
 use crate::sharing::at;
 
+const SECURED: &str =
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS";
+
 async fn secured() -> Pair {
-    const SECURED: &str =
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS";
     let settings = "sync.topic.acls.interval.seconds=1";
     Pair::of(Cluster::with_property(SECURED).await, Cluster::with_property(SECURED).await, settings)
 }
@@ -142,4 +148,109 @@ async fn the_groups_of_sink_connectors_move_with_identical_offsets() {
     }
     let task = pair.connector(Kind::Checkpoint).first_task().await;
     assert_eq!(task["task.assigned.groups"], "billing,connect-warehouse");
+}
+
+fn migrate(pair: &mut Pair) -> Connector {
+    pair.config.insert(MIGRATION.to_owned(), "true".to_owned());
+    pair.connector(Kind::Source)
+}
+
+async fn has_rules(cluster: &mut Cluster, rules: &[Rule]) {
+    let wanted = BTreeSet::from_iter(rules.iter().cloned());
+    let found = async || (BTreeSet::from_iter(cluster.admin.acls(&acls::ALL).await.ok()?) == wanted).then_some(());
+    until(&format!("{rules:?}"), found).await;
+}
+
+async fn has_settings(cluster: &mut Cluster, topic: &str, settings: &[(&str, &str)]) {
+    until(&format!("{settings:?}"), async || {
+        let config = cluster.admin.topic_config(topic).await.ok()?;
+        let value_of = |key: &str| config.get(key).and_then(|entry| entry.value.as_deref());
+        settings.iter().all(|(key, value)| value_of(key) == Some(*value)).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_migration_copies_all_rights_but_fences_and_those_of_kafka_users() {
+    let mut pair = secured().await;
+    let mut denial = rule(PatternType::Prefixed, "hr.", "User:ann", Permission::Deny);
+    denial.pattern.resource_type = ResourceType::Group;
+    let writer = Rule { operation: Operation::Write, ..reader("*", "CN=bob,O=shop") };
+    let mut rules = vec![denial.clone(), writer.clone(), reader("pay", "ann")];
+    rules.extend(fence(ResourceType::Topic, "pay"));
+    let limit = BTreeMap::from([("producer_byte_rate".to_owned(), Some(1e9))]);
+    let quotas = BTreeMap::from([None, Some("ann")].map(|name| (user_entity(name), limit.clone())));
+    assert!(pair.source.admin.alter_quotas(&quotas, Effect::Apply).await.unwrap().is_empty());
+    pair.source.admin.create_acls(&rules).await.unwrap();
+    has_rules(&mut pair.source, &rules).await;
+    pair.config.insert(KAFKA_USERS.to_owned(), "true".to_owned());
+    let connector = migrate(&mut pair);
+    let mut copied = vec![banner("a"), denial, writer];
+    has_rules(&mut pair.target, &copied).await;
+    let limited = until("a quota", async || pair.target.admin.quotas().await.ok().filter(|all| !all.is_empty())).await;
+    assert_eq!(Vec::from_iter(limited.into_keys()), [user_entity(None)]);
+
+    drop(connector);
+    pair.source.admin.delete_acls(&[acls::exactly(&rules[0]), acls::exactly(&rules[1])]).await.unwrap();
+    has_rules(&mut pair.source, &rules[2..]).await;
+    pair.config.remove(KAFKA_USERS);
+    let _connector = migrate(&mut pair);
+    copied.push(reader("pay", "ann"));
+    has_rules(&mut pair.target, &copied).await;
+    until("both quotas", async || pair.target.admin.quotas().await.ok().filter(|all| all.len() == 2)).await;
+}
+
+#[tokio::test]
+async fn no_topic_migrates_to_a_target_that_is_more_open() {
+    let mut source = Cluster::with_property(SECURED).await;
+    source.create("pay", 1, &[]).await;
+    source.admin.create_acls(&[reader("pay", "ann")]).await.unwrap();
+    has_users(&mut source, &["ann"]).await;
+    let open = format!("{SECURED}\nallow.everyone.if.no.acl.found=true");
+    for (property, problem) in [("num.partitions=1", "has no authorizer"), (open.as_str(), "allow.everyone")] {
+        let mut pair = Pair::of(source.share().await, Cluster::with_property(property).await, "");
+        let connector = migrate(&mut pair);
+        connector.running.wait_for_problem(problem).await;
+        connector.running.wait_for_problem("no new topic is copied").await;
+        assert_eq!(pair.target.admin.topic("pay").await.unwrap(), None);
+    }
+}
+
+#[tokio::test]
+async fn a_migration_carries_effective_settings_and_leaves_the_targets_own_topics_alone() {
+    let source = Cluster::with_property("log.message.timestamp.type=LogAppendTime").await;
+    let mut pair = Pair::of(source, Cluster::ottla().await, "sync.topic.configs.interval.seconds=1");
+    let set = |key: &str, value: &str| BTreeMap::from([(key.to_owned(), ConfigChange::Set(value.to_owned()))]);
+    let reset = set("share.auto.offset.reset", "earliest");
+    pair.source.admin.alter_config((configs::ResourceType::Group, "jobs"), &reset, Effect::Apply).await.unwrap();
+    for topic in ["orders", "own"] {
+        pair.source.create(topic, 2, &[]).await;
+    }
+    pair.target.create("own", 1, &[]).await;
+    let _connector = migrate(&mut pair);
+    let held = [("ottla.import", "true"), ("ottla.hold", "wait"), ("message.timestamp.type", "LogAppendTime")];
+    has_settings(&mut pair.target, "orders", &held).await;
+    pair.source.admin.alter_topic_config("orders", &set("segment.ms", "700000")).await.unwrap();
+    has_settings(&mut pair.target, "orders", &[("segment.ms", "700000")]).await;
+    has_settings(&mut pair.target, "own", &[("message.timestamp.type", "CreateTime")]).await;
+    assert_eq!(pair.target.admin.topic("own").await.unwrap().unwrap().partitions.len(), 1);
+    let group = until("the group", async || group_configs(&mut pair.target.admin).await.ok()?.remove("jobs")).await;
+    assert_eq!(group["share.auto.offset.reset"], "earliest");
+}
+
+#[test]
+fn rights_that_go_beyond_the_source_are_found() {
+    let side = |rules: &[Rule], super_user: &str| Rights {
+        acls: Acls::Rules(rules.iter().cloned().collect()),
+        quotas: Ok(BTreeMap::new()),
+        allows_everyone: Some(false),
+        super_users: Some([super_user.to_owned()].into()),
+    };
+    let denying = |principal| side(&[rule(PatternType::Literal, "hr", principal, Permission::Deny)], "User:root");
+    let extra = ["*", "ann", "mirror"].map(|user| reader("pay", user));
+    let target = side(&extra, "User:ann");
+    for (principal, count) in [("User:bob", 0), ("User:ann", 1), ("Group:interns", 1)] {
+        assert_eq!(openness(&denying(principal), &target).len(), count, "{principal}");
+    }
+    assert_eq!(extra_permissions(&denying("User:ann"), &target), (extra[..2].to_vec(), extra[2..].to_vec()));
 }

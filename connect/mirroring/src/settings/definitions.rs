@@ -1,5 +1,6 @@
 //! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter.
 
+use super::migration::{FENCE, KAFKA_USERS, MIGRATION, SOURCE_REGISTRY, TARGET_REGISTRY};
 use super::{COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, REVOKE_ACLS, SKIP_FOREIGN, START_FROM_GROUP};
 use crate::kind::Kind;
 
@@ -194,10 +195,19 @@ pub const DEFINITIONS: &[Definition] = &[
         "Regular expressions of the compacted topics whose records are copied even after newer ones.",
     ),
     define(REVOKE_ACLS, SOURCE, "BOOLEAN", Some("false"), "Whether ACLs that the source revokes leave the target."),
-    define("groups", CHECKPOINT, "LIST", Some(".*"), "Regular expressions of the groups whose offsets are translated."),
+    define(MIGRATION, SOURCE, "BOOLEAN", Some("false"), "Whether the whole cluster moves, while early clients wait."),
+    define(FENCE, SOURCE, "BOOLEAN", Some("false"), "Whether a migration may lock clients out of the source."),
+    define(KAFKA_USERS, SOURCE, "BOOLEAN", Some("false"), "Whether KafkaUsers own their permissions and quotas."),
+    define(SOURCE_REGISTRY, SOURCE, "STRING", None, "The URL of the source's schema registry."),
+    define("ottla.migration.source.registry.user.info", SOURCE, "PASSWORD", None, "The registry's user:password."),
+    define("ottla.migration.source.registry.certificates", SOURCE, "STRING", None, "The registry's CAs, as PEM text."),
+    define(TARGET_REGISTRY, SOURCE, "STRING", None, "The URL of the target's schema registry."),
+    define("ottla.migration.target.registry.user.info", SOURCE, "PASSWORD", None, "The registry's user:password."),
+    define("ottla.migration.target.registry.certificates", SOURCE, "STRING", None, "The registry's CAs, as PEM text."),
+    define("groups", COPYING, "LIST", Some(".*"), "Regular expressions of the groups to translate or to migrate."),
     define(
         "groups.exclude",
-        CHECKPOINT,
+        COPYING,
         "LIST",
         Some("console-consumer-.*, connect-.*, __.*"),
         "Regular expressions of groups to leave out. With identical offsets, the default lacks connect-.*.",

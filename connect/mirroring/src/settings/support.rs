@@ -62,8 +62,8 @@ pub fn unsupported(config: &Config) -> Option<SettingError> {
 pub(super) fn all_unsupported(config: &Config) -> impl Iterator<Item = SettingError> {
     let single = config.iter().filter_map(|(key, value)| Some(SettingError::new(key, judge(key, value.trim())?)));
     let worker = Config::new();
-    let stores = Role::ALL.into_iter().filter(|role| *role != Role::Writer);
-    single.chain(stores.filter_map(move |role| client::unsupported_store(&client::config(role, config, &worker))))
+    let roles = Role::ALL.into_iter().filter(|role| *role != Role::Writer);
+    single.chain(roles.filter_map(move |role| client::unsupported_login(&client::config(role, config, &worker))))
 }
 
 fn judge(key: &str, value: &str) -> Option<String> {

@@ -3,11 +3,13 @@
 // In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
+mod arrival;
 mod copier;
 mod failback;
 mod java;
 mod laws;
 mod model;
+mod moving;
 mod settings;
 
 use ottla_mirroring::Config;

@@ -22,6 +22,8 @@ fn a_setting_is_either_honored_or_named() {
         source.cluster.sasl.mechanism=${strimzidir:/opt/kafka:mechanism}
         source.cluster.ssl.truststore.type=PEM
         source.cluster.ssl.truststore.location=/ca.pem
+        target.cluster.ssl.keystore.location=/user.jks
+        target.cluster.ssl.keystore.password=secret
         target.cluster.config.storage.replication.factor=1
         consumer.client.rack=a
         source.consumer.fetch.max.bytes=1000
@@ -34,7 +36,10 @@ fn a_setting_is_either_honored_or_named() {
         "transforms=route",
         "value.converter=org.apache.kafka.connect.json.JsonConverter",
         "errors.tolerance=all",
-        "source.cluster.sasl.mechanism=OAUTHBEARER",
+        "source.cluster.sasl.mechanism=GSSAPI",
+        "source.cluster.sasl.login.callback.handler.class=com.example.Handler",
+        "source.cluster.sasl.client.callback.handler.class=com.example.Handler",
+        "source.cluster.ssl.keystore.type=PKCS11",
         "source.cluster.ssl.endpoint.identification.algorithm=",
         "producer.override.interceptor.classes=com.example.Tracer",
         "sync.group.ofsets.enabled=true",
@@ -42,8 +47,29 @@ fn a_setting_is_either_honored_or_named() {
         let found = unsupported(&config(&format!("{supported}\n{line}"))).map(|error| error.key);
         assert_eq!(found.as_deref(), line.split('=').next(), "{line}");
     }
-    let jks = unsupported(&config("target.cluster.ssl.keystore.location=/user.jks")).unwrap();
-    assert_eq!(jks.key, "ssl.keystore.type");
+}
+
+#[test]
+fn a_login_needs_java_only_for_options_that_the_mirror_lacks() {
+    let [strimzi, kafka] = ottla_config::broker::oauth_client::HANDLERS;
+    let amazon = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler";
+    for (mechanism, handler, options, is_supported) in [
+        ("OAUTHBEARER", kafka, r#"clientId=a clientSecret="${env:SECRET}""#, true),
+        ("OAUTHBEARER", strimzi, "oauth.access.token=t", true),
+        ("OAUTHBEARER", strimzi, "", false),
+        ("OAUTHBEARER", "", "unsecuredLoginStringClaim_sub=a", false),
+        ("OAUTHBEARER", amazon, "", true),
+        ("AWS_MSK_IAM", "", "awsRegion=eu-west-1", true),
+        ("AWS_MSK_IAM", "", "awsProfileName=a", false),
+    ] {
+        let found = unsupported(&config(&format!(
+            "source.cluster.sasl.mechanism={mechanism}
+            source.cluster.sasl.login.callback.handler.class={handler}
+            source.cluster.sasl.oauthbearer.token.endpoint.url=${{env:URL}}
+            source.cluster.sasl.jaas.config=M required {options};"
+        )));
+        assert_eq!(found.is_none(), is_supported, "{handler} {options}: {found:?}");
+    }
 }
 
 #[test]

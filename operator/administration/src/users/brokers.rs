@@ -2,12 +2,14 @@
 //! sent in batches.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
 
 use ottla_authorization::{Filter, Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::admin::credentials::NewCredential;
 use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
 use ottla_client::{Admin, ClientError, Effect};
+use ottla_mirroring::migration::is_banner;
 use ottla_model::users::name_of;
 use ottla_plan::Access;
 use ottla_plan::model::UserController;
@@ -42,6 +44,8 @@ pub struct KnownUsers {
     passwords: Result<BTreeSet<String>, String>,
     /// `None` if the brokers do not support quotas.
     quotas: Option<BTreeMap<String, UserQuotas>>,
+    /// The denials that were logged as kept; `None` unless a migration has its banner on the brokers.
+    kept: Option<Mutex<BTreeSet<Rule>>>,
 }
 
 /// The users whose changes the brokers rejected, with the errors.
@@ -54,7 +58,7 @@ impl KnownUsers {
     /// When the brokers do not respond.
     pub(super) async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
         let rules = match admin.acls(&ALL).await {
-            Ok(found) => Some(by_name(found)),
+            Ok(found) => Some(found),
             Err(error) if is_unserved(&error, ErrorCode::SecurityDisabled) => None,
             Err(error) => return Err(error),
         };
@@ -73,7 +77,8 @@ impl KnownUsers {
             Err(error) if is_unserved(&error, ErrorCode::UnsupportedVersion) => None,
             Err(error) => return Err(error),
         };
-        Ok(KnownUsers { rules, passwords, quotas })
+        let kept = rules.iter().flatten().any(is_banner).then(Mutex::default);
+        Ok(KnownUsers { rules: rules.map(by_name), passwords, quotas, kept })
     }
 
     /// Returns the ACLs of a user, under any of its principal names; `None` if the brokers have no authorizer.
@@ -109,8 +114,22 @@ impl KnownUsers {
         let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
         let removed = self.quotas(name).into_iter().flatten();
         let removed = removed.map(|(username, present)| (username.clone(), quotas::changes(present, &Quotas::new())));
-        let change = UserChange { create: BTreeSet::new(), delete, password, quotas: removed.collect() };
+        let change =
+            self.keep_denials(UserChange { create: BTreeSet::new(), delete, password, quotas: removed.collect() });
         (change != UserChange::default()).then_some(change)
+    }
+
+    /// Returns a change that deletes no denial during a migration, whose mirror copies those of all users.
+    pub(super) fn keep_denials(&self, mut change: UserChange) -> UserChange {
+        let Some(kept) = &self.kept else { return change };
+        let mut kept = kept.lock().expect("logging does not panic");
+        for rule in change.delete.iter().filter(|rule| rule.permission == Permission::Deny) {
+            if kept.insert(rule.clone()) {
+                tracing::info!(target: "ottla_operator::user", %rule, "keep a denial until the migration is finished");
+            }
+        }
+        change.delete.retain(|rule| rule.permission != Permission::Deny);
+        change
     }
 
     /// Applies changes to users. A rejected change does not affect other users. The rejected user still loses revoked
@@ -291,7 +310,7 @@ pub(crate) async fn login(access: &Access, name: &str, with_rules: bool) -> Resu
 /// Changes one user.
 pub(crate) async fn change_one(access: &Access, name: &str, change: &UserChange) -> Result<(), ClientError> {
     let mut admin = connect(access).await?;
-    let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None };
+    let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None, kept: None };
     let refused = known.change(&mut admin, &BTreeMap::from([(name.to_owned(), change.clone())])).await?;
     refused.into_values().next().map_or(Ok(()), Err)
 }
@@ -358,8 +377,30 @@ fn is_unserved(error: &ClientError, code: ErrorCode) -> bool {
 #[cfg(test)]
 mod tests {
     use ottla_client::admin::quotas::{CLIENT_ID, IP};
+    use ottla_mirroring::arrival::can_be_kafka_user;
+    use ottla_mirroring::migration::banner;
 
     use super::*;
+
+    #[test]
+    fn the_mirror_and_the_operator_agree_on_the_owner_of_a_principal() {
+        for principal in ["User:ann", "ann", "User:CN=ann", "CN=ann", "User:CN=a,O=b", "User:*", "Group:a", "User:"] {
+            assert_eq!(can_be_kafka_user(principal), name_of(principal).is_some(), "{principal}");
+        }
+        assert!(!can_be_kafka_user("User:ANONYMOUS"));
+        assert!(by_name(vec![banner("old")]).is_empty());
+    }
+
+    #[test]
+    fn a_migration_keeps_denials_but_not_permissions() {
+        let rule = |permission| Rule { principal: "User:ann".to_owned(), permission, ..banner("old") };
+        let change =
+            UserChange { delete: [Permission::Allow, Permission::Deny].map(rule).into(), ..UserChange::default() };
+        let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None, kept: None };
+        assert_eq!(known.keep_denials(change.clone()), change);
+        known.kept = Some(Mutex::default());
+        assert_eq!(known.keep_denials(change).delete, BTreeSet::from([rule(Permission::Allow)]));
+    }
 
     #[test]
     fn a_user_owns_only_the_quotas_that_name_it_alone() {

@@ -1,6 +1,7 @@
 //! Reads the role of a KafkaMirrorMaker2: with `target` and `source` sections, or with the list `clusters` that older
 //! versions refer to by alias. Strimzi 0.49 to 0.51 accepted any mix of both, and so does this file.
 
+use ottla_mirroring::settings::is_migration;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason};
 
@@ -182,8 +183,8 @@ fn connectors<'a>(mirror: &Place<'a>, ends: &Ends<'_>, findings: &mut Findings) 
         let mut connector = connector::read(&place, &ends.connector_name(class), class, WORKERS, findings);
         convert_removed(&mut connector.config);
         connector.config.extend(patterns.clone());
-        let keeps_names =
-            connector.config.get("replication.policy.class").is_some_and(|policy| policy == IDENTITY_POLICY);
+        let keeps_names = is_migration(&connector.config)
+            || connector.config.get("replication.policy.class").is_some_and(|policy| policy == IDENTITY_POLICY);
         if class == SOURCE && keeps_names && ends.source.alias == ends.target_alias {
             let message = format!(
                 "{} copies nothing, because its source has the alias of its target (got {:?}); give the source another",
@@ -222,6 +223,13 @@ fn align_all(connectors: &mut [Connector], places: &[Place<'_>], findings: &mut 
     let sources: Vec<Connector> = connectors.iter().filter(|one| one.class() == SOURCE).cloned().collect();
     for (connector, place) in connectors.iter_mut().zip(places) {
         if let Some(source) = sources.iter().find(|source| aliases(source) == aliases(connector)) {
+            if connector.class() != SOURCE && (is_migration(&source.config) || is_migration(&connector.config)) {
+                let message = format!(
+                    "the connector {} must not run beside a migration, whose sourceConnector also moves the groups; remove it",
+                    connector.name
+                );
+                findings.refuse_as(WORKERS, Reason::InvalidResource, message);
+            }
             align(&mut connector.config, &source.config, place, findings);
             // It decides whether the groups of sink connectors are copied.
             let identical = source.config.get_key_value(ottla_mirroring::IDENTICAL_OFFSETS);

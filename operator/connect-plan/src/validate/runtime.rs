@@ -4,12 +4,12 @@
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::shared::Workers;
 use ottla_crds::{CommonStatus, Part, Status};
-use ottla_mirroring::settings::REVOKE_ACLS;
+use ottla_mirroring::settings::{MIGRATION, REVOKE_ACLS};
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
 use ottla_model::finding::{Findings, Reason};
 
 use super::{Role, WORKERS};
-use crate::model::Runtime;
+use crate::model::{Properties, Runtime};
 
 /// The annotation that forces a runtime: `native` or `java`.
 pub const RUNTIME: &str = "ottla.io/runtime";
@@ -40,8 +40,9 @@ pub(super) fn decide(
     };
     let forced = format!("the annotation {RUNTIME} asks for it");
     let (runtime, why) = match (resource.annotation(RUNTIME), obstacle) {
-        (None, None) if has_rack_on_java(resource, role, needs) => {
-            (Runtime::Java, format!("a mirror with a rack stays on Java until the annotation {RUNTIME} is native"))
+        (None, None) if stays_on_java(resource, role, needs) => {
+            let mirror = "a mirror with a rack, OAuth, IAM or a Java key store";
+            (Runtime::Java, format!("{mirror} stays on Java until the annotation {RUNTIME} is native"))
         }
         (None, None) => (Runtime::Native, "it supports all settings of the resource".to_owned()),
         (None, Some(obstacle)) => (Runtime::Java, obstacle),
@@ -66,9 +67,8 @@ pub(super) fn decide(
         let mut values = role.connectors.iter().filter_map(|connector| connector.config.get(*key));
         values.any(|value| !value.trim().eq_ignore_ascii_case(off))
     };
-    if let (Runtime::Java, Some((key, _))) =
-        (runtime, [(IDENTICAL_OFFSETS, "false"), (FAILBACK, ""), (REVOKE_ACLS, "false")].into_iter().find(is_set))
-    {
+    let native_only = [(MIGRATION, "false"), (IDENTICAL_OFFSETS, "false"), (FAILBACK, ""), (REVOKE_ACLS, "false")];
+    if let (Runtime::Java, Some((key, _))) = (runtime, native_only.into_iter().find(is_set)) {
         let message = format!(
             "the setting {key} needs the native mirror, but Apache's Java worker would be used, because \
              {why}; remove one of the two"
@@ -79,14 +79,32 @@ pub(super) fn decide(
     (runtime, format!("{program} is used, because {why}"))
 }
 
-/// Returns whether a mirror runs on Java and has a rack. Older operators chose Java for that, and an upgrade must neither
+/// Returns whether a mirror runs on Java, and has a setting for which older operators chose Java. An upgrade must neither
 /// stop all workers nor change how offsets are translated.
-fn has_rack_on_java(resource: &WorkerResource, role: &Role, needs: &Needs) -> bool {
-    let mut keys = role.connectors.iter().flat_map(|connector| connector.config.keys()).chain(role.config.keys());
+fn stays_on_java(resource: &WorkerResource, role: &Role, needs: &Needs) -> bool {
+    let mut configs = role.connectors.iter().map(|connector| &connector.config).chain([&role.config]);
     // Strimzi's definitions prune `status.runtime`, but not the condition.
     let status = CommonStatus::decode(&resource.status);
-    (needs.has_rack || keys.any(|key| key.ends_with("client.rack")))
+    (needs.has_rack || configs.any(once_needed_java))
         && status.condition(crate::status::RUNTIME).is_some_and(|runtime| runtime.reason() == "Java")
+}
+
+fn once_needed_java(config: &Properties) -> bool {
+    const PARTS: [&str; 6] = [
+        "client.rack",
+        "callback.handler.class",
+        "sasl.oauthbearer.",
+        "store.password",
+        "ssl.key.password",
+        "ssl.keystore.key.location",
+    ];
+    config.iter().any(|(key, value)| {
+        let is_jks = |start: &str| !config.contains_key(&format!("{start}store.type"));
+        PARTS.iter().any(|part| key.contains(part))
+            || (key.ends_with("sasl.mechanism") && ["OAUTHBEARER", "AWS_MSK_IAM"].contains(&value.trim()))
+            || (key.ends_with("store.type") && value.trim() != "PEM")
+            || key.strip_suffix("store.location").is_some_and(is_jks)
+    })
 }
 
 /// Returns the first thing in a mirror's resource that the native runtime cannot honour.

@@ -4,7 +4,7 @@
 //! the offsets of the workers on the target.
 
 use ottla_crds::raw::WorkerResource;
-use ottla_mirroring::settings::{DEFINITIONS, list};
+use ottla_mirroring::settings::{DEFINITIONS, is_migration, list};
 use ottla_mirroring::{Settings, unsupported};
 use ottla_model::finding::{Findings, Reason};
 
@@ -69,7 +69,7 @@ struct Naming {
 impl Naming {
     fn of(config: &Properties) -> Naming {
         let value = |key: &str| config.get(key).map_or(default(key), |value| value.trim());
-        let prefix = match value(POLICY) == default(POLICY) {
+        let prefix = match value(POLICY) == default(POLICY) && !is_migration(config) {
             true => format!("{}{}", value("source.cluster.alias"), value("replication.policy.separator")),
             false => String::new(),
         };

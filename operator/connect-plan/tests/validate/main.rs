@@ -6,6 +6,7 @@ mod conflicts;
 mod golden;
 mod laws;
 mod layouts;
+mod migration;
 mod pages;
 mod rules;
 mod runtimes;

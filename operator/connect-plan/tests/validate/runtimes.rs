@@ -39,7 +39,7 @@ fn the_reason_for_java_names_its_cause() {
         ("spec: {jvmOptions: {javaSystemProperties: [{name: javax.net.ssl.trustStore, value: /ca}]}}", "trustStore"),
         ("spec: {target: {config: {exactly.once.source.support: enabled}}}", "exactly.once.source.support"),
         ("spec: {mirrors: [{sourceConnector: {version: 4.1.0}}]}", "connector.plugin.version"),
-        ("spec: {mirrors: [{source: {authentication: {type: oauth, accessTokenLocation: /token}}}]}", "sasl."),
+        (&with_setting("consumer.sasl.mechanism: GSSAPI"), "sasl."),
         (&with_setting("replication.policy.class: com.example.Policy"), "replication.policy.class"),
         (&with_setting("transforms: rename"), "transforms"),
     ] {
@@ -70,10 +70,28 @@ fn a_mirror_with_a_rack_is_native_unless_it_already_runs_on_java() {
 }
 
 #[test]
-fn a_failback_is_refused_on_java() {
-    let fragment = with_setting("ottla.failback.to: east, transforms: rename");
-    let said = lines(&support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment)).1);
-    assert!(said.contains("ottla.failback.to needs the native mirror"), "{said}");
+fn a_mirror_with_oauth_iam_or_a_java_store_is_native_unless_it_already_runs_on_java() {
+    for (login, runtime) in [
+        ("type: oauth, accessTokenLocation: /token", Runtime::Java),
+        ("type: custom, sasl: true, config: {sasl.mechanism: AWS_MSK_IAM}", Runtime::Java),
+        ("type: custom, config: {ssl.keystore.location: /a}", Runtime::Java),
+        ("type: custom, config: {ssl.keystore.location: /a, ssl.keystore.type: PKCS12}", Runtime::Java),
+        ("type: custom, config: {ssl.keystore.location: /a, ssl.keystore.type: PEM}", Runtime::Native),
+    ] {
+        let spec = format!("spec: {{mirrors: [{{source: {{tls: {{}}, authentication: {{{login}}}}}}}]}}");
+        assert_eq!(mirror(&spec).runtime, Runtime::Native, "{login}");
+        let on_java = format!("{spec}\nstatus: {{conditions: [{{type: Runtime, status: 'True', reason: Java}}]}}");
+        assert_eq!(mirror(&on_java).runtime, runtime, "{login}");
+    }
+}
+
+#[test]
+fn a_failback_and_a_migration_are_refused_on_java() {
+    for (key, value) in [("ottla.failback.to", "east"), ("ottla.migration", "true")] {
+        let fragment = with_setting(&format!("{key}: {value}, transforms: rename"));
+        let said = lines(&support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment)).1);
+        assert!(said.contains(&format!("{key} needs the native mirror")), "{said}");
+    }
 }
 
 #[test]

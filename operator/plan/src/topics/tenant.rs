@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use ottla_config::catalogue::IMPORT_SOURCE_KEY;
+use ottla_config::catalogue::{HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 use ottla_crds::raw::KafkaTopic;
 use ottla_crds::topic::KafkaTopicStatus;
 use ottla_crds::{Condition, Status};
@@ -79,6 +79,9 @@ pub fn plan_served_topic(
         control => control,
     };
     let is_restoring = observed.is_some_and(|topic| topic.config.contains_key(IMPORT_SOURCE_KEY));
+    // A hold has no effect without the import.
+    let is_held =
+        observed.is_some_and(|topic| [HOLD_KEY, IMPORT_KEY].iter().all(|key| topic.config.contains_key(*key)));
     match foreign.or(excess).filter(|_| plan.depends_on_topic) {
         Some((reason, message)) => refuse(&resource, &plan, reason, &message, now),
         // The restore needs its own settings and the old partitions until it has copied everything.
@@ -86,6 +89,12 @@ pub fn plan_served_topic(
             let message = "the topic is being restored, and gets the settings of this resource afterwards: if the restore \
                            was interrupted, run it again";
             TopicPlan { awaits_restore: true, ..refuse(&resource, &plan, "Restoring", message, now) }
+        }
+        // The mirror would undo other settings, and the cut-over needs the source's partitions.
+        None if is_held && plan.depends_on_topic => {
+            let message =
+                "the topic is being migrated, and gets the settings of this resource after `ottla migrate release`";
+            TopicPlan { awaits_restore: true, ..refuse(&resource, &plan, "Migrating", message, now) }
         }
         None => plan,
     }

@@ -1,6 +1,6 @@
 //! The trash of new clusters, the audit trail, and the KafkaTopics of protected and restored topics.
 
-use ottla_config::catalogue::{DELETION_PROTECTION_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
+use ottla_config::catalogue::{DELETION_PROTECTION_KEY, HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 use ottla_config::{audit, trash};
 use ottla_crds::raw::KafkaTopic;
 use ottla_model::ObjectKind;
@@ -117,6 +117,17 @@ fn a_topic_is_left_alone_during_its_restore_and_adopted_afterwards() {
     }
     let copied = plan(json!({"config": {IMPORT_SOURCE_KEY: "an id"}}), Keys::new());
     assert_eq!(state(&copied.status.unwrap()), "Ready InvalidResourceException");
+}
+
+#[test]
+fn no_resource_changes_a_held_topic_or_its_hold() {
+    let spec = json!({"partitions": 2, "config": {IMPORT_KEY: false}});
+    let held = plan(spec, names::keys([(IMPORT_KEY, "true"), (HOLD_KEY, "wait")]));
+    assert!(held.awaits_restore && !held.has_changes(), "{held:?}");
+    assert_eq!(state(&held.status.unwrap()), "Ready Migrating");
+    assert!(plan(json!({}), names::keys([(HOLD_KEY, "wait")])).commands.is_empty());
+    let confirming = plan(json!({"config": {HOLD_KEY: "confirm"}}), Keys::new());
+    assert_eq!(state(&confirming.status.unwrap()), "Ready InvalidResourceException");
 }
 
 #[test]

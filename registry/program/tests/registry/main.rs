@@ -8,6 +8,7 @@
 mod callers;
 mod failures;
 mod karapace;
+mod migration;
 mod permissions;
 mod rig;
 mod serializers;

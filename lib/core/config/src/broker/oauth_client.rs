@@ -7,13 +7,17 @@ use super::service::{HttpConfig, Options, SecretSource, ServiceUrl};
 use crate::Properties;
 use crate::jaas::LoginModule;
 
-const HANDLER: &str = "sasl.login.callback.handler.class";
+/// The key that names the login handler.
+pub const HANDLER: &str = "sasl.login.callback.handler.class";
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
 /// The client properties that are read besides `sasl.jaas.config`.
 pub const KEYS: [&str; 5] = [HANDLER, ENDPOINT, CLIENT_ID, CLIENT_SECRET, SCOPE];
+
+/// The login handlers whose options are understood.
+pub const HANDLERS: [&str; 2] = [STRIMZI_HANDLER, KAFKA_HANDLER];
 
 const STRIMZI_HANDLER: &str = "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler";
 const KAFKA_HANDLER: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler";

@@ -1,0 +1,176 @@
+//! Reads and compares the ACLs, quotas and group settings of two clusters, for a migration and for `ottla migrate`.
+//!
+//! Nothing here writes. The source connector copies them in `connector/topics/rights.rs`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_authorization::rule::EVERYONE;
+use ottla_authorization::{PatternType, Permission, Rule};
+use ottla_client::admin::quotas::QuotaEntity;
+use ottla_client::admin::{acls, configs};
+use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_mirroring::Config;
+use ottla_mirroring::migration::without_fences;
+
+const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+
+/// The ACLs of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Acls {
+    /// All rules, except for the fences and banners of migrations.
+    Rules(BTreeSet<Rule>),
+    /// The brokers allow everything.
+    NoAuthorizer,
+    /// The brokers refuse to list the rules, for this reason.
+    Unreadable(String),
+}
+
+/// The rights and limits of a cluster's clients.
+#[derive(Clone, Debug)]
+pub struct Rights {
+    /// The ACLs.
+    pub acls: Acls,
+    /// The quotas, or why they cannot be read.
+    pub quotas: Result<BTreeMap<QuotaEntity, BTreeMap<String, f64>>, String>,
+    /// Whether a resource without rules is open to everyone; `None` if the brokers do not tell.
+    pub allows_everyone: Option<bool>,
+    /// The principals that pass all rules; `None` if the brokers do not tell.
+    pub super_users: Option<BTreeSet<String>>,
+}
+
+impl Rights {
+    /// Returns the rules that could be read.
+    pub(crate) fn rules(&self) -> &BTreeSet<Rule> {
+        const NONE: &BTreeSet<Rule> = &BTreeSet::new();
+        if let Acls::Rules(rules) = &self.acls { rules } else { NONE }
+    }
+}
+
+/// Reads the rights of a cluster.
+///
+/// # Errors
+/// Only if another attempt may succeed.
+pub async fn read(admin: &mut Admin) -> Result<Rights, ClientError> {
+    let acls = match settled(admin.acls(&acls::ALL).await)? {
+        Ok(rules) => Acls::Rules(without_fences(&rules)),
+        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Acls::NoAuthorizer,
+        Err(error) => Acls::Unreadable(error.to_string()),
+    };
+    let quotas = settled(admin.quotas().await)?.map_err(|error| error.to_string());
+    let broker = settled(Box::pin(broker_config(admin)).await)?.unwrap_or_default();
+    let allows_everyone = match broker.get(ALLOW_EVERYONE) {
+        Some(entry) => entry.value.as_ref().map(|value| value.trim().eq_ignore_ascii_case("true")),
+        // Brokers hide the values of an authorizer's keys, but list those that are set.
+        None => broker.contains_key("authorizer.class.name").then_some(false),
+    };
+    let listed = broker.get("super.users").and_then(|entry| entry.value.as_ref());
+    let super_users =
+        listed.map(|list| list.split(';').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect());
+    Ok(Rights { acls, quotas, allows_everyone, super_users })
+}
+
+/// Returns the reasons why the target might allow what the source's rules deny, even once it has those rules.
+pub fn openness(source: &Rights, target: &Rights) -> Vec<String> {
+    if source.rules().is_empty() {
+        return Vec::new();
+    }
+    let mut findings = Vec::from_iter(match (&target.acls, target.allows_everyone) {
+        (Acls::NoAuthorizer, _) => {
+            Some("the source has ACLs, but the target has no authorizer; turn on its authorization".to_owned())
+        }
+        (Acls::Unreadable(why), _) => {
+            Some(format!("the target's ACLs cannot be read ({why}); allow Describe on that cluster"))
+        }
+        (_, Some(false)) => None,
+        _ if source.allows_everyone == Some(true) => None,
+        (_, Some(true)) => Some(format!("the target has {ALLOW_EVERYONE}=true; remove that setting")),
+        (_, None) => Some(format!(
+            "the target may have {ALLOW_EVERYONE}=true; remove that setting even if it is false, because brokers hide its \
+             value, and allow DescribeConfigs on that cluster"
+        )),
+    });
+    let denials = source.rules().iter().filter(|rule| rule.permission == Permission::Deny);
+    for principal in BTreeSet::from_iter(denials.map(|rule| &rule.principal)) {
+        let is_super = |side: &Rights| side.super_users.as_ref().is_some_and(|users| users.contains(principal));
+        if is_super(target) && !is_super(source) {
+            findings.push(format!(
+                "the source has a denial for {principal}, who is a super user of the target; remove it from super.users"
+            ));
+        }
+        if !principal.starts_with("User:") {
+            findings.push(format!(
+                "the source has a denial for {principal}, but the target knows only users; replace it with a denial for \
+                 each member"
+            ));
+        }
+    }
+    findings
+}
+
+/// Returns the target's permissions that the source lacks: those for everyone or for a principal that the source's rules
+/// name, and then all others. There are none if the source has no authorizer, or either side is unreadable.
+pub fn extra_permissions(source: &Rights, target: &Rights) -> (Vec<Rule>, Vec<Rule>) {
+    let Acls::Rules(rules) = &source.acls else { return (Vec::new(), Vec::new()) };
+    let named = BTreeSet::from_iter(rules.iter().map(|rule| rule.principal.as_str()).chain([EVERYONE]));
+    let extra = target.rules().difference(rules).filter(|rule| rule.permission == Permission::Allow);
+    extra.cloned().partition(|rule| named.contains(rule.principal.as_str()))
+}
+
+/// Describes a rule for messages: `Allow User:ann Read on Topic orders`.
+pub fn describe(rule: &Rule) -> String {
+    let Rule { pattern, principal, host, operation, permission } = rule;
+    let prefix = if pattern.pattern_type == PatternType::Prefixed { "prefix " } else { "" };
+    let from = if host == "*" { String::new() } else { format!(" from {host}") };
+    format!("{permission:?} {principal} {operation:?} on {:?} {prefix}{}{from}", pattern.resource_type, pattern.name)
+}
+
+/// Returns the overrides of each group that has any, without Ottla's own keys. Brokers before 4.1 list none.
+///
+/// # Errors
+/// If another attempt may succeed, or a listed group cannot be read.
+pub async fn group_configs(admin: &mut Admin) -> Result<BTreeMap<String, Config>, ClientError> {
+    let mut groups = BTreeMap::new();
+    for id in configured_groups(admin).await? {
+        let overrides = group_config(admin, &id).await?;
+        if !overrides.is_empty() {
+            groups.insert(id, overrides);
+        }
+    }
+    Ok(groups)
+}
+
+/// Returns the groups that have overrides, if the brokers list them.
+pub(crate) async fn configured_groups(admin: &mut Admin) -> Result<Vec<String>, ClientError> {
+    if !admin.is_at_least_kafka_4().await? {
+        return Ok(Vec::new());
+    }
+    Ok(settled(admin.config_resources(configs::ResourceType::Group).await)?.unwrap_or_default())
+}
+
+/// Returns the overrides of a group, without Ottla's own keys.
+pub(crate) async fn group_config(admin: &mut Admin, id: &str) -> Result<Config, ClientError> {
+    let kind = configs::ResourceType::Group;
+    let mut entries = Box::pin(admin.config(kind, id)).await?;
+    entries.retain(|key, entry| entry.origin == configs::Origin::Dynamic(kind) && !key.starts_with("ottla."));
+    Ok(entries.into_iter().filter_map(|(key, entry)| Some((key, entry.value?))).collect())
+}
+
+/// Separates an error that a retry may cure, which becomes the outer one, from a final answer.
+pub(crate) fn settled<T>(result: Result<T, ClientError>) -> Result<Result<T, ClientError>, ClientError> {
+    match result {
+        Err(error) if error.is_retriable() => Err(error),
+        result => Ok(result),
+    }
+}
+
+/// Returns the configuration of the first broker that responds.
+async fn broker_config(admin: &mut Admin) -> Result<BTreeMap<String, configs::Config>, ClientError> {
+    let mut result = Ok(BTreeMap::new());
+    for id in admin.cluster().await?.brokers {
+        result = admin.config(configs::ResourceType::Broker, &id.to_string()).await;
+        if !result.as_ref().is_err_and(ClientError::is_retriable) {
+            break;
+        }
+    }
+    result
+}

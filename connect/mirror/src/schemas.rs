@@ -1,0 +1,91 @@
+//! Copies the schemas of a migration from one registry to another over HTTP, under their ids and version numbers.
+//!
+//! The target is read-only, or in the mode `IMPORT` while a round writes. In neither mode does it give out an id, which
+//! the source could use later, and in both a serializer finds a known schema. So a round may end at any point.
+
+mod catalogue;
+mod registry;
+
+use std::time::Duration;
+
+pub use self::catalogue::{Catalogue, Differences};
+pub use self::registry::Registry;
+use crate::report::Failure;
+use crate::{Config, Context, Report, SettingError};
+
+/// The subject of problems and notes.
+const SCHEMAS: &str = "schemas";
+/// The note until the first complete round.
+const PENDING: &str = "the schemas have not been copied yet";
+/// The pause between rounds. A new schema is unknown to the target for about this long.
+const PAUSE: Duration = Duration::from_secs(5);
+/// The number of rounds after which all is read again. A permanently deleted version can return with another schema.
+const ROUNDS_MAX: usize = 60;
+
+/// Copies schemas until the future is dropped. Returns at once if the connector names no registries.
+pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
+    if !context.settings.migrates {
+        return Ok(());
+    }
+    let Some(source) = configured(&context.config, "source")? else { return Ok(()) };
+    let Some(target) = configured(&context.config, "target")? else { return Ok(()) };
+    if source.url == target.url {
+        let message = "must differ from the source's, because the target becomes read-only";
+        return Err(SettingError::new("ottla.migration.target.registry.url", message));
+    }
+    context.report.note(SCHEMAS, vec![PENDING.to_owned()]);
+    loop {
+        let mut known = Catalogue::default();
+        let mut is_copied = false;
+        for _ in 0..ROUNDS_MAX {
+            let copied = Box::pin(copy(&source, &target, &mut known, is_copied)).await;
+            is_copied = context.report.outcome(SCHEMAS, copied).is_some();
+            if is_copied {
+                let note = format!(
+                    "the new registry has all {} schema versions, and is read-only until `ottla migrate release \
+                     --finish`; register new schemas in the old registry",
+                    known.versions()
+                );
+                context.report.note(SCHEMAS, vec![note]);
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+}
+
+/// Returns whether a moved application could miss a schema, or get the wrong one.
+pub(crate) fn are_pending(report: &Report) -> bool {
+    report.is_problem(SCHEMAS) || report.notes().iter().any(|note| note == PENDING)
+}
+
+fn configured(config: &Config, side: &str) -> Result<Option<Registry>, SettingError> {
+    let key = |name: &str| format!("ottla.migration.{side}.registry.{name}");
+    let value = |name: &str| config.get(&key(name)).map(|value| value.trim()).filter(|value| !value.is_empty());
+    let registry = value("url").map(|url| Registry::new(url, value("user.info"), value("certificates")));
+    registry.transpose().map_err(|why| SettingError::new(key("url"), why))
+}
+
+/// Runs one round. `known` is the last reading of the source, and `is_copied` whether the target had all of it.
+async fn copy(source: &Registry, target: &Registry, known: &mut Catalogue, is_copied: bool) -> Result<(), Failure> {
+    target.set_mode("READONLY").await.map_err(Failure::transient)?;
+    let current = source.read_after(known).await.map_err(Failure::transient)?;
+    if is_copied && current == *known {
+        return Ok(());
+    }
+    *known = current;
+    let plan = known.plan(&target.read().await.map_err(Failure::transient)?);
+    let mut refusal = None;
+    if !plan.steps.is_empty() {
+        target.set_mode("IMPORT").await.map_err(Failure::transient)?;
+        for step in &plan.steps {
+            // One refused schema must not keep back the others, but a registry that is down ends the round.
+            if let Err(why) = target.apply(step).await {
+                refusal = refusal.or(Some(why));
+                target.set_mode("IMPORT").await.map_err(Failure::transient)?;
+            }
+        }
+        target.set_mode("READONLY").await.map_err(Failure::transient)?;
+    }
+    let conflict = plan.conflicts.into_iter().next().map(Failure::lasting);
+    conflict.or(refusal.map(Failure::transient)).map_or(Ok(()), Err)
+}

@@ -1,0 +1,220 @@
+//! The contents of a registry, and the steps that bring them to another one. The requests are in `registry`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_schema_log::{Metadata, Reference, RuleSet, subject};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+/// The field of a configuration that a registry also shows where it is only inherited.
+pub(super) const LEVEL: &str = "compatibilityLevel";
+
+/// The schemas and configurations of a registry.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Catalogue {
+    pub(super) versions: BTreeMap<Name, Version>,
+    /// The configurations of subjects and contexts. The name of the default context is empty.
+    pub(super) configs: BTreeMap<String, Map<String, Value>>,
+}
+
+/// How a target differs from its source, in sentences.
+#[derive(Debug, Default)]
+pub struct Differences {
+    /// The versions, deletions and configurations that a migration will copy.
+    pub missing: Vec<String>,
+    /// The differences that the owner must resolve.
+    pub conflicts: Vec<String>,
+}
+
+/// A subject and a version number.
+pub(super) type Name = (String, i32);
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Version {
+    pub(super) schema: Arc<Schema>,
+    pub(super) is_deleted: bool,
+}
+
+/// A schema with its id, as in requests and responses.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Schema {
+    id: i32,
+    schema: String,
+    schema_type: Option<String>,
+    references: Option<Vec<Reference>>,
+    metadata: Option<Metadata>,
+    rule_set: Option<RuleSet>,
+}
+
+#[derive(Default)]
+pub(super) struct Plan {
+    pub(super) steps: Vec<Step>,
+    pub(super) conflicts: Vec<String>,
+}
+
+pub(super) enum Step {
+    Import(Name, Arc<Schema>),
+    /// A soft deletion, after which the id still resolves.
+    Delete(Name),
+    /// Sets some fields of a configuration, or removes the configuration.
+    Configure(String, Option<Map<String, Value>>),
+}
+
+impl Schema {
+    /// Removes the defaults that only some registries spell out.
+    pub(super) fn without_defaults(mut self) -> Schema {
+        self.schema_type.take_if(|name| name.as_str() == "AVRO");
+        self.references.take_if(|references| references.is_empty());
+        self
+    }
+}
+
+impl Catalogue {
+    /// Returns the number of versions, including soft-deleted ones.
+    pub fn versions(&self) -> usize {
+        self.versions.len()
+    }
+
+    /// Compares this source with a target, which may have subjects of its own.
+    pub fn compare(&self, target: &Catalogue) -> Differences {
+        let Plan { steps, conflicts } = self.plan(target);
+        let sentences = steps.iter().map(|step| match step {
+            Step::Import(name, schema) => format!("the new registry lacks {} (id {})", describe(name), schema.id),
+            Step::Delete(name) => format!("{} is deleted only in the old registry", describe(name)),
+            Step::Configure(scope, _) if scope.is_empty() => "the registries' default configurations differ".to_owned(),
+            Step::Configure(scope, _) => format!("the registries' configurations of {scope:?} differ"),
+        });
+        Differences { missing: sentences.collect(), conflicts }
+    }
+
+    /// Returns the steps in the order in which a registry accepts them. None changes the meaning of an id or a version.
+    pub(super) fn plan(&self, target: &Catalogue) -> Plan {
+        let mut plan = Plan::default();
+        let ids = target.versions.iter().map(|(name, copy)| ((subject::context(&name.0), copy.schema.id), name));
+        let ids: BTreeMap<(&str, i32), &Name> = ids.collect();
+        let mut present = BTreeSet::new();
+        let mut missing = Vec::new();
+        for (name, version) in &self.versions {
+            let id = version.schema.id;
+            let mut rivals = [name].into_iter().chain(ids.get(&(subject::context(&name.0), id)).copied());
+            let rival = rivals.find(|one| target.versions.get(*one).is_some_and(|copy| copy.schema != version.schema));
+            match (rival, target.versions.get(name)) {
+                (Some(rival), _) => {
+                    plan.reject(rival, &format!("conflicts with {} (id {id}) in the old one", describe(name)));
+                }
+                (None, Some(copy)) if version.is_deleted || !copy.is_deleted => {
+                    present.insert(name.clone());
+                    // A version with a live referrer is refused, and deleted in a later round.
+                    plan.steps.extend((version.is_deleted && !copy.is_deleted).then(|| Step::Delete(name.clone())));
+                }
+                (None, _) => missing.push((name, version)),
+            }
+        }
+        plan.import(missing, present);
+        let subjects: BTreeSet<&String> = self.versions.keys().map(|(subject, _)| subject).collect();
+        for (name, copy) in &target.versions {
+            if !copy.is_deleted && subjects.contains(&name.0) && !self.versions.contains_key(name) {
+                plan.reject(name, "does not exist in the old one");
+            }
+        }
+        plan.steps.extend(self.configs.iter().filter_map(|(scope, config)| plan_config(scope, config, target)));
+        let removed = target.configs.keys().filter(|one| subjects.contains(one) && !self.configs.contains_key(*one));
+        plan.steps.extend(removed.map(|scope| Step::Configure(scope.clone(), None)));
+        plan
+    }
+}
+
+impl Plan {
+    fn reject(&mut self, copy: &Name, why: &str) {
+        self.conflicts.push(format!(
+            "{} in the new registry {why}; if no record needs it, delete it permanently, with its subject in the mode IMPORT",
+            describe(copy)
+        ));
+    }
+
+    /// Adds each missing version after its references. `present` has the versions that are equal in both registries.
+    fn import(&mut self, mut missing: Vec<(&Name, &Version)>, mut present: BTreeSet<Name>) {
+        // References usually have lower ids, so that one pass is enough.
+        missing.sort_by_key(|(_, version)| version.schema.id);
+        let mut count = usize::MAX;
+        while missing.len() < count {
+            count = missing.len();
+            missing.retain(|&(name, version)| {
+                let mut references = version.schema.references.iter().flatten();
+                let waits =
+                    references.any(|one| !present.contains(&(subject::resolve(&name.0, &one.subject), one.version)));
+                if !waits {
+                    present.insert(name.clone());
+                    self.steps.push(Step::Import(name.clone(), Arc::clone(&version.schema)));
+                    self.steps.extend(version.is_deleted.then(|| Step::Delete(name.clone())));
+                }
+                waits
+            });
+        }
+        let why = "has a reference that is missing, unreadable or in conflict; repair that, or delete it permanently";
+        self.conflicts.extend(missing.iter().map(|(name, _)| format!("{} in the old registry {why}", describe(name))));
+    }
+}
+
+fn plan_config(scope: &str, config: &Map<String, Value>, target: &Catalogue) -> Option<Step> {
+    let actual = target.configs.get(scope).cloned().unwrap_or_default();
+    // A context also shows the fields that it inherits, which cannot be removed there.
+    let is_subject = !subject::split(scope).1.is_empty();
+    let removable = actual.keys().filter(|key| is_subject && *key != LEVEL).map(|key| (key.clone(), Value::Null));
+    let mut wanted: Map<String, Value> = removable.collect();
+    wanted.extend(config.clone());
+    let differs = wanted.iter().any(|(key, value)| actual.get(key) != Some(value));
+    differs.then(|| Step::Configure(scope.to_owned(), Some(wanted)))
+}
+
+fn describe((subject, number): &Name) -> String {
+    format!("version {number} of subject {subject:?}")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Parses versions such as `a 1 7 int b`: the subject, the number, the id, the text and the referenced subjects. A
+    /// negative number marks a deleted version.
+    fn catalogue(text: &str) -> Catalogue {
+        let versions = text.split_terminator(", ").map(|entry| {
+            let words: Vec<&str> = entry.split(' ').collect();
+            let number: i32 = words[1].parse().unwrap();
+            let id: i32 = words[2].parse().unwrap();
+            let used: Value =
+                words[4..].iter().map(|name| json!({"name": name, "subject": name, "version": 1})).collect();
+            let schema: Schema =
+                serde_json::from_value(json!({"id": id, "schema": words[3], "references": used})).unwrap();
+            ((words[0].to_owned(), number.abs()), Version { schema: Arc::new(schema), is_deleted: number < 0 })
+        });
+        Catalogue { versions: versions.collect(), configs: BTreeMap::new() }
+    }
+
+    #[test]
+    fn references_come_first_and_nothing_is_overwritten() {
+        for (source, target, expected, conflicts) in [
+            ("a 1 1 x b, b -1 2 y", "", "+b-b+a", 0),
+            ("a 1 1 x, b 1 1 x", "a 1 1 x, own 1 2 y", "+b", 0),
+            ("a -1 1 x, b 1 2 y", "a 1 1 x, b -1 2 y", "-a+b", 0),
+            (":.c:a 1 1 x b, :.c:b 1 2 y", "a 1 1 z", "+:.c:b+:.c:a", 0),
+            ("a 1 1 x, b 1 2 y", "own -1 1 z", "+b", 1),
+            ("a 1 1 x, b 1 2 y a", "a 1 3 x", "", 2),
+            ("a 1 1 x", "a 1 1 x, a -2 2 y, a 3 3 z", "", 1),
+            ("a 1 1 x a", "", "", 1),
+        ] {
+            let plan = catalogue(source).plan(&catalogue(target));
+            let steps = plan.steps.iter().map(|step| match step {
+                Step::Import((subject, _), _) => format!("+{subject}"),
+                Step::Delete((subject, _)) => format!("-{subject}"),
+                Step::Configure(scope, _) => format!("={scope}"),
+            });
+            assert_eq!(steps.collect::<String>(), expected, "{source}");
+            assert_eq!(plan.conflicts.len(), conflicts, "{source}");
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! A client of a schema registry. It reads subject by subject, because not every registry can list all its schemas.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use futures::future::try_join_all;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Bytes;
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
+use hyper::{Request, Uri};
+use ottla_client::Secret;
+use ottla_config::broker::service::HttpConfig;
+use ottla_config::broker::tls::Store;
+use ottla_http_client::{Client, Proxies};
+use ottla_keystores::services::for_service;
+use ottla_schema_log::{Config, subject};
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+
+use super::catalogue::{Catalogue, LEVEL, Schema, Step, Version};
+use crate::endpoint::escape;
+
+/// The time for one request, which may have to wait for an election.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Longer than the pause between rounds, and shorter than the time after which servers close idle connections.
+const IDLE_MAX: Duration = Duration::from_secs(15);
+/// The largest response. The names of 100,000 subjects fit.
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
+/// The subjects that are read at once. Applications share the source's rate limit.
+const READS_MAX: usize = 4;
+/// The seconds for which a throttled request is repeated. Without that, a large registry could never be read to its end.
+const THROTTLED_SECONDS_MAX: usize = 60;
+
+/// A schema registry with Confluent's API.
+#[derive(Debug)]
+pub struct Registry {
+    pub(super) url: String,
+    authorization: Option<Secret>,
+    client: Client<Full<Bytes>>,
+}
+
+impl Registry {
+    /// Creates a client, without contacting the registry. Of a list of URLs it uses the first. `user_info` is
+    /// `user:password`, and `certificates` has the trusted CAs in PEM format.
+    ///
+    /// # Errors
+    /// If the URL is invalid or has credentials, or the certificates are unusable.
+    pub fn new(url: &str, user_info: Option<&str>, certificates: Option<&str>) -> Result<Registry, String> {
+        if url.contains(['@', '?', '#']) {
+            return Err(
+                "a registry's URL must have no credentials and no query; give the login as user.info".to_owned()
+            );
+        }
+        let url = url.split(',').next().unwrap_or_default().trim().trim_end_matches('/');
+        if !url.parse::<Uri>().is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https"))) {
+            return Err(format!("a registry's URL must start with http:// or https:// (got {url:?})"));
+        }
+        let truststore = certificates.map(|text| Store::Text(Secret::new(text)));
+        let tls = for_service(&HttpConfig { truststore, ..HttpConfig::default() });
+        let tls = tls.map_err(|error| format!("cannot use the certificates for registry {url}: {error:#}"))?;
+        Ok(Registry {
+            url: url.to_owned(),
+            authorization: user_info.map(|login| Secret::new(format!("Basic {}", STANDARD.encode(login)))),
+            client: Client::new(tls, Proxies::from_env(), TIMEOUT, IDLE_MAX),
+        })
+    }
+
+    /// Reads the subjects of all contexts, with their configurations. It changes nothing.
+    ///
+    /// # Errors
+    /// If a request fails.
+    pub async fn read(&self) -> Result<Catalogue, String> {
+        self.read_after(&Catalogue::default()).await
+    }
+
+    /// Lets the target of a migration accept new schemas.
+    ///
+    /// # Errors
+    /// If a request fails.
+    pub async fn open(&self) -> Result<(), String> {
+        self.set_mode("READWRITE").await?;
+        // The owner may have set a subject's mode to resolve a conflict.
+        for name in self.subjects().await? {
+            let path = scoped("mode", &name);
+            if self.find::<Value>(&path).await?.is_some_and(|found| found["mode"] == "IMPORT") {
+                self.call("DELETE", &path, None).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the registry, except for the schemas of the versions that an earlier reading has.
+    pub(super) async fn read_after(&self, known: &Catalogue) -> Result<Catalogue, String> {
+        let subjects = self.subjects().await?;
+        let mut all = Catalogue::default();
+        let mut contexts = BTreeSet::from([String::new()]);
+        contexts.extend(subjects.iter().map(|name| subject::qualify(subject::context(name), "")));
+        for context in contexts {
+            let config = self.config(&format!("{}?defaultToGlobal=true", scoped("config", &context))).await?;
+            all.configs.extend(config.map(|config| (context, config)));
+        }
+        for names in subjects.chunks(READS_MAX) {
+            let reads: Vec<_> = names.iter().map(|name| self.read_subject(name, known)).collect();
+            for part in try_join_all(reads).await? {
+                all.versions.extend(part.versions);
+                all.configs.extend(part.configs);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Sets the mode that all contexts inherit, and that of each context with a mode of its own.
+    pub(super) async fn set_mode(&self, mode: &str) -> Result<(), String> {
+        let mut contexts: Vec<String> = self.get("/contexts").await?;
+        contexts.insert(0, subject::GLOBAL_CONTEXT.to_owned());
+        for context in contexts {
+            let path = scoped("mode", &subject::qualify(&context, ""));
+            let current: Value = self.get(&format!("{path}?defaultToGlobal=true")).await?;
+            if current["mode"] != mode {
+                self.call("PUT", &format!("{path}?force=true"), Some(json!({"mode": mode}))).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Executes a step in the mode `IMPORT`.
+    pub(super) async fn apply(&self, step: &Step) -> Result<(), String> {
+        let (method, path, body) = match step {
+            Step::Import((name, number), schema) => {
+                let mut body = json!(**schema);
+                body["version"] = json!(number);
+                ("POST", format!("/subjects/{}/versions?verbatim=true", escape(name)), Some(body))
+            }
+            Step::Delete((name, number)) => ("DELETE", format!("/subjects/{}/versions/{number}", escape(name)), None),
+            Step::Configure(scope, None) => ("DELETE", scoped("config", scope), None),
+            Step::Configure(scope, Some(fields)) => {
+                let mut body = fields.clone();
+                let level = body.remove(LEVEL);
+                body.extend(level.map(|level| ("compatibility".to_owned(), level)));
+                ("PUT", scoped("config", scope), Some(Value::Object(body)))
+            }
+        };
+        self.call(method, &path, body).await.map(drop)
+    }
+
+    async fn subjects(&self) -> Result<Vec<String>, String> {
+        let mut subjects = BTreeSet::new();
+        // Some registries shorten the list without saying so, and others ignore the offset.
+        loop {
+            let count = subjects.len();
+            let page: Vec<String> = self.get(&format!("/subjects?deleted=true&offset={count}")).await?;
+            subjects.extend(page);
+            if subjects.len() == count {
+                return Ok(Vec::from_iter(subjects));
+            }
+        }
+    }
+
+    async fn read_subject(&self, subject: &str, known: &Catalogue) -> Result<Catalogue, String> {
+        let path = format!("/subjects/{}/versions", escape(subject));
+        // In the other order, a version that is registered in between would seem deleted.
+        let numbers: Vec<i32> = self.find(&format!("{path}?deleted=true")).await?.unwrap_or_default();
+        let live: BTreeSet<i32> = self.find(&path).await?.unwrap_or_default();
+        let mut part = Catalogue::default();
+        for number in numbers {
+            let name = (subject.to_owned(), number);
+            let schema = match known.versions.get(&name) {
+                Some(version) => Arc::clone(&version.schema),
+                None => {
+                    Arc::new(self.get::<Schema>(&format!("{path}/{number}?deleted=true")).await?.without_defaults())
+                }
+            };
+            part.versions.insert(name, Version { schema, is_deleted: !live.contains(&number) });
+        }
+        let config = self.config(&scoped("config", subject)).await?;
+        part.configs.extend(config.map(|config| (subject.to_owned(), config)));
+        Ok(part)
+    }
+
+    /// Reads the fields of a configuration that our registry knows.
+    async fn config(&self, path: &str) -> Result<Option<Map<String, Value>>, String> {
+        let Some(mut config) = self.find::<Config>(path).await? else { return Ok(None) };
+        config.alias.take_if(|alias| alias.is_empty());
+        config.compatibility_group.take_if(|group| group.is_empty());
+        Ok(json!(config).as_object().cloned())
+    }
+
+    async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, String> {
+        self.find(path).await?.ok_or_else(|| self.failure("GET", path, "it does not exist"))
+    }
+
+    async fn find<T: DeserializeOwned>(&self, path: &str) -> Result<Option<T>, String> {
+        let found = self.call("GET", path, None).await?.map(serde_json::from_value).transpose();
+        found.map_err(|_| self.failure("GET", path, "the response is not understood; check the URL"))
+    }
+
+    /// Returns the response, or `None` if the registry has no such subject, version or setting.
+    async fn call(&self, method: &str, path: &str, body: Option<Value>) -> Result<Option<Value>, String> {
+        let body = Bytes::from(body.map(|body| body.to_string()).unwrap_or_default());
+        for _ in 0..THROTTLED_SECONDS_MAX {
+            let sent = tokio::time::timeout(TIMEOUT, Box::pin(self.send(method, path, body.clone()))).await;
+            let why = match sent.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}"))) {
+                Ok((200..300, answer)) => return Ok(Some(answer)),
+                // A proxy's 404 has no such code, and must not make a subject seem empty.
+                Ok((404, answer)) if body.is_empty() && Some(40400) < answer["error_code"].as_u64() => return Ok(None),
+                Ok((429, _)) => {
+                    tokio::time::sleep(Duration::from_secs(1)).await;
+                    continue;
+                }
+                Ok((status @ (401 | 403), _)) => {
+                    format!("HTTP status {status}; check user.info and that user's rights")
+                }
+                // Other responses are not quoted, because they may repeat the credentials.
+                Ok((409 | 422, answer)) => answer["message"].to_string().chars().take(500).collect(),
+                Ok((status, _)) => format!("HTTP status {status}"),
+                Err(why) => why,
+            };
+            return Err(self.failure(method, path, &why));
+        }
+        Err(self.failure(method, path, "HTTP status 429; raise the registry's rate limit"))
+    }
+
+    async fn send(&self, method: &str, path: &str, body: Bytes) -> Result<(u16, Value), String> {
+        let mut request = Request::builder().method(method).uri(format!("{}{path}", self.url));
+        if let Some(authorization) = &self.authorization {
+            request = request.header(AUTHORIZATION, authorization.reveal());
+        }
+        let request = request.header(CONTENT_TYPE, "application/vnd.schemaregistry.v1+json").body(Full::new(body));
+        let request = request.map_err(|error| error.to_string())?;
+        let (head, body) = self.client.send(request).await.map_err(|error| format!("{error:#}"))?.into_parts();
+        let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await.map_err(|error| error.to_string())?;
+        Ok((head.status.as_u16(), serde_json::from_slice(&body.to_bytes()).unwrap_or_default()))
+    }
+
+    fn failure(&self, method: &str, path: &str, why: &str) -> String {
+        format!("cannot {method} {path} at schema registry {}: {why}", self.url)
+    }
+}
+
+/// Returns the path of the configuration or the mode of a subject or a context.
+fn scoped(resource: &str, scope: &str) -> String {
+    if scope.is_empty() { format!("/{resource}") } else { format!("/{resource}/{}", escape(scope)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unusable_settings_are_refused_without_quoting_a_secret() {
+        for (url, certificates, expected) in [
+            ("http://me:hush@127.0.0.1:1", None, "no credentials"),
+            ("127.0.0.1:1", None, "must start with"),
+            ("https://127.0.0.1:1", Some("hush"), "cannot use the certificates"),
+        ] {
+            let error = Registry::new(url, Some("me:hush"), certificates).unwrap_err();
+            assert!(error.contains(expected) && !error.contains("hush"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! The topics and groups of a migration change clusters, and find the way back.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use ottla_authorization::{Operation, Permission, ResourceType, Rule};
+use ottla_client::admin::{acls, configs};
+use ottla_client::{
+    ClientError, ConfigChange, Effect, ErrorCode, GroupConsumer, Offset, Producer, TransactionSettings,
+    TransactionalProducer,
+};
+use ottla_config::catalogue::HOLD_KEY;
+use ottla_mirror::Kind;
+use ottla_mirroring::migration::{Hold, Stage, Status, fence, fences, status_topic};
+
+use crate::pair::{Cluster, Connector, Pair, Running, until};
+use crate::sharing::{IDENTITY, at};
+use crate::{FOREVER, records};
+
+/// Returns clusters whose source has five records in `orders`, of which the group `readers` has read three.
+async fn prepare(source: Cluster, settings: &str) -> Pair {
+    let mut pair = Pair::of(source, Cluster::ottla().await, &format!("ottla.migration=true\n{settings}"));
+    pair.source.create("orders", 1, &[FOREVER]).await;
+    write(&pair.source, 0..5).await.unwrap();
+    pair.source.admin.set_group_offsets("readers", &at("orders", 3)).await.unwrap();
+    pair
+}
+
+/// Like [`prepare`], with a source whose ACLs cover the topic and the group. A super user would pass the fence.
+async fn prepare_fence() -> Pair {
+    let lines = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+                 allow.everyone.if.no.acl.found=true";
+    let settings = "ottla.migration.fence=true\nsync.topic.acls.enabled=false";
+    let mut pair = prepare(Cluster::with_property(lines).await, settings).await;
+    let rules = [fence(ResourceType::Topic, "orders"), fence(ResourceType::Group, "readers")];
+    let rules = rules.map(|[_, rule]| Rule { operation: Operation::All, permission: Permission::Allow, ..rule });
+    pair.source.admin.create_acls(&rules).await.unwrap();
+    until("the rules", async || pair.source.admin.acls(&acls::ALL).await.ok().filter(|all| all.len() == 2)).await;
+    pair
+}
+
+async fn start(pair: &Pair) -> (Connector, Running) {
+    let mut connector = pair.connector(Kind::Source);
+    let task = pair.task(Kind::Source, connector.first_task().await);
+    shows(pair, "readiness", |status| status.summary.is_ready).await;
+    (connector, task)
+}
+
+async fn write(cluster: &Cluster, numbers: Range<usize>) -> Result<Option<Offset>, ClientError> {
+    let mut producer = Producer::connect(&cluster.bootstrap, Default::default()).await?;
+    Ok(producer.send("orders", &records(0, numbers, 9)).await?[0].offset)
+}
+
+async fn shows(pair: &Pair, what: &str, is_reached: impl Fn(&Status) -> bool) -> Status {
+    until(what, async || {
+        let mut status = Status::default();
+        for record in pair.target.read(&status_topic("a"), 1).await?.remove(0) {
+            status.replay(&record.key?, &record.value?);
+        }
+        is_reached(&status).then_some(status)
+    })
+    .await
+}
+
+fn says(text: Option<&str>, part: &str) -> bool {
+    text.is_some_and(|text| text.contains(part))
+}
+
+fn mark(hold: Hold) -> BTreeMap<String, ConfigChange> {
+    BTreeMap::from([(HOLD_KEY.to_owned(), ConfigChange::Set(hold.name().to_owned()))])
+}
+
+async fn request(pair: &mut Pair, topic: &str, hold: Hold) {
+    pair.target.admin.alter_topic_config(topic, &mark(hold)).await.unwrap();
+}
+
+async fn is_refused(pair: &mut Pair, topic: &str, reason: &str) {
+    shows(pair, reason, |status| says(status.topics[topic].refusal.as_deref(), reason)).await;
+    let admin = &mut pair.target.admin;
+    until("the mark", async || admin.topic_values(&[topic], HOLD_KEY).await.ok().filter(|all| all[topic] == "wait"))
+        .await;
+}
+
+fn join(cluster: &Cluster, group: &str) -> GroupConsumer {
+    GroupConsumer::join(&cluster.bootstrap, Default::default(), group, &["orders"])
+}
+
+async fn next_offset(member: &mut GroupConsumer) -> i64 {
+    until("a record", async || Some(member.next().await.ok()?.first()?.offset.0)).await
+}
+
+/// Waits for a status while a member tries to join, and checks that the member reads nothing.
+async fn waits(pair: &Pair, member: &mut GroupConsumer, group: &str, reason: &str) {
+    tokio::select! {
+        offset = Box::pin(next_offset(member)) => panic!("a held group has read offset {offset}"),
+        _ = Box::pin(shows(pair, reason, |status| says(status.groups[group].delay.as_deref(), reason))) => {}
+    }
+}
+
+async fn measures(connector: &Connector, name: &str, value: f64) {
+    let report = &connector.running.report;
+    until(name, async || report.samples().into_iter().find(|one| one.name == name && one.value == value)).await;
+}
+
+#[tokio::test]
+async fn a_topic_is_fenced_only_on_request_waits_for_a_transaction_and_can_go_back() {
+    let mut pair = Box::pin(prepare_fence()).await;
+    pair.source.create("open", 1, &[]).await;
+    let (connector, task) = start(&pair).await;
+    request(&mut pair, "open", Hold::Fence).await;
+    is_refused(&mut pair, "open", "no ACL of the source covers it").await;
+    assert_eq!(pair.source.admin.acls(&acls::ALL).await.unwrap().len(), 2, "a quiet topic is left alone");
+
+    let settings = TransactionSettings { timeout: std::time::Duration::from_secs(600), ..Default::default() };
+    let mut writer = TransactionalProducer::connect(&pair.source.bootstrap, settings, "writer").await.unwrap();
+    writer.send("orders", &records(0, 5..7, 9)).await.unwrap();
+    request(&mut pair, "orders", Hold::Fence).await;
+    let reason = "open transaction at offset 5 of partition 0";
+    shows(&pair, reason, |status| says(status.topics["orders"].delay.as_deref(), reason)).await;
+    assert_eq!(write(&pair.source, 0..1).await.unwrap_err().code(), Some(ErrorCode::TopicAuthorizationFailed));
+    drop(connector);
+    let connector = pair.connector(Kind::Source);
+    writer.commit().await.unwrap();
+    let status = shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
+    assert_eq!(status.topics["orders"].ends, [8]);
+    assert_eq!(write(&pair.target, 7..9).await.unwrap(), Some(Offset(8)));
+
+    drop(connector);
+    until("the last save", async || pair.store.offset("orders", 0).filter(|offset| *offset == 7)).await;
+    task.stop().await;
+    let ours = fences(&pair.source.admin.acls(&acls::ALL).await.unwrap());
+    pair.source.admin.delete_acls(&Vec::from_iter(ours.iter().map(acls::exactly))).await.unwrap();
+    let mut back = Pair::of(pair.source, pair.target, &format!("{IDENTITY}\nottla.failback.to=a\ntopics=orders"));
+    back.turn();
+    let mut connector = back.connector(Kind::Source);
+    let _task = back.task(Kind::Source, connector.first_task().await);
+    let all = until("the way back", async || back.target.read("orders", 1).await.filter(|all| 9 <= all[0].len())).await;
+    assert!(all[0].iter().map(|one| &one.key).eq(records(0, 0..9, 9).iter().map(|one| &one.key)));
+}
+
+#[tokio::test]
+async fn a_write_ends_a_confirmation_and_a_late_one_raises_the_alarm() {
+    let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
+    let (connector, task) = start(&pair).await;
+    // Without its task the copy stays behind, however long the next steps take.
+    task.stop().await;
+    write(&pair.source, 5..6).await.unwrap();
+    request(&mut pair, "orders", Hold::Fence).await;
+    is_refused(&mut pair, "orders", "ottla.migration.fence").await;
+    request(&mut pair, "orders", Hold::Confirm).await;
+    shows(&pair, "a reading", |status| says(status.topics["orders"].delay.as_deref(), "ends at offset 6")).await;
+    write(&pair.source, 6..7).await.unwrap();
+    is_refused(&mut pair, "orders", "after the confirmation").await;
+
+    drop(connector);
+    request(&mut pair, "orders", Hold::Confirm).await;
+    let mirror = start(&pair).await;
+    shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
+    drop(mirror);
+    write(&pair.target, 20..25).await.unwrap();
+    write(&pair.source, 7..9).await.unwrap();
+    pair.source.admin.set_group_offsets("readers", &at("orders", 9)).await.unwrap();
+    let connector = pair.connector(Kind::Source);
+    measures(&connector, "ottla_migration_late_records", 2.0).await;
+    connector.running.wait_for_problem("after their cut-over: orders").await;
+    assert_eq!(next_offset(&mut join(&pair.target, "readers")).await, 7, "no record of the target is skipped");
+
+    let _returned = join(&pair.source, "readers");
+    measures(&connector, "ottla_migration_groups_in_both", 1.0).await;
+    assert!(pair.source.admin.topics().await.unwrap().iter().all(|one| one.is_internal || one.name == "orders"));
+}
+
+#[tokio::test]
+async fn a_group_continues_on_the_target_once_its_last_member_has_left_the_source() {
+    let mut pair = Box::pin(prepare_fence()).await;
+    let mut old = join(&pair.source, "readers");
+    assert_eq!(next_offset(&mut old).await, 3);
+    let mirror = start(&pair).await;
+    let mut new = join(&pair.target, "readers");
+    waits(&pair, &mut new, "readers", "members on the source").await;
+
+    drop(mirror);
+    old.commit().await.unwrap();
+    old.leave().await.unwrap();
+    write(&pair.source, 5..8).await.unwrap();
+    let _mirror = start(&pair).await;
+    assert_eq!(next_offset(&mut new).await, 5);
+    let denied = pair.source.admin.set_group_offsets("readers", &at("orders", 0)).await.unwrap_err();
+    assert_eq!(denied.code(), Some(ErrorCode::GroupAuthorizationFailed));
+}
+
+#[tokio::test]
+async fn a_share_group_with_unfinished_records_stays_held_until_it_is_confirmed() {
+    let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
+    pair.source.admin.set_offsets_of_group("workers", true, &at("orders", 2)).await.unwrap();
+    let _mirror = start(&pair).await;
+    // A hold treats all kinds of members alike.
+    waits(&pair, &mut join(&pair.target, "workers"), "workers", "from offset 2 on").await;
+    let group = (configs::ResourceType::Group, "workers");
+    pair.target.admin.alter_config(group, &mark(Hold::Confirm), Effect::Apply).await.unwrap();
+    shows(&pair, "the hand-over", |status| status.groups["workers"].stage == Stage::Moved).await;
+    assert_eq!(pair.target.admin.offsets_of_group("workers", true).await.unwrap(), at("orders", 2));
+}

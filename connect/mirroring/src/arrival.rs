@@ -1,0 +1,109 @@
+//! Decides which settings and rights a migration carries to the target. Those of a standby are in [`crate::topics`] and
+//! [`crate::acls`].
+
+use std::collections::BTreeMap;
+
+use ottla_config::catalogue;
+
+use crate::settings::{Config, Settings};
+use crate::topics::{DISKLESS, OWN_PREFIX, affects_retention};
+
+/// The limit for timestamps that KIP-937 has replaced with [`TIMESTAMP_LIMITS`].
+const TIMESTAMP_DIFFERENCE: &str = "message.timestamp.difference.max.ms";
+const TIMESTAMP_LIMITS: [&str; 2] = ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"];
+
+/// The configuration of a source topic, divided by whether it moves.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Carried {
+    /// The effective values that the copy must show, in the form in which brokers describe them.
+    pub values: Config,
+    /// The keys that are not copied, each with the reason.
+    pub left: BTreeMap<String, String>,
+}
+
+/// The configuration of a topic in one cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TopicConfig {
+    /// All values, whether they are inherited or not.
+    pub effective: Config,
+    /// The values that are set on the topic.
+    pub overrides: Config,
+}
+
+/// Returns whether the operator would attribute a principal, or the user of a quota, to a KafkaUser.
+pub fn can_be_kafka_user(principal: &str) -> bool {
+    let user = principal.strip_prefix("User:").unwrap_or(principal);
+    let name = user.strip_prefix("CN=").unwrap_or(user);
+    !name.is_empty() && name != "ANONYMOUS" && !name.contains(['=', ',', ':', '*'])
+}
+
+/// Divides the effective configuration of a source topic.
+pub fn carry_config(settings: &Settings, effective: &Config) -> Carried {
+    let mut source = effective.clone();
+    if !settings.excluded_configs.matches(TIMESTAMP_DIFFERENCE)
+        && let Some(difference) = source.remove(TIMESTAMP_DIFFERENCE)
+    {
+        // Kafka 3.6 to 3.9 has all three keys, and uses the old one in place of an unlimited new one.
+        for key in TIMESTAMP_LIMITS {
+            if source.get(key).is_none_or(|limit| limit.parse() == Ok(i64::MAX)) {
+                source.insert(key.to_owned(), difference.clone());
+            }
+        }
+    }
+    let mut carried = Carried::default();
+    for (key, text) in source {
+        match carry_value(settings, &key, &text) {
+            Ok(value) => carried.values.insert(key, value),
+            Err(why) => carried.left.insert(key, why),
+        };
+    }
+    carried
+}
+
+/// Returns the overrides to set on a copy, which is `None` until it exists, and the left keys that deserve a note.
+///
+/// Retention is never inherited, because a lowered default would delete records. No override is deleted, because it hides
+/// the default that would take its place.
+pub fn plan_overrides(settings: &Settings, source: &TopicConfig, copy: Option<&TopicConfig>) -> Carried {
+    let is_pinned = |key: &str| source.overrides.contains_key(key) || affects_retention(key);
+    let mut carried = carry_config(settings, &source.effective);
+    carried.values.retain(|key, value| match copy {
+        None => is_pinned(key),
+        Some(copy) if is_pinned(key) => copy.overrides.get(key) != Some(&*value),
+        Some(copy) => copy.effective.get(key) != Some(&*value),
+    });
+    carried.left.retain(|key, _| is_pinned(key));
+    carried
+}
+
+/// Returns the quotas of an entity, or the settings of a group, to write: those that the target lacks, and those that the
+/// source has changed since an `earlier` reading. So a value that the owner has changed on the target stays.
+pub fn plan_values<T: Clone + PartialEq>(
+    source: &BTreeMap<String, T>,
+    earlier: Option<&BTreeMap<String, T>>,
+    target: Option<&BTreeMap<String, T>>,
+) -> BTreeMap<String, T> {
+    let mut values = source.clone();
+    values.retain(|key, value| {
+        let has_changed = earlier.is_some_and(|earlier| earlier.get(key) != Some(&*value));
+        target.and_then(|target| target.get(key)).is_none_or(|present| has_changed && *present != *value)
+    });
+    values
+}
+
+/// Returns a value as the target describes it, or why it is not copied.
+fn carry_value(settings: &Settings, key: &str, text: &str) -> Result<String, String> {
+    let is_storage = key == DISKLESS || key.starts_with("remote.") || key.starts_with("local.retention.");
+    let why = match catalogue::topic_key(key) {
+        _ if settings.excluded_configs.matches(key) => "config.properties.exclude names it",
+        _ if key.ends_with(".throttled.replicas") => "it names the source's brokers",
+        _ if key.starts_with(OWN_PREFIX) => "each cluster sets its own",
+        _ if is_storage => "it depends on the cluster's storage",
+        None => "Ottla does not have it",
+        Some(row) => {
+            let value = row.parse(text).map_err(|error| error.to_string())?;
+            return Ok(value.answer().unwrap_or_else(|| text.to_owned()));
+        }
+    };
+    Err(why.to_owned())
+}

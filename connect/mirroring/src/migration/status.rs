@@ -1,0 +1,165 @@
+//! The records of a migration's status topic, which the mirror writes, and commands and the console read.
+//!
+//! The keys are `summary`, `topic/NAME` and `group/ID`. The values are JSON, and `null` removes an entry.
+
+use std::collections::BTreeMap;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::formats::KeyValue;
+
+/// The age at which a summary shows that the mirror is not running. It has then missed six writes.
+const SUMMARY_AGE_MS_MAX: i64 = 30_000;
+
+/// How far a topic or group has moved.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Stage {
+    /// Its clients on the target wait.
+    #[default]
+    Held,
+    /// It belongs to the target.
+    Moved,
+    /// The target uses the same name, and the mirror has never held it.
+    Conflict,
+}
+
+/// The state of the whole migration.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Summary {
+    /// When it was written. That happens every five seconds, also while the source is down.
+    pub at_ms: i64,
+    /// When the source last answered.
+    pub source_seen_ms: i64,
+    /// Whether the rights have arrived, and every selected topic and group is held or has moved.
+    pub is_ready: bool,
+    /// Whether the mirror may create fences on the source.
+    pub may_fence: bool,
+    /// The connector's values for [`crate::settings::PUBLISHED`].
+    pub config: BTreeMap<String, String>,
+    /// The connector's first hundred problems.
+    pub problems: Vec<String>,
+    /// Its first hundred notes, such as settings that were left behind.
+    pub notes: Vec<String>,
+}
+
+/// The state of a topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct TopicStatus {
+    /// How far it has moved.
+    pub stage: Stage,
+    /// The end of the copied records in each partition.
+    pub ends: Vec<i64>,
+    /// The number of offsets that remain to be copied.
+    pub lag: i64,
+    /// The number of offsets that the source has got after the cut-over.
+    pub late: i64,
+    /// When the source was last seen to grow.
+    pub written_ms: Option<i64>,
+    /// Whether the source denies writes.
+    pub is_fenced: bool,
+    /// Why a requested cut-over waits.
+    pub delay: Option<String>,
+    /// Why the last request was turned down.
+    pub refusal: Option<String>,
+}
+
+/// The state of a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct GroupStatus {
+    /// How far it has moved.
+    pub stage: Stage,
+    /// Whether it is a share group.
+    pub is_share: bool,
+    /// Up to ten of its members on the source, as `client@host`.
+    pub members: Vec<String>,
+    /// When its commits on the source were last seen to change.
+    pub committed_ms: Option<i64>,
+    /// Whether a member waits on the target.
+    pub is_waiting: bool,
+    /// Whether the source denies joins.
+    pub is_fenced: bool,
+    /// Why its hand-over waits.
+    pub delay: Option<String>,
+}
+
+/// The contents of a status topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Status {
+    /// The state of the whole migration.
+    pub summary: Summary,
+    /// The topics by name.
+    pub topics: BTreeMap<String, TopicStatus>,
+    /// The groups by id.
+    pub groups: BTreeMap<String, GroupStatus>,
+}
+
+/// Returns the name of the status topic for the source with this alias.
+pub fn status_topic(alias: &str) -> String {
+    format!("mm2-migration.{alias}.internal")
+}
+
+/// Returns the source's alias if this is a status topic.
+pub fn alias_of(topic: &str) -> Option<&str> {
+    topic.strip_prefix("mm2-migration.")?.strip_suffix(".internal")
+}
+
+impl Summary {
+    /// Returns whether the mirror has stopped writing its status.
+    pub fn is_stale(&self, now_ms: i64) -> bool {
+        SUMMARY_AGE_MS_MAX < now_ms.saturating_sub(self.at_ms)
+    }
+}
+
+impl Status {
+    /// Applies a record, unless it is malformed.
+    pub fn replay(&mut self, key: &[u8], value: &[u8]) {
+        let Ok(key) = std::str::from_utf8(key) else { return };
+        if let Some(name) = key.strip_prefix("topic/") {
+            replay_entry(&mut self.topics, name, value);
+        } else if let Some(id) = key.strip_prefix("group/") {
+            replay_entry(&mut self.groups, id, value);
+        } else if key == "summary"
+            && let Ok(summary) = serde_json::from_slice::<Option<Summary>>(value)
+        {
+            self.summary = summary.unwrap_or_default();
+        }
+    }
+
+    /// Returns the records that turn `stored` into this status. The summary is last, since it vouches for the others.
+    pub fn changes_since(&self, stored: &Status) -> Vec<KeyValue> {
+        let mut records = changed_entries("topic", &stored.topics, &self.topics);
+        records.extend(changed_entries("group", &stored.groups, &self.groups));
+        if self.summary != stored.summary {
+            records.push(record("summary".to_owned(), &self.summary));
+        }
+        records
+    }
+}
+
+fn replay_entry<T: DeserializeOwned>(entries: &mut BTreeMap<String, T>, name: &str, value: &[u8]) {
+    let Ok(entry) = serde_json::from_slice::<Option<T>>(value) else { return };
+    match entry {
+        Some(entry) => entries.insert(name.to_owned(), entry),
+        None => entries.remove(name),
+    };
+}
+
+fn changed_entries<T: PartialEq + Serialize>(
+    kind: &str,
+    old: &BTreeMap<String, T>,
+    new: &BTreeMap<String, T>,
+) -> Vec<KeyValue> {
+    let removed = old.keys().filter(|&name| !new.contains_key(name));
+    let changed = new.keys().filter(|&name| old.get(name) != new.get(name));
+    removed.chain(changed).map(|name| record(format!("{kind}/{name}"), &new.get(name))).collect()
+}
+
+fn record(key: String, value: &impl Serialize) -> KeyValue {
+    (key.into_bytes(), serde_json::to_vec(value).expect("all maps of a status have strings as keys"))
+}

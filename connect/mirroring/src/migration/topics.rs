@@ -1,0 +1,72 @@
+//! Decides when a held topic opens for producers, and derives its status from its configuration and its ends.
+
+use std::time::Duration;
+
+use ottla_vocabulary::Offset;
+
+use super::{Hold, Stage, TopicStatus};
+use crate::identical::{Delay, decide_cut_over};
+
+/// How long a fenced source must not grow. Requests that were authorized before the fence are appended meanwhile.
+pub const FENCED_QUIET_MIN: Duration = Duration::from_millis(250);
+/// The same without a fence, where it gives a mistaken confirmation the chance to show.
+const CONFIRMED_QUIET_MIN: Duration = Duration::from_secs(5);
+
+/// The ends of a source topic as they were first read after the request and its fence, and the time since then.
+pub type Earlier<'a> = (&'a [Offset], Duration);
+
+/// The next step of a cut-over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// Store the ends, and then open the topic.
+    Open,
+    /// Keep the request.
+    Wait(Delay),
+    /// Turn the request down: the source has grown, and a disproved confirmation must not take effect later.
+    Lapse,
+}
+
+/// Decides on a topic with this mark, given the ends of its partitions. Silence alone never opens it.
+pub fn decide_request(hold: Hold, (earlier, age): Earlier<'_>, source: &[Offset], target: &[Offset]) -> Verdict {
+    let quiet_min = match hold {
+        Hold::Wait => return Verdict::Wait(Delay::Busy),
+        Hold::Fence => FENCED_QUIET_MIN,
+        Hold::Confirm if earlier != source => return Verdict::Lapse,
+        Hold::Confirm => CONFIRMED_QUIET_MIN,
+    };
+    match decide_cut_over(earlier, source, target) {
+        Ok(()) if quiet_min <= age => Verdict::Open,
+        Ok(()) => Verdict::Wait(Delay::Busy),
+        Err(delay) => Verdict::Wait(delay),
+    }
+}
+
+/// Returns the status of a topic that the target has. The target's ends must have been read before `imports`, so that
+/// they include no record of its producers. Ends that could not be read are `None`.
+pub fn decide_status(
+    known: Option<&TopicStatus>,
+    imports: bool,
+    source: Option<&[Offset]>,
+    target: Option<&[Offset]>,
+) -> TopicStatus {
+    let mut status = known.cloned().unwrap_or_default();
+    if imports {
+        if let Some(target) = target {
+            // The broker that reports the import may not have heard of the cut-over yet.
+            let limit = |index: usize| source.and_then(|ends| ends.get(index)).map_or(i64::MAX, |end| end.0);
+            status.ends = target.iter().enumerate().map(|(index, end)| end.0.min(limit(index))).collect();
+        }
+        let lag = source.map_or(status.lag, |source| beyond(source, &status.ends));
+        TopicStatus { stage: Stage::Held, lag, late: 0, ..status }
+    } else if known.is_some_and(|known| known.stage != Stage::Conflict) {
+        let late = source.map_or(status.late, |source| beyond(source, &status.ends));
+        TopicStatus { stage: Stage::Moved, lag: 0, late, delay: None, refusal: None, ..status }
+    } else {
+        TopicStatus { stage: Stage::Conflict, ..status }
+    }
+}
+
+/// Counts the source's offsets after the copied ones.
+fn beyond(source: &[Offset], copied: &[i64]) -> i64 {
+    source.iter().enumerate().map(|(index, end)| (end.0 - copied.get(index).copied().unwrap_or(0)).max(0)).sum()
+}
