@@ -244,3 +244,12 @@ OttlaConnectorFailed:
 OttlaMirrorLagging:
   an hour behind: {fires: '@,topic="t"', series: {'kafka_connect_mirror_mirrorsourceconnector_replication_latency_ms_avg{@,topic="t"}': 3600000x90}}
   a second behind: {series: {'kafka_connect_mirror_mirrorsourceconnector_replication_latency_ms_avg{@,topic="t"}': 1000x90}}
+OttlaMigrationLateWrites:
+  a forgotten producer: {fires: '@,topic="t"', series: {'ottla_migration_late_records{@,source="old",topic="t"}': _x9 2x80}}
+  none: {series: {'ottla_migration_late_records{@,source="old",topic="t"}': '0x90'}}
+OttlaMigrationGroupInBoth:
+  an old member returns: {fires: '@', series: {'ottla_migration_groups_in_both{@,source="old"}': 0x9 1x80}}
+  none: {series: {'ottla_migration_groups_in_both{@,source="old"}': '0x90'}}
+OttlaHeldRecordsDropped:
+  a batch: {fires: '@,pod="p"', series: {'ottla_held_batches_dropped_total{@,pod="p"}': 0x9 1x80}}
+  long ago: {series: {'ottla_held_batches_dropped_total{@,pod="p"}': 3x90}}

@@ -72,6 +72,10 @@ groups:
           )
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} has discarded committed records."}
+      - alert: OttlaHeldRecordsDropped
+        expr: max by (namespace, strimzi_io_cluster, pod) (increase(ottla_held_batches_dropped_total[30m])) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} has dropped records with acks=0 for a topic that a migration holds."}
       - alert: OttlaDiskFailed
         expr: max by (namespace, strimzi_io_cluster, pod) (kafka_log_logmanager_offlinelogdirectorycount) > 0
         for: 1m
@@ -247,3 +251,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Mirror {{ $labels.namespace }}/{{ $labels.strimzi_io_cluster }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}."}
+      - alert: OttlaMigrationLateWrites
+        expr: max by (namespace, strimzi_io_cluster, source, topic) (ottla_migration_late_records) > 0
+        labels: {severity: critical}
+        annotations: {summary: "Topic {{ $labels.topic }} got records in the old cluster after {{ $labels.namespace }}/{{ $labels.strimzi_io_cluster }} moved it."}
+      - alert: OttlaMigrationGroupInBoth
+        expr: max by (namespace, strimzi_io_cluster, source) (ottla_migration_groups_in_both) > 0
+        labels: {severity: critical}
+        annotations: {summary: "Groups that use both clusters of the migration {{ $labels.namespace }}/{{ $labels.strimzi_io_cluster }}: {{ $value }}."}

@@ -81,6 +81,8 @@ fn every_alert_fires_and_ends_and_panels_have_data_in_both_spellings() {
         problems::compaction_fails,
         problems::transaction_hangs,
         problems::mirror_fails,
+        problems::migration_leaves_clients_behind,
+        problems::held_batch_expires,
         problems::skew,
         problems::disk_fills,
         problems::group_lags,

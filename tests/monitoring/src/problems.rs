@@ -1,10 +1,16 @@
 //! Causes each problem that has an alert. Every function checks that its alerts are quiet, causes the problem, waits
 //! for the alerts, and repairs the problem.
 
+use std::io::Write;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
-use ottla_harness::ports;
+use ottla_harness::{OttlaBroker, ports};
+use ottla_records::{BatchBuilder, BatchOptions};
+use ottla_test_clients::Peer;
+use ottla_test_cluster::questions::{self, Acks};
+use ottla_vocabulary::Timestamp;
+use ottla_wire::{ErrorCode, ProduceRequest};
 use serde_json::json;
 
 use crate::live::await_panels;
@@ -291,6 +297,56 @@ pub(crate) fn mirror_fails(testbed: &mut Testbed) {
     testbed.await_alert("OttlaConnectorFailed");
     testbed.run("ottla configs alter --topic from.wide --delete-config max.message.bytes");
     testbed.run("kubectl delete pod copy-mirrormaker2-0 -n $NAMESPACE");
+}
+
+/// Moves a topic and a group in from another broker, and then uses both there again.
+pub(crate) fn migration_leaves_clients_behind(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaMigrationLateWrites", "OttlaMigrationGroupInBoth"]);
+    let folder = tempfile::tempdir().unwrap();
+    let source = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
+    let old = format!("env OTTLA_BOOTSTRAP_SERVER={} ottla", source.bootstrap);
+    testbed.run(&format!(
+        "{old} topics create moved; seq 3 | {old} produce moved
+         {old} groups reset-offsets movers --topic moved --to-latest --execute"
+    ));
+    let mirror = json!({
+        "source": {"alias": "old", "bootstrapServers": source.bootstrap},
+        "topicsPattern": "moved",
+        "groupsPattern": "movers",
+        "sourceConnector": {"config": {"ottla.migration": true, "replication.factor": 3}},
+    });
+    let change = "kubectl patch kafkamirrormaker2/copy -n $NAMESPACE --type json --patch";
+    testbed.run(&format!("{change} '{}'", json!([{"op": "add", "path": "/spec/mirrors/-", "value": mirror}])));
+    testbed.await_success("ottla migrate release --all --confirm --timeout 10s");
+
+    testbed.run(&format!("echo late | {old} produce moved"));
+    assert_eq!(testbed.await_alert("OttlaMigrationLateWrites")["topic"], "moved");
+    let _member = testbed.spawn(&format!("{old} consume moved --group movers > /dev/null"));
+    testbed.await_alert("OttlaMigrationGroupInBoth");
+    testbed.run(&format!("{change} '{}'", json!([{"op": "remove", "path": "/spec/mirrors/1"}])));
+}
+
+/// Sends a batch with `acks=0` to a held topic, and waits the two minutes for which its leader keeps it.
+pub(crate) fn held_batch_expires(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaHeldRecordsDropped"]);
+    testbed.run("ottla topics create held --config ottla.import=true --config ottla.hold=wait");
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.push(Timestamp(0), None, Some(&[0; 8]), &[]);
+    let batch = builder.finish().unwrap();
+    let mut leader = testbed.until("a leader holds the topic", |testbed| {
+        for broker in BROKERS {
+            let mut peer = Peer::connect(&testbed.pods.all()[broker].port("tcp-clients").unwrap())?;
+            if questions::produce(&mut peer, "held", 0, Acks::All, &batch)?.0 == ErrorCode::NotEnoughReplicas {
+                return Ok(peer);
+            }
+        }
+        anyhow::bail!("no broker does")
+    });
+    let request = ProduceRequest { acks: 0, ..questions::produce_request("held", 0, Acks::All, &batch) };
+    let (frame, _) = leader.exchange.frame(&request, 9).unwrap();
+    leader.stream.write_all(&frame).unwrap();
+    testbed.await_alert("OttlaHeldRecordsDropped");
+    testbed.run("ottla topics delete held");
 }
 
 /// Adds two brokers and kills both, which leaves the quorum intact.
