@@ -25,6 +25,12 @@ pub trait Copies {
     /// Returns the number of copies.
     fn count(&self) -> usize;
 
+    /// Returns the last stable offset of a copy that may never reach the others, as of its latest fetch. It must not be
+    /// within the compared range. Nothing is fetched from there on.
+    fn end(&self, _copy: usize) -> Option<Offset> {
+        None
+    }
+
     /// Fetches with `read_committed`, and waits for at least one batch unless the copy starts after `offset`.
     fn fetch(&mut self, copy: usize, offset: Offset) -> impl Future<Output = Result<Fetched, Self::Error>>;
 }
@@ -165,6 +171,7 @@ impl<C: Copies> Scan<'_, C> {
 
     /// Fetches until a cursor has a record, or has reached `end`.
     async fn fill(&mut self, copy: usize, cursor: &mut Cursor, end: Offset) -> Scanned<(), C> {
+        let end = self.copies.end(copy).map_or(end, |own| own.min(end));
         while cursor.entries.is_empty() && cursor.next.max(self.range.start) < end {
             let offset = cursor.next.max(self.range.start);
             cursor.next = self.read(copy, offset, |record| cursor.entries.push_back(Entry::of(record))).await?;
