@@ -110,6 +110,8 @@ pub enum Kind {
     Skew,
     /// Settings promise less than they seem to.
     WeakSettings,
+    /// Applications are moving in from another cluster.
+    Migration,
     /// Records were or will be deleted before the group reads them.
     DeletedUnread,
     /// No member reads.

@@ -4,11 +4,12 @@
 //! A request that fails becomes a gap in the facts, and the others are still made: advice is needed most when parts of
 //! a cluster do not answer. Every request has the timeout of the connection's settings.
 //!
-//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`], [`trail`].
+//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`], [`trail`], [`migration`].
 
 mod cluster;
 mod conditions;
 mod group;
+pub mod migration;
 pub mod trail;
 mod unread;
 mod zones;

@@ -1,8 +1,10 @@
 //! Today: the sentence of `ottla status`, the groups that are behind, and the traffic of the last hour.
 
+mod migrations;
+
 use std::cmp::Reverse;
 
-use ottla_advice::{ClusterFacts, Gap, inspect_cluster};
+use ottla_advice::{ClusterFacts, Gap, Report, inspect_cluster};
 use ottla_console_cluster::image::{Direction, Lag};
 use ottla_console_cluster::{
     Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Severity, Traffic, Verb, View, now,
@@ -73,7 +75,11 @@ pub(crate) fn types(types: &mut Types) {
 
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
     match (call.verb, call.path().as_slice()) {
-        (Verb::Get, []) => Ok(Reply::json(&today(&call.view().await?))),
+        (Verb::Get, []) => {
+            let view = call.view().await?;
+            let report = Box::pin(migrations::report(call, &view)).await;
+            Ok(Reply::json(&today(&view, report)))
+        }
         _ => Err(call.unknown()),
     }
 }
@@ -87,7 +93,7 @@ pub(crate) fn outage(view: &View) -> Option<Advice> {
     Some(inspect_cluster(&ClusterFacts { gaps: vec![gap], ..ClusterFacts::default() }, now()).into())
 }
 
-fn today(view: &View) -> Today {
+fn today(view: &View, report: Report) -> Today {
     let behind = view.groups().filter_map(|group| Some((group, group.lag.filter(Lag::is_behind)?)));
     let mut behind: Vec<(GroupLag<'_>, Lag)> = behind.collect();
     // Groups that were abandoned long ago would otherwise crowd out the one that broke today.
@@ -99,7 +105,7 @@ fn today(view: &View) -> Today {
         direction: lag.direction,
         history: one.history().map(|history| history.thinned(POINTS_MAX)),
     });
-    let advice = Advice::from(view.report());
+    let advice = Advice::from(report);
     Today {
         freshness: view.freshness(),
         sentence: outage(view).map_or_else(|| advice.summary.clone(), |outage| outage.summary),
