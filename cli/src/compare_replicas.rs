@@ -3,8 +3,8 @@
 //! This file chooses the partitions and prints the findings. [`partition`] compares one of them with `ottla-agreement`,
 //! and [`brokers`] fetches from a chosen broker.
 
-mod brokers;
-mod partition;
+pub(crate) mod brokers;
+pub(crate) mod partition;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -33,6 +33,7 @@ mod kubectl;
 mod log_dirs;
 mod login;
 mod logs;
+mod migrate;
 mod output;
 mod overrides;
 mod owners;
@@ -171,6 +172,8 @@ enum Command {
     Features(Administration<features::Action>),
     /// Check a running cluster of Strimzi or Apache Kafka for adoption, and manage the definitions shared with Strimzi.
     Adopt(adopt::Arguments),
+    /// Move in from any Kafka cluster, with the same offsets, groups, rights and schema ids.
+    Migrate(Box<migrate::Arguments>),
     /// Bring a deleted cluster on Kubernetes back from its volumes.
     Recover(recover::Arguments),
     /// Back up a cluster to an object store; list and verify backups.
@@ -266,6 +269,7 @@ fn main() -> ExitCode {
         Command::Quorum(arguments) => arguments.run(&state, quorum::run),
         Command::Features(arguments) => arguments.run(&state, features::run),
         Command::Adopt(arguments) => adopt::run(&state, &arguments),
+        Command::Migrate(arguments) => migrate::run(&state, &arguments),
         Command::Recover(arguments) => recover::run(&arguments),
         Command::Backup(arguments) => backup::run(&state, arguments),
         Command::Restore(arguments) => backup::run_restore(&state, arguments),
@@ -335,6 +339,7 @@ fn program() -> clap::Command {
             "quorum" => quorum::EXAMPLES,
             "features" => features::EXAMPLES,
             "adopt" => adopt::EXAMPLES,
+            "migrate" => migrate::EXAMPLES,
             "recover" => recover::EXAMPLES,
             "backup" => backup::EXAMPLES,
             "restore" => backup::RESTORE_EXAMPLES,

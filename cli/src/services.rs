@@ -235,7 +235,7 @@ fn stored(target: &Target) -> Result<Option<Properties>> {
 }
 
 /// Returns the registry in the settings of a client, with the keys of Confluent's clients or of the console.
-fn registry_in(properties: &Properties) -> Known {
+pub(crate) fn registry_in(properties: &Properties) -> Known {
     let mut keys = below(properties, "schema.registry.");
     let login = keys.remove("basic.auth.user.info");
     if let Some(login) = login.as_deref().or(properties.get("basic.auth.user.info")) {

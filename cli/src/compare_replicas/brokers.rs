@@ -25,8 +25,8 @@ const VERSION_WITH_NAMES: i16 = 12;
 const SILENCE: Duration = Duration::from_secs(60);
 
 /// The connections to a cluster.
-pub(super) struct Brokers {
-    pub(super) admin: Admin,
+pub(crate) struct Brokers {
+    pub(crate) admin: Admin,
     any: AnyBroker,
     settings: Settings,
     connections: BTreeMap<NodeId, Connection>,
@@ -37,15 +37,15 @@ pub(super) struct Brokers {
 
 /// The offsets that bound one replica.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Edges {
-    pub(super) start: Offset,
-    pub(super) last_stable: Offset,
-    pub(super) high_watermark: Offset,
+pub(crate) struct Edges {
+    pub(crate) start: Offset,
+    pub(crate) last_stable: Offset,
+    pub(crate) high_watermark: Offset,
 }
 
 impl Brokers {
     /// Connects to a cluster.
-    pub(super) async fn connect(
+    pub(crate) async fn connect(
         bootstrap: &[String],
         mut settings: Settings,
         bytes_per_second: u64,
@@ -61,7 +61,7 @@ impl Brokers {
     }
 
     /// Returns the edges of a replica, once its last stable offset has reached `stable_min` or the timeout is over.
-    pub(super) async fn edges(&mut self, broker: NodeId, name: &PartitionName, stable_min: Offset) -> Result<Edges> {
+    pub(crate) async fn edges(&mut self, broker: NodeId, name: &PartitionName, stable_min: Offset) -> Result<Edges> {
         let mut last = None;
         let attempt = async |brokers: &mut Brokers| {
             last = None;
@@ -74,7 +74,7 @@ impl Brokers {
     }
 
     /// Returns at least one batch of a replica, or none if the replica starts after `offset`.
-    pub(super) async fn read(&mut self, broker: NodeId, name: &PartitionName, offset: Offset) -> Result<Fetched> {
+    pub(crate) async fn read(&mut self, broker: NodeId, name: &PartitionName, offset: Offset) -> Result<Fetched> {
         let attempt = async |brokers: &mut Brokers| {
             let fetched = match brokers.fetch(broker, name, offset, FETCH_BYTES_MAX).await {
                 Err(error) if error.downcast_ref().is_some_and(is_out_of_range) => {

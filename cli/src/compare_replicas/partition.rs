@@ -19,10 +19,10 @@ const CLOCK_SKEW_MAX: Duration = Duration::from_secs(3600);
 
 /// The records that a topic's settings let a replica remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Cleanup {
-    law: Law,
+pub(crate) struct Cleanup {
+    pub(crate) law: Law,
     /// The age below which retention certainly keeps a record; `None` if there is no such age.
-    kept_for: Option<Duration>,
+    pub(crate) kept_for: Option<Duration>,
 }
 
 /// Replicas that differ from the others, or that were not compared.
@@ -49,7 +49,7 @@ impl Cleanup {
     pub(super) const KEYS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
 
     /// Reads the settings of a topic.
-    pub(super) fn of(settings: &BTreeMap<String, String>, was_compacted: bool) -> Cleanup {
+    pub(crate) fn of(settings: &BTreeMap<String, String>, was_compacted: bool) -> Cleanup {
         let [policy, millis, bytes] = Cleanup::KEYS.map(|key| settings.get(key).map_or("", |value| value.trim()));
         let limit = |value: &str| value.parse::<u64>().ok().filter(|_| policy.contains("delete"));
         let age = limit(millis).map_or(Duration::MAX, Duration::from_millis);

@@ -10,7 +10,7 @@ const COMMANDS: &str = "topics produce consume status why groups configs quotas 
 const TESTED_ELSEWHERE: &str =
     "adopt up apply delete init check console logs get down broker bridge registry recover help";
 
-fn examples(shell: &Shell, command: &str) -> Vec<String> {
+pub(crate) fn examples(shell: &Shell, command: &str) -> Vec<String> {
     let help = shell.run(&format!("ottla {command} --help"));
     let (_, examples) = help.split_once("Examples:\n").unwrap_or_else(|| panic!("{command} has no examples"));
     examples
@@ -35,7 +35,7 @@ fn every_command_has_examples_that_run() {
     let help = shell.run("ottla --help");
     let listed = help.split_once("Commands:\n").unwrap().1.lines().map_while(|line| line.split_whitespace().next());
     for command in listed {
-        let known = format!("{COMMANDS} acls audit tokens dump-log backup restore {TESTED_ELSEWHERE}");
+        let known = format!("{COMMANDS} acls audit tokens dump-log backup restore migrate {TESTED_ELSEWHERE}");
         let known = format!("{known} {}", crate::services::COMMANDS);
         assert!(known.split(' ').any(|one| one == command), "the examples of {command} are not run");
     }

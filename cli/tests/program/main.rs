@@ -20,6 +20,8 @@ mod examples;
 mod groups;
 mod habits;
 mod local;
+mod migrate_plan;
+mod migrate;
 mod reassign;
 mod records;
 mod released;

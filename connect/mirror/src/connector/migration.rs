@@ -130,7 +130,10 @@ impl Migration<'_> {
         let summary = Summary {
             at_ms: state.status.summary.at_ms,
             source_seen_ms: state.status.summary.source_seen_ms,
-            is_ready: state.are_topics_ready && are_groups_ready && self.has_rights(),
+            is_ready: state.are_topics_ready
+                && are_groups_ready
+                && self.has_rights()
+                && !crate::schemas::are_pending(&context.report),
             may_fence: context.settings.may_fence,
             config: published.collect(),
             problems: context.report.problems(),

@@ -1,0 +1,80 @@
+//! Says which topics, settings and groups stay behind or need care, and how much space the copies take.
+
+use std::collections::BTreeMap;
+
+use indicatif::HumanBytes;
+use ottla_client::ConfigSource;
+use ottla_mirroring::arrival::carry_config;
+use ottla_mirroring::{Config, Settings};
+
+use super::Findings;
+use super::survey::{OldCluster, Survey};
+use crate::output::count;
+
+/// The keys with which Apache Kafka, Confluent and Redpanda keep a topic's older records in an object store.
+const TIERED: [&str; 3] = ["remote.storage.enable", "confluent.tier.enable", "redpanda.remote.write"];
+
+/// Adds the notes about topics and groups.
+pub(super) fn inspect(settings: &Settings, survey: &Survey, findings: &mut Findings) {
+    let old = &survey.old;
+    let moving = format!("{} and {}", count(old.topics.len(), "topic"), count(old.groups.len(), "group"));
+    findings.note("migration", format!("moves {moving}; those that the login may not describe are not seen"));
+    let (excluded, unselected): (Vec<&String>, Vec<&String>) =
+        old.skipped_topics.iter().partition(|name| settings.topics.include.matches(name));
+    for name in excluded {
+        findings.note(format!("topic {name}"), "stays behind, because its name marks it as internal");
+    }
+    findings.note_all("topics", "stay behind, because --topics leaves them out", unselected);
+    findings.note_all("groups", "stay behind", &old.skipped_groups);
+    let is_of_connect = |name: &&String| {
+        name.contains("connect") && ["config", "offset", "status"].iter().any(|purpose| name.contains(purpose))
+    };
+    let detail = "seem to be Kafka Connect's, so release them when its workers move";
+    findings.note_all("topics", detail, old.topics.keys().filter(is_of_connect));
+    let shared = old.groups.iter().filter(|(_, group)| group.kind == "share").map(|(id, _)| id);
+    findings.note_all("share groups", "must be drained first, because only their start offsets move", shared);
+    findings.note("clients", "producers with acks=0 do not retry, so release their topics as soon as they move");
+    inspect_settings(settings, old, findings);
+    inspect_space(survey, findings);
+}
+
+fn inspect_settings(settings: &Settings, old: &OldCluster, findings: &mut Findings) {
+    let mut left: BTreeMap<(String, String), Vec<&String>> = BTreeMap::new();
+    for (topic, entries) in &old.topics {
+        let effective: Config =
+            entries.iter().filter_map(|(key, entry)| Some((key.clone(), entry.value.clone()?))).collect();
+        for (key, why) in carry_config(settings, &effective).left {
+            // Every topic inherits dozens of a vendor's keys, which nobody has chosen.
+            if entries.get(&key).is_some_and(|entry| entry.source == ConfigSource::Topic) {
+                left.entry((key, why)).or_default().push(topic);
+            }
+        }
+    }
+    for ((key, why), topics) in left {
+        findings.note_all(&key, &format!("is not copied ({why})"), topics);
+    }
+    let is_old = |version: &str| ["0.8", "0.9", "0.10"].iter().any(|release| version.starts_with(release));
+    let detail = "may be too old for Kafka 4, because these topics have a message format from before 0.11";
+    findings.note_all("clients", detail, topics_with(old, "message.format.version", is_old));
+}
+
+fn inspect_space(survey: &Survey, findings: &mut Findings) {
+    let old = &survey.old;
+    let replicas = count(survey.replicas(), "replica");
+    let detail = match old.bytes.map(|bytes| HumanBytes(bytes.saturating_mul(survey.replicas() as u64))) {
+        Some(bytes) => format!("the copies take about {bytes}, with {replicas}"),
+        None => "is unknown, because the old brokers do not tell the sizes of their logs".to_owned(),
+    };
+    findings.note("disk space", detail);
+    let tiered = TIERED.iter().flat_map(|key| topics_with(old, key, |value| value == "true"));
+    findings.note_all("disk space", "is also needed for all that these topics have in tiered storage", tiered);
+    if survey.replicas() < old.replicas_max {
+        let detail = format!("get {replicas} instead of up to {}; add brokers to the new cluster", old.replicas_max);
+        findings.note("topics", detail);
+    }
+}
+
+fn topics_with<'o>(old: &'o OldCluster, key: &str, fits: impl Fn(&str) -> bool) -> Vec<&'o String> {
+    let topics = old.topics.iter();
+    topics.filter_map(|(name, entries)| fits(entries.get(key)?.value.as_deref()?).then_some(name)).collect()
+}

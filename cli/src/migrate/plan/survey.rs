@@ -1,0 +1,265 @@
+//! Reads the facts that a plan needs from both clusters and their registries, in batches. It changes nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use ottla_client::admin::groups::ListedGroup;
+use ottla_client::{Admin, ConfigEntry, ScramMechanism, Topic};
+use ottla_config::Properties;
+use ottla_config::catalogue::IMPORT_KEY;
+use ottla_mirror::rights::{self, Rights};
+use ottla_mirroring::Settings;
+use ottla_mirroring::migration::status_topic;
+use serde_json::Value;
+
+use super::{Arguments, Findings};
+use crate::clusters;
+use crate::migrate::source::{self, RegistryAccess};
+use crate::output::count;
+
+/// The settings of a topic take about 2 KiB, so a response stays near 1 MiB.
+const TOPICS_PER_REQUEST: usize = 500;
+
+/// The facts about both clusters.
+pub(super) struct Survey {
+    pub(super) old: OldCluster,
+    pub(super) new: NewCluster,
+    /// The old and the new registry, if schemas move.
+    pub(super) registries: Option<[RegistryAccess; 2]>,
+}
+
+/// The facts about the source.
+pub(super) struct OldCluster {
+    pub(super) properties: Properties,
+    pub(super) rights: Rights,
+    /// The class of the authorizer, if the brokers tell it.
+    pub(super) authorizer: Option<String>,
+    /// The topics that move, with their settings.
+    pub(super) topics: BTreeMap<String, BTreeMap<String, ConfigEntry>>,
+    pub(super) skipped_topics: BTreeSet<String>,
+    /// The groups that move.
+    pub(super) groups: BTreeMap<String, ListedGroup>,
+    pub(super) skipped_groups: BTreeSet<String>,
+    /// The highest replication factor of the topics that move.
+    pub(super) replicas_max: usize,
+    /// The size of one replica of each of their partitions, if all brokers tell it.
+    pub(super) bytes: Option<u64>,
+    pub(super) passwords: BTreeMap<String, BTreeSet<ScramMechanism>>,
+}
+
+/// The facts about the target.
+pub(super) struct NewCluster {
+    /// The name of the Kafka resource.
+    pub(super) kafka: String,
+    /// The properties of a client of the listener that the mirror will use.
+    pub(super) properties: Properties,
+    /// The SASL user of this command.
+    pub(super) user: Option<String>,
+    pub(super) rights: Rights,
+    pub(super) broker_count: usize,
+    pub(super) default_replicas: usize,
+}
+
+impl Survey {
+    /// Returns the replication factor of the copies. A low default must not make them less durable than the originals.
+    pub(super) fn replicas(&self) -> usize {
+        self.old.replicas_max.min(self.new.broker_count).max(self.new.default_replicas)
+    }
+}
+
+/// Reads both clusters. Parts that cannot be read, and names that both sides use, become findings.
+pub(super) async fn observe(
+    state: &Path,
+    arguments: &Arguments,
+    settings: &Settings,
+    findings: &mut Findings,
+) -> Result<Survey> {
+    const OLD: &str = "read the old cluster";
+    const NEW: &str = "read the new cluster";
+    let mut source = Box::pin(source::connect(&arguments.from)).await?;
+    let (addresses, client) = arguments.target.connection(state, "").context(NEW)?;
+    let mut target = Admin::connect(&addresses, client).await.context(NEW)?;
+    let topics = source.admin.topics().await.context(OLD)?;
+    Box::pin(find_taken(&mut target, &topics, settings, findings)).await.context(NEW)?;
+    let old = Box::pin(observe_old(&mut source, &topics, settings, findings)).await.context(OLD)?;
+    let new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
+    let has_schemas = old.skipped_topics.contains("_schemas") && settings.topics.include.matches("_schemas");
+    let new_registry = arguments.registry.access(&arguments.target, None)?;
+    let registries = match (RegistryAccess::read(&old.properties)?, new_registry) {
+        (Some(from), Some(to)) => {
+            Box::pin(compare_schemas(&from, &to, findings)).await?;
+            Some([from, to])
+        }
+        (None, _) if !has_schemas => {
+            findings.note("schemas", "none move, because the file of --from has no schema.registry.url");
+            None
+        }
+        _ => {
+            let detail =
+                "need both registries: schema.registry.url in the file of --from, and the new one in --registry";
+            findings.obstacle("schemas", detail);
+            None
+        }
+    };
+    Ok(Survey { old, new, registries })
+}
+
+/// Finds the target's topics that are in the way of a copy. Once the migration runs, its status names them instead.
+async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, findings: &mut Findings) -> Result<()> {
+    let present: BTreeMap<_, _> = target.topics().await?.into_iter().map(|topic| (topic.name, topic.id)).collect();
+    // Without this check, the advice below would be to delete the originals.
+    ensure!(
+        !old.iter().any(|topic| present.get(&topic.name) == Some(&topic.id)),
+        "it has the topic ids of the old cluster, so both seem to be the same; name the new one with --bootstrap-server"
+    );
+    if present.contains_key(&status_topic(&settings.policy.source)) {
+        findings.note("migration", "has already begun; `ottla migrate status` names any topics that are in its way");
+        return Ok(());
+    }
+    let names = old.iter().map(|topic| topic.name.as_str());
+    let shared: Vec<&str> =
+        names.filter(|name| present.contains_key(*name) && settings.mirrored_name(name).is_some()).collect();
+    for names in shared.chunks(TOPICS_PER_REQUEST) {
+        let imports = target.topic_values(names, IMPORT_KEY).await?;
+        for name in names.iter().filter(|name| imports.get(**name).is_none_or(|value| value != "true")) {
+            let detail = "exists on the new cluster; delete it there with its KafkaTopic, or leave it out of --topics";
+            findings.obstacle(format!("topic {name}"), detail);
+        }
+    }
+    Ok(())
+}
+
+async fn observe_old(
+    source: &mut source::Source,
+    all: &[Topic],
+    settings: &Settings,
+    findings: &mut Findings,
+) -> Result<OldCluster> {
+    let admin = &mut source.admin;
+    let (moving, skipped): (Vec<&Topic>, Vec<&Topic>) =
+        all.iter().partition(|topic| settings.mirrored_name(&topic.name).is_some());
+    let names: Vec<&str> = moving.iter().map(|topic| topic.name.as_str()).collect();
+    let mut topics = BTreeMap::new();
+    for names in names.chunks(TOPICS_PER_REQUEST) {
+        for (name, answer) in admin.topic_configs(names).await? {
+            match answer {
+                Ok(config) => drop(topics.insert(name, config)),
+                Err(error) if error.is_unknown_topic() => {}
+                Err(error) => findings.obstacle(
+                    format!("topic {name}"),
+                    format!("its settings cannot be read ({error}); the login needs DescribeConfigs"),
+                ),
+            }
+        }
+    }
+    let (groups, skipped_groups): (BTreeMap<_, _>, BTreeMap<_, _>) =
+        admin.groups().await?.into_iter().partition(|(id, _)| settings.groups.selects(id));
+    let passwords = match admin.scram_credentials().await {
+        Ok(passwords) => passwords,
+        Err(error) if error.is_retriable() => return Err(error.into()),
+        Err(error) => {
+            findings
+                .note("passwords", format!("the SCRAM users cannot be listed ({error}); add their logins yourself"));
+            BTreeMap::new()
+        }
+    };
+    let partitions = moving.iter().flat_map(|topic| &topic.partitions);
+    Ok(OldCluster {
+        properties: source.properties.iter().collect(),
+        rights: Box::pin(rights::read(admin)).await?,
+        authorizer: Box::pin(broker_setting(admin, "authorizer.class.name")).await?,
+        bytes: Box::pin(size(admin, &names.into_iter().collect())).await,
+        topics,
+        skipped_topics: skipped.iter().filter(|topic| !topic.is_internal).map(|topic| topic.name.clone()).collect(),
+        groups,
+        skipped_groups: skipped_groups.into_keys().collect(),
+        replicas_max: partitions.map(|partition| partition.replicas.len()).max().unwrap_or(1),
+        passwords,
+    })
+}
+
+/// Returns a setting of one broker, or `None` if it does not tell, as is usual for hosted clusters.
+async fn broker_setting(admin: &mut Admin, key: &str) -> Result<Option<String>> {
+    let id = admin.discover_brokers().await?.pop_first().context("no broker is running")?;
+    let mut broker = admin.at_broker(id).await?;
+    match broker.broker_config(id, [key]).await {
+        Ok(mut settings) => Ok(settings.remove(key).and_then(|setting| setting.value)),
+        Err(error) if error.is_retriable() => Err(error.into()),
+        Err(_) => Ok(None),
+    }
+}
+
+/// Adds up the largest replica of each partition of some topics.
+async fn size(admin: &mut Admin, topics: &BTreeSet<&str>) -> Option<u64> {
+    let brokers = admin.discover_brokers().await.ok()?;
+    let mut largest = BTreeMap::new();
+    for directories in admin.log_directories_of(&brokers).await.into_values() {
+        let replicas = directories.ok()?.into_iter().flat_map(|directory| directory.replicas);
+        for (partition, bytes) in replicas.filter(|((topic, _), _)| topics.contains(topic.as_str())) {
+            let known = largest.entry(partition).or_insert(0_u64);
+            *known = bytes.max(*known);
+        }
+    }
+    // Brokers before Kafka 3.2 refuse with an empty list.
+    (largest.is_empty() == topics.is_empty()).then(|| largest.into_values().fold(0, u64::saturating_add))
+}
+
+async fn observe_new(state: &Path, arguments: &Arguments, admin: &mut Admin) -> Result<NewCluster> {
+    let (kafka, mut properties) = if arguments.target.is_explicit() {
+        ("my-cluster".to_owned(), arguments.target.client_properties(state)?)
+    } else {
+        // This command uses the operator's listener, which is closed to the mirror.
+        let view = clusters::view(state)?;
+        let kafka = arguments.target.named(&view)?.pop().context("no local cluster is running")?;
+        (kafka.name().to_owned(), listener_properties(kafka.name(), kafka.spec.json())?)
+    };
+    if let Some(address) = &arguments.target_address {
+        properties.set("bootstrap.servers", address);
+    }
+    let default_replicas = Box::pin(broker_setting(admin, "default.replication.factor")).await?;
+    Ok(NewCluster {
+        kafka: arguments.kafka.clone().unwrap_or(kafka),
+        properties,
+        user: admin.endpoint().1.login.as_ref().map(|login| login.user.clone()),
+        rights: Box::pin(rights::read(admin)).await?,
+        broker_count: admin.registered_brokers().await?.len(),
+        default_replicas: default_replicas.and_then(|text| text.parse().ok()).unwrap_or(1),
+    })
+}
+
+/// Describes a client of an internal listener of a Kafka resource, preferably of one that KafkaUsers log in to. Only the
+/// presence of the credentials matters, because the manifests refer to Secrets for them.
+pub(super) fn listener_properties(kafka: &str, spec: &Value) -> Result<Properties> {
+    let internal = spec["kafka"]["listeners"].as_array().into_iter().flatten().filter(|one| one["type"] == "internal");
+    let (login, listener) = [Some("tls"), Some("scram-sha-512"), None]
+        .into_iter()
+        .find_map(|login| Some((login, internal.clone().find(|one| one["authentication"]["type"].as_str() == login)?)))
+        .context("no internal listener takes KafkaUsers; name a listener and its login with --command-config")?;
+    let mut properties = Properties::new();
+    properties.set("bootstrap.servers", format!("{kafka}-kafka-bootstrap:{}", listener["port"]));
+    let transport = if listener["tls"].as_bool() == Some(true) { "SSL" } else { "PLAINTEXT" };
+    properties.set("security.protocol", transport);
+    properties.set("ssl.truststore.certificates", "present");
+    if login == Some("tls") {
+        properties.set("ssl.keystore.key", "present");
+    } else if login.is_some() {
+        properties.set("security.protocol", format!("SASL_{transport}"));
+        properties.set("sasl.mechanism", "SCRAM-SHA-512");
+        properties.set("sasl.jaas.config", "present");
+    }
+    Ok(properties)
+}
+
+async fn compare_schemas(from: &RegistryAccess, to: &RegistryAccess, findings: &mut Findings) -> Result<()> {
+    // The mirror makes the new registry read-only.
+    ensure!(from.url != to.url, "the old and the new registry have the same URL; name the new one with --registry");
+    let old = Box::pin(from.open()?.read()).await.map_err(anyhow::Error::msg).context("read the old registry")?;
+    let new = Box::pin(to.open()?.read()).await.map_err(anyhow::Error::msg).context("read the new registry")?;
+    for conflict in old.compare(&new).conflicts {
+        findings.obstacle("schemas", conflict);
+    }
+    let detail = "the new registry is read-only until `ottla migrate release --finish`, so register in the old one";
+    findings.note("schemas", format!("{} will move; {detail}", count(old.versions(), "version")));
+    Ok(())
+}

@@ -1,0 +1,244 @@
+//! `ottla migrate release`: asks the mirror to move topics and groups, and waits for it, or opens them by force.
+//!
+//! A request is a mark on the new cluster ([`marks`]), so it outlives this command. [`ending`] removes the fences and the
+//! other traces of a migration.
+
+mod ending;
+mod marks;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use clap::{ArgGroup, Args};
+use ottla_client::Admin;
+use ottla_mirroring::filter::Patterns;
+use ottla_mirroring::migration::{Hold, Stage, Status};
+use ottla_mirroring::settings::FENCE;
+use ottla_observer::migration::Migration;
+use ottla_observer::now;
+use serde_json::json;
+use tokio::time::Instant;
+
+use self::marks::{Item, Marks};
+use super::source::NewRegistry;
+use super::status::{NO_MIGRATION, Which, connect};
+use crate::clusters::{self, Target};
+use crate::output::{Output, Table};
+use crate::print::{one_line, print_error};
+use crate::values;
+
+/// The pause between two readings of the marks.
+const POLL: Duration = Duration::from_millis(100);
+/// How long a broker may still show the mark from before a request.
+const METADATA_DELAY_MAX: Duration = Duration::from_secs(5);
+const COLUMNS: &str = "kind name result detail";
+
+/// Options of `ottla migrate release`.
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("subject").required(true).multiple(true)))]
+pub(crate) struct Arguments {
+    /// The topics whose producers have the new address, as a regular expression; may be repeated.
+    #[arg(long, group = "subject", value_name = "REGEX")]
+    topic: Vec<String>,
+    /// Groups to move although no member waits on the new cluster; may be repeated.
+    #[arg(long, group = "subject", value_name = "REGEX")]
+    group: Vec<String>,
+    /// All topics and groups.
+    #[arg(long, group = "subject", conflicts_with_all = ["topic", "group"])]
+    all: bool,
+    /// Confirm that the old producers have stopped for good, and set no fence. Also accepts the warnings about share
+    /// groups, and those of --finish and --unfence.
+    #[arg(long)]
+    confirm: bool,
+    /// Open them at once, because the mirror or the old cluster is lost. Records that were not copied stay behind.
+    #[arg(long)]
+    force: bool,
+    /// Remove the mirror's fences from the old cluster, to go back. Delete the mirror first.
+    #[arg(long, group = "subject", requires = "from", conflicts_with_all = ["topic", "group", "all", "force", "finish"])]
+    unfence: bool,
+    /// The client properties of the old cluster, for --unfence.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["topic", "group", "all", "finish"])]
+    from: Option<PathBuf>,
+    /// End the migration: open the new registry for writes, and delete the status. Delete the mirror first.
+    #[arg(long, group = "subject", conflicts_with_all = ["topic", "group", "all", "force"])]
+    finish: bool,
+    /// How long to wait for the mirror.
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = values::duration)]
+    timeout: Duration,
+    #[command(flatten)]
+    which: Which,
+    #[command(flatten)]
+    registry: NewRegistry,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: Output,
+}
+
+/// Runs the step that the options name. Each can be repeated.
+///
+/// # Errors
+/// If the step is refused, or something chosen has not moved in time.
+pub(super) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
+    clusters::runtime()?.block_on(Box::pin(async {
+        if let Some(file) = arguments.from.as_deref().filter(|_| arguments.unfence) {
+            return Box::pin(ending::unfence(state, file, arguments)).await;
+        }
+        let mut admin = connect(state, &arguments.target).await?;
+        let (migration, others) = arguments.which.one(&mut admin).await?;
+        if arguments.finish {
+            Box::pin(ending::finish(&mut admin, migration, others, arguments)).await
+        } else if arguments.force {
+            Box::pin(force(&mut admin, &migration.unwrap_or_default().status, others, arguments)).await
+        } else {
+            Box::pin(request(&mut admin, migration.context(NO_MIGRATION)?, arguments)).await
+        }
+    }))
+}
+
+async fn request(admin: &mut Admin, mut migration: Migration, arguments: &Arguments) -> Result<()> {
+    ensure!(
+        !migration.status.summary.is_stale(now().0),
+        "the status is stale, because the mirror does not report\nhint: start the mirror; if it is lost, add --force"
+    );
+    let stages = marks::stages(&migration.status);
+    let chosen = choose(&stages.keys().cloned().collect(), arguments)?;
+    let mut held = marks::read(admin, &chosen).await?;
+    held.retain(|item, mark| mark.is_some() && stages[item] == Stage::Held);
+    let requests = plan_requests(held, &migration.status, arguments.confirm)?;
+    for item in requests.keys().filter(|item| is_share(item, &migration.status)) {
+        print_error(&format!("share {item} repeats any records that it acknowledged beyond its start offsets"));
+    }
+    marks::write(admin, &requests).await?;
+    await_moves(admin, requests.keys().cloned().collect(), arguments.timeout).await?;
+
+    let found = marks::read(admin, &chosen).await?;
+    migration.catch_up(admin).await?;
+    let outcomes: BTreeMap<_, _> =
+        chosen.iter().map(|item| (item, decide_outcome(item, &found, stages[item], &migration.status))).collect();
+    let rows = outcomes.iter().map(|(item, (result, detail))| json!([item.kind(), item.name(), result, detail]));
+    arguments.output.table(&Table::new(COLUMNS, rows), "the migration has no topics or groups");
+    let failures = outcomes.iter().filter_map(|(item, (_, detail))| Some(format!("{item}: {}", detail.as_ref()?)));
+    let failures: Vec<String> = failures.collect();
+    ensure!(failures.is_empty(), "{} of {} did not move; {}", failures.len(), chosen.len(), one_line(&failures[0]));
+    ensure!(
+        !arguments.all || migration.status.summary.is_ready,
+        "the migration is not ready, so topics or groups may be missing\nhint: `ottla migrate status` says why"
+    );
+    Ok(())
+}
+
+/// Returns the items that the options name. A pattern that matches nothing is an error, since producers would wait on.
+fn choose(known: &BTreeSet<Item>, arguments: &Arguments) -> Result<BTreeSet<Item>> {
+    let mut chosen = if arguments.all { known.clone() } else { BTreeSet::new() };
+    for (kind, texts) in [("topic", &arguments.topic), ("group", &arguments.group)] {
+        for text in texts {
+            let patterns = Patterns::parse(text).map_err(anyhow::Error::msg).with_context(|| format!("--{kind}"))?;
+            let mut found = known.iter().filter(|item| item.kind() == kind && patterns.matches(item.name())).peekable();
+            ensure!(
+                found.peek().is_some(),
+                "--{kind} must match the whole name of a {kind} of the migration (got {text}); see `ottla migrate status`"
+            );
+            chosen.extend(found.cloned());
+        }
+    }
+    Ok(chosen)
+}
+
+/// Returns the new marks of held items. A share group without a confirmation gets none.
+fn plan_requests(held: Marks, status: &Status, is_confirmed: bool) -> Result<Marks> {
+    let mut requests = Marks::new();
+    for item in held.into_keys() {
+        let hold = match &item {
+            Item::Topic(_) if !is_confirmed => {
+                ensure!(
+                    status.summary.may_fence,
+                    "the mirror may not fence the old cluster, so a forgotten producer could write where nobody reads\n\
+                     hint: set {FENCE}=true, or stop all old producers of these topics and add --confirm"
+                );
+                Hold::Fence
+            }
+            Item::Group(_) if is_share(&item, status) && !is_confirmed => continue,
+            Item::Topic(_) | Item::Group(_) => Hold::Confirm,
+        };
+        requests.insert(item, Some(hold));
+    }
+    Ok(requests)
+}
+
+fn is_share(item: &Item, status: &Status) -> bool {
+    matches!(item, Item::Group(id) if status.groups.get(id).is_some_and(|group| group.is_share))
+}
+
+/// Waits until each item has moved or was refused, or until the timeout.
+async fn await_moves(admin: &mut Admin, mut pending: BTreeSet<Item>, timeout: Duration) -> Result<()> {
+    let began = Instant::now();
+    let mut unseen = pending.clone();
+    // Even with a short timeout, the earlier mark must not pass for a refusal.
+    while !pending.is_empty() && (began.elapsed() < timeout || !unseen.is_empty()) {
+        tokio::time::sleep(POLL).await;
+        if METADATA_DELAY_MAX < began.elapsed() {
+            unseen.clear();
+        }
+        let found = match marks::read(admin, &pending).await {
+            Err(error) if error.is_retriable() => continue,
+            found => found?,
+        };
+        unseen.retain(|item| found.get(item) == Some(&Some(Hold::Wait)));
+        pending
+            .retain(|item| unseen.contains(item) || matches!(found.get(item), Some(Some(Hold::Fence | Hold::Confirm))));
+    }
+    Ok(())
+}
+
+/// Returns the result for an item, and the reason unless it has moved.
+fn decide_outcome(item: &Item, found: &Marks, stage: Stage, status: &Status) -> (&'static str, Option<String>) {
+    const SHARE: &str = "a share group repeats the records that it acknowledged beyond its start offsets; \
+        let it read to the end on the old cluster, and add --confirm";
+    let reasons = match item {
+        Item::Topic(name) => status.topics.get(name).map(|topic| (topic.delay.as_deref(), topic.refusal.as_deref())),
+        Item::Group(id) => status.groups.get(id).map(|group| (group.delay.as_deref(), group.is_share.then_some(SHARE))),
+    };
+    let (delay, refusal) = reasons.unwrap_or_default();
+    let unknown = "`ottla migrate status` says why";
+    match found.get(item) {
+        _ if stage == Stage::Conflict => {
+            ("Refused", Some("it was in use on the new cluster before it could be held".into()))
+        }
+        None => ("Refused", Some("it is missing on the new cluster".into())),
+        Some(None) => ("Moved", None),
+        Some(Some(Hold::Wait)) => ("Refused", Some(refusal.unwrap_or(unknown).into())),
+        Some(Some(Hold::Fence | Hold::Confirm)) => {
+            ("Waiting", Some(format!("{}; the request stands, and the mirror completes it", delay.unwrap_or(unknown))))
+        }
+    }
+}
+
+async fn force(admin: &mut Admin, status: &Status, others: Vec<Migration>, arguments: &Arguments) -> Result<()> {
+    let found = marks::read_all(admin, status, others).await?;
+    let known = found.keys().cloned().chain(marks::stages(status).into_keys()).collect();
+    let mut chosen = choose(&known, arguments)?;
+    chosen.retain(|item| matches!(found.get(item), Some(Some(_))));
+    let age = ottla_advice::duration(now().0.saturating_sub(status.summary.source_seen_ms) as f64 / 1000.0);
+    let rows = chosen.iter().map(|item| {
+        let last = match item {
+            Item::Topic(name) => status.topics.get(name).map(|topic| format!("lag {}", topic.lag)),
+            Item::Group(id) => {
+                status.groups.get(id).map(|group| format!("old members: {}", ottla_advice::list(&group.members)))
+            }
+        };
+        let detail = last.map_or("its last state is not known".to_owned(), |last| format!("{last}, as of {age} ago"));
+        json!([item.kind(), item.name(), "Forced", detail])
+    });
+    let table = Table::new(COLUMNS, rows);
+    if !table.is_empty() {
+        print_error(
+            "records that were not copied stay on the old cluster, and groups resume at their last copied offsets",
+        );
+    }
+    marks::write(admin, &chosen.into_iter().map(|item| (item, None)).collect()).await?;
+    arguments.output.table(&table, "none of them is held");
+    Ok(())
+}

@@ -1,0 +1,152 @@
+//! The two ends of a migration: `--unfence` reopens the old cluster, and `--finish` cleans up the new one.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use ottla_advice::{count, list};
+use ottla_client::admin::acls::{ALL, exactly};
+use ottla_client::authorization::{Permission, Rule};
+use ottla_client::{Admin, ErrorCode};
+use ottla_mirror::rights::describe;
+use ottla_mirroring::Settings;
+use ottla_mirroring::arrival::can_be_kafka_user;
+use ottla_mirroring::migration::{banner, fences, status_topic};
+use ottla_observer::migration::Migration;
+use ottla_observer::now;
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::{Arguments, marks};
+use crate::migrate::source;
+use crate::migrate::status::connect;
+use crate::migrate::verify::REGISTRY_URL;
+use crate::print::{one_line, print_error};
+
+/// The rules of one request. ZooKeeper deletes them one by one, and must finish within the timeout.
+const CHUNK: usize = 100;
+
+/// Deletes the mirror's fences on the old cluster, and leaves the owner's denials.
+pub(super) async fn unfence(state: &Path, file: &Path, arguments: &Arguments) -> Result<()> {
+    let mut old = Box::pin(source::connect(file)).await?;
+    match connect(state, &arguments.target).await {
+        Ok(mut admin) => {
+            if let (Some(mut migration), _) = arguments.which.one(&mut admin).await? {
+                await_silence(&mut admin, &mut migration, arguments).await?;
+            }
+        }
+        // The way back must not depend on the new cluster.
+        Err(_) if arguments.confirm => {}
+        Err(error) => {
+            return Err(
+                error.context("cannot check that the mirror has stopped (if the new cluster is lost, add --confirm)")
+            );
+        }
+    }
+    // A denial that outlived its tag would pass for the owner's.
+    let (denials, tags): (Vec<_>, Vec<_>) =
+        fences(&rules(&mut old.admin).await?).into_iter().partition(|rule| rule.host == "*");
+    delete(&mut old.admin, &denials).await?;
+    delete(&mut old.admin, &tags).await?;
+    let sentence = format!("removed {} from the old cluster", count(denials.len(), "fence"));
+    arguments.output.done(&sentence, &json!({"fences": denials.len()}));
+    Ok(())
+}
+
+/// Opens the registry, and deletes the banner. The status topic goes last, so that an interrupted run can be repeated.
+pub(super) async fn finish(
+    admin: &mut Admin,
+    found: Option<Migration>,
+    others: Vec<Migration>,
+    arguments: &Arguments,
+) -> Result<()> {
+    // With `--source`, a migration whose status topic was deleted can be finished too.
+    let Some(mut migration) = found.or_else(|| arguments.which.source.as_deref().map(Migration::new)) else {
+        arguments.output.done("there is no migration to finish", &json!({"finished": null}));
+        return Ok(());
+    };
+    let topic = status_topic(&migration.alias);
+    let has_topic = admin.topic(&topic).await?.is_some();
+    await_silence(admin, &mut migration, arguments).await?;
+    let mut held = marks::read_all(admin, &migration.status, others).await?;
+    held.retain(|_, mark| mark.is_some());
+    ensure!(
+        held.is_empty(),
+        "the migration still holds {}\nhint: start the mirror and run `ottla migrate release --all`, or add --force to that",
+        list(held.keys())
+    );
+    let config = &migration.status.summary.config;
+    let present = rules(admin).await?;
+    let own_banner = banner(&migration.alias);
+    let has_banner = present.contains(&own_banner);
+    if has_banner {
+        warn_of_denials(&present, !has_topic || Settings::parse(config)?.has_kafka_users, arguments.confirm)?;
+    }
+    let url = config.get(REGISTRY_URL).map(String::as_str).filter(|url| !url.is_empty());
+    // The mode of a registry that took no part is its owner's choice.
+    if (url.is_some() || !has_topic)
+        && let Some(registry) = arguments.registry.open(&arguments.target, url)?
+    {
+        let opened = Box::pin(registry.open()).await.map_err(anyhow::Error::msg);
+        opened.context("cannot open the new registry for writes (--registry names another address)")?;
+    }
+    if has_banner {
+        delete(admin, &[own_banner]).await?;
+    }
+    if has_topic {
+        admin.delete_topic(&topic).await.with_context(|| format!("cannot delete topic {topic}"))?;
+    }
+    let sentence = format!("the migration from {} is finished", migration.alias);
+    arguments.output.done(&sentence, &json!({"finished": migration.alias}));
+    Ok(())
+}
+
+/// Waits until the status is stale. A running mirror would undo the changes.
+async fn await_silence(admin: &mut Admin, migration: &mut Migration, arguments: &Arguments) -> Result<()> {
+    let began = Instant::now();
+    if !migration.status.summary.is_stale(now().0) {
+        arguments.output.remark("waiting until the mirror has been silent for 30 s");
+    }
+    while !migration.status.summary.is_stale(now().0) {
+        ensure!(began.elapsed() < arguments.timeout, "the mirror still reports; delete it first");
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        migration.catch_up(admin).await?;
+    }
+    Ok(())
+}
+
+fn warn_of_denials(rules: &[Rule], has_kafka_users: bool, is_confirmed: bool) -> Result<()> {
+    let is_at_risk = |rule: &&Rule| rule.permission == Permission::Deny && can_be_kafka_user(&rule.principal);
+    let denials: Vec<&Rule> = rules.iter().filter(is_at_risk).collect();
+    if denials.is_empty() {
+        return Ok(());
+    }
+    print_error(
+        "after the migration, an operator that manages users removes each of these denials that no KafkaUser has:",
+    );
+    for rule in denials {
+        print_error(&format!("  {}", one_line(&describe(rule))));
+    }
+    ensure!(
+        is_confirmed || !has_kafka_users,
+        "run `ottla migrate plan` again, apply its KafkaUsers, and then add --confirm"
+    );
+    Ok(())
+}
+
+async fn rules(admin: &mut Admin) -> Result<Vec<Rule>> {
+    match admin.acls(&ALL).await {
+        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(Vec::new()),
+        read => read.context("cannot read the ACLs"),
+    }
+}
+
+async fn delete(admin: &mut Admin, rules: &[Rule]) -> Result<()> {
+    for chunk in rules.chunks(CHUNK) {
+        let filters: Vec<_> = chunk.iter().map(exactly).collect();
+        for (rule, answer) in chunk.iter().zip(admin.delete_acls(&filters).await?) {
+            answer.with_context(|| format!("cannot delete the ACL {}", one_line(&describe(rule))))?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,103 @@
+//! Connects to the old cluster as the mirror does, and finds the schema registries of both clusters.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, anyhow};
+use clap::Args;
+use ottla_client::Admin;
+use ottla_config::Properties;
+use ottla_mirror::schemas::Registry;
+use ottla_mirroring::Config;
+
+use crate::clusters::Target;
+use crate::{login, services};
+
+/// The old cluster.
+#[derive(Debug)]
+pub(super) struct Source {
+    /// The content of the file that `--from` names.
+    pub(super) properties: Config,
+    pub(super) admin: Admin,
+}
+
+/// The option that selects the new cluster's registry.
+#[derive(Debug, Args)]
+pub(super) struct NewRegistry {
+    /// The new schema registry [default: that of the context or of --command-config, which also hold its login].
+    #[arg(long, value_name = "URL")]
+    registry: Option<String>,
+}
+
+/// The address of a registry, and the credentials for it.
+pub(super) struct RegistryAccess {
+    pub(super) url: String,
+    pub(super) user_info: Option<String>,
+    /// The trusted CAs, as PEM text.
+    pub(super) certificates: Option<String>,
+}
+
+/// Connects to the cluster that a Java client's properties file describes.
+///
+/// # Errors
+/// If the file is invalid, or the cluster cannot be reached.
+pub(super) async fn connect(file: &Path) -> Result<Source> {
+    let mut loaded = login::load(Some(file), &[])?;
+    login::read_pipes(&mut loaded)?;
+    let properties: Config = loaded.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+    let endpoint =
+        ottla_mirror::read_endpoint(&properties, "ottla-migrate").with_context(|| file.display().to_string())?;
+    let admin = Box::pin(Admin::connect(&endpoint.bootstrap, endpoint.settings)).await;
+    Ok(Source { properties, admin: admin.context("connect to the old cluster")? })
+}
+
+/// Returns the registry that a client's properties name in `schema.registry.url`.
+///
+/// # Errors
+/// If its URL or its trust store is invalid.
+pub(super) fn registry(properties: &Config) -> Result<Option<Registry>> {
+    RegistryAccess::read(&properties.iter().collect())?.map(|access| access.open()).transpose()
+}
+
+impl NewRegistry {
+    /// Returns the registry of the option, of the target's properties, or else at `default_url`.
+    ///
+    /// # Errors
+    /// If its URL or its trust store is invalid.
+    pub(super) fn open(&self, target: &Target, default_url: Option<&str>) -> Result<Option<Registry>> {
+        self.access(target, default_url)?.map(|access| access.open()).transpose()
+    }
+
+    /// Like [`NewRegistry::open`], without a client. As in `ottla schemas`, a stored login goes only to the stored URL.
+    pub(super) fn access(&self, target: &Target, default_url: Option<&str>) -> Result<Option<RegistryAccess>> {
+        let given = self.registry.as_deref();
+        let stored = RegistryAccess::read(&target.properties()?.0)?;
+        let stored = stored.filter(|stored| given.is_none_or(|url| url == stored.url));
+        let url = given.or(default_url).filter(|url| !url.is_empty());
+        Ok(stored.or_else(|| Some(RegistryAccess { url: url?.to_owned(), user_info: None, certificates: None })))
+    }
+}
+
+impl RegistryAccess {
+    /// Reads the keys of Confluent's clients or of a context. Of several URLs, the first is used.
+    pub(super) fn read(properties: &Properties) -> Result<Option<RegistryAccess>> {
+        let Some((_, keys)) = services::registry_in(properties).pop() else { return Ok(None) };
+        let Some(url) = ottla_mirroring::settings::list(keys.get("url").unwrap_or_default()).next() else {
+            return Ok(None);
+        };
+        let certificates = match keys.get("ssl.truststore.location").map(str::trim) {
+            Some(file) => {
+                Some(ottla_text::read(file).with_context(|| format!("read the registry's CAs as PEM from {file}"))?)
+            }
+            None => keys.get("ssl.truststore.certificates").map(str::to_owned),
+        };
+        let login = keys.get("username").zip(keys.get("password"));
+        let user_info = login.map(|(user, password)| format!("{user}:{password}"));
+        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, certificates }))
+    }
+
+    /// Returns a client. Nothing is contacted yet.
+    pub(super) fn open(&self) -> Result<Registry> {
+        Registry::new(&self.url, self.user_info.as_deref(), self.certificates.as_deref())
+            .map_err(|why| anyhow!("schema registry: {why}"))
+    }
+}
