@@ -52,6 +52,25 @@ impl Clusters {
     }
 }
 
+/// Runs a connector without tasks until the runtime is dropped.
+fn start_mirror(Clusters { old, new, .. }: &Clusters) -> tokio::runtime::Runtime {
+    let entries = [
+        ("ottla.migration", "true"),
+        ("ottla.migration.fence", "true"),
+        ("source.cluster.alias", "old"),
+        ("source.cluster.bootstrap.servers", old.bootstrap.as_str()),
+        ("target.cluster.bootstrap.servers", new.bootstrap.as_str()),
+        ("replication.factor", "1"),
+        ("offset-syncs.topic.replication.factor", "1"),
+    ];
+    let config = Config::from(entries.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    let worker = Config::from([("bootstrap.servers".to_owned(), new.bootstrap.clone())]);
+    let (tasks, _published) = tokio::sync::watch::channel(None);
+    let mirror = tokio::runtime::Runtime::new().unwrap();
+    mirror.spawn(async move { run_connector(Kind::Source, &config, &worker, tasks, Report::default()).await.unwrap() });
+    mirror
+}
+
 fn publish(shell: &Shell, key: &str, value: &Value) {
     shell.run(&format!("ottla topics create {STATUS} --if-not-exists"));
     shell.run(&format!("ottla produce {STATUS} --key {key} --value '{value}'"));
@@ -224,6 +243,25 @@ fn a_release_needs_a_fence_or_a_confirmation_and_says_why_it_waits() {
 }
 
 #[test]
+fn a_forced_topic_is_cut_over_at_the_end_of_its_copy() {
+    let clusters = Clusters::start();
+    let Clusters { old, new, .. } = &clusters;
+    clusters.on_both(&format!("ottla topics create same -p 1 -c retention.ms=-1 && {}", produce("same", "a:1 b:1")));
+    hold(new, "topic", "same");
+    publish(new, "topic/same", &json!({"ends": [1]}));
+    new.run("ottla migrate release --topic same --force");
+    new.run(&produce("same", "new:1 new:2"));
+    clusters.verify("", &[]);
+
+    old.run(&produce("same", "late:1"));
+    old.run(&commit("shop", 3));
+    let _mirror = start_mirror(&clusters);
+    await_text(new, "ottla migrate status", "1 offset beyond the cut-over");
+    // The group would differ at the offset in the mirror's last report.
+    clusters.verify("", &["Differs late same-0"]);
+}
+
+#[test]
 fn a_lost_migration_is_forced_and_finished_with_a_warning_about_denials() {
     let (shell, _broker) = Shell::with_broker(&SECURED);
     shell.run("ottla acls add --deny-principal 'User:*' --host 0.0.0.0 --operation Write --topic ottla-migration.old");
@@ -249,20 +287,7 @@ fn a_mirror_completes_a_release_and_only_its_fences_are_removed() {
     // An empty topic needs no task.
     old.run("ottla topics create orders && ottla acls add --allow-principal User:ada --operation Write --topic orders");
     old.run("ottla acls add --deny-principal 'User:*' --operation Write --topic frozen");
-    let entries = [
-        ("ottla.migration", "true"),
-        ("ottla.migration.fence", "true"),
-        ("source.cluster.alias", "old"),
-        ("source.cluster.bootstrap.servers", old.bootstrap.as_str()),
-        ("target.cluster.bootstrap.servers", new.bootstrap.as_str()),
-        ("replication.factor", "1"),
-        ("offset-syncs.topic.replication.factor", "1"),
-    ];
-    let config = Config::from(entries.map(|(key, value)| (key.to_owned(), value.to_owned())));
-    let worker = Config::from([("bootstrap.servers".to_owned(), new.bootstrap.clone())]);
-    let (tasks, _published) = tokio::sync::watch::channel(None);
-    let mirror = tokio::runtime::Runtime::new().unwrap();
-    mirror.spawn(async move { run_connector(Kind::Source, &config, &worker, tasks, Report::default()).await.unwrap() });
+    let mirror = start_mirror(&clusters);
     await_text(new, "ottla migrate status", "is ready. 0 of 1 topic");
     for _ in 0..2 {
         assert_eq!(new.cells("ottla migrate release --topic 'ord.*'", "name result"), "orders Moved");

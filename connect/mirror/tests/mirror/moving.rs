@@ -74,6 +74,16 @@ async fn request(pair: &mut Pair, topic: &str, hold: Hold) {
     pair.target.admin.alter_topic_config(topic, &mark(hold)).await.unwrap();
 }
 
+async fn release_group(pair: &mut Pair, id: &str) {
+    let group = (configs::ResourceType::Group, id);
+    pair.target.admin.alter_config(group, &mark(Hold::Confirm), Effect::Apply).await.unwrap();
+    shows(pair, "the hand-over", |status| status.groups[id].stage == Stage::Moved).await;
+}
+
+async fn reaches(cluster: &mut Cluster, id: &str, offset: i64) {
+    until(id, async || cluster.admin.group_offsets(id).await.ok().filter(|all| *all == at("orders", offset))).await;
+}
+
 async fn is_refused(pair: &mut Pair, topic: &str, reason: &str) {
     shows(pair, reason, |status| says(status.topics[topic].refusal.as_deref(), reason)).await;
     let admin = &mut pair.target.admin;
@@ -124,18 +134,23 @@ async fn a_topic_is_fenced_only_on_request_waits_for_a_transaction_and_can_go_ba
     let status = shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
     assert_eq!(status.topics["orders"].ends, [8]);
     assert_eq!(write(&pair.target, 7..9).await.unwrap(), Some(Offset(8)));
+    release_group(&mut pair, "readers").await;
+    pair.target.admin.set_group_offsets("readers", &at("orders", 9)).await.unwrap();
 
     drop(connector);
     until("the last save", async || pair.store.offset("orders", 0).filter(|offset| *offset == 7)).await;
     task.stop().await;
     let ours = fences(&pair.source.admin.acls(&acls::ALL).await.unwrap());
     pair.source.admin.delete_acls(&Vec::from_iter(ours.iter().map(acls::exactly))).await.unwrap();
-    let mut back = Pair::of(pair.source, pair.target, &format!("{IDENTITY}\nottla.failback.to=a\ntopics=orders"));
+    let settings = format!("{IDENTITY}\nottla.failback.to=a\ntopics=orders\nsync.group.offsets.enabled=true");
+    let mut back = Pair::of(pair.source, pair.target, &settings);
     back.turn();
     let mut connector = back.connector(Kind::Source);
     let _task = back.task(Kind::Source, connector.first_task().await);
     let all = until("the way back", async || back.target.read("orders", 1).await.filter(|all| 9 <= all[0].len())).await;
     assert!(all[0].iter().map(|one| &one.key).eq(records(0, 0..9, 9).iter().map(|one| &one.key)));
+    let _groups = back.task(Kind::Checkpoint, [("task.assigned.groups".to_owned(), "readers".to_owned())].into());
+    reaches(&mut back.target, "readers", all[0][8].offset.0).await;
 }
 
 #[tokio::test]
@@ -149,12 +164,12 @@ async fn a_write_ends_a_confirmation_and_a_late_one_raises_the_alarm() {
     is_refused(&mut pair, "orders", "ottla.migration.fence").await;
     request(&mut pair, "orders", Hold::Confirm).await;
     shows(&pair, "a reading", |status| says(status.topics["orders"].delay.as_deref(), "ends at offset 6")).await;
+    drop(connector);
     write(&pair.source, 6..7).await.unwrap();
+    let mirror = start(&pair).await;
     is_refused(&mut pair, "orders", "after the confirmation").await;
 
-    drop(connector);
     request(&mut pair, "orders", Hold::Confirm).await;
-    let mirror = start(&pair).await;
     shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
     drop(mirror);
     write(&pair.target, 20..25).await.unwrap();
@@ -190,14 +205,24 @@ async fn a_group_continues_on_the_target_once_its_last_member_has_left_the_sourc
 }
 
 #[tokio::test]
+async fn a_release_after_a_restart_keeps_the_commit_of_a_reader_without_members() {
+    let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
+    let mirror = start(&pair).await;
+    reaches(&mut pair.target, "readers", 3).await;
+    drop(mirror);
+    pair.target.admin.set_group_offsets("readers", &at("orders", 4)).await.unwrap();
+    let _mirror = start(&pair).await;
+    release_group(&mut pair, "readers").await;
+    assert_eq!(pair.target.admin.group_offsets("readers").await.unwrap(), at("orders", 4));
+}
+
+#[tokio::test]
 async fn a_share_group_with_unfinished_records_stays_held_until_it_is_confirmed() {
     let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
     pair.source.admin.set_offsets_of_group("workers", true, &at("orders", 2)).await.unwrap();
     let _mirror = start(&pair).await;
     // A hold treats all kinds of members alike.
     waits(&pair, &mut join(&pair.target, "workers"), "workers", "from offset 2 on").await;
-    let group = (configs::ResourceType::Group, "workers");
-    pair.target.admin.alter_config(group, &mark(Hold::Confirm), Effect::Apply).await.unwrap();
-    shows(&pair, "the hand-over", |status| status.groups["workers"].stage == Stage::Moved).await;
+    release_group(&mut pair, "workers").await;
     assert_eq!(pair.target.admin.offsets_of_group("workers", true).await.unwrap(), at("orders", 2));
 }
