@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::Offset;
 
-use super::Stage;
+use super::{GroupStatus, Stage};
 use crate::PartitionName;
 
 /// A group's offsets with their metadata.
@@ -31,10 +31,8 @@ pub struct Span {
 /// Why commits are copied. It determines whether they replace later ones, which a reader without members may have made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Occasion {
-    /// The group stays held. Only the mirror's own commits move backwards.
+    /// No member waits. A commit moves backwards only if the source's has.
     Follow,
-    /// The owner releases the group. Commits of unknown origin move backwards too.
-    Release,
     /// A member waits. All commits within the copied records move backwards.
     Join,
 }
@@ -51,6 +49,18 @@ pub enum Delay {
          or accept repeated records with `ottla migrate release --confirm`"
     )]
     Unfinished(String, i32, Offset),
+}
+
+impl GroupStatus {
+    /// Records the result of [`plan_commits`], once the target has it.
+    pub fn note_written(&mut self, commits: &Commits) {
+        for ((topic, number), (offset, _)) in commits {
+            let Ok(index) = usize::try_from(*number) else { continue };
+            let offsets = self.written.entry(topic.clone()).or_default();
+            offsets.resize(offsets.len().max(index + 1), -1);
+            offsets[index] = offset.0;
+        }
+    }
 }
 
 impl Limit {
@@ -98,21 +108,22 @@ pub fn decide_hand_over(
     Ok(commits)
 }
 
-/// Returns the commits that the mirror sets on the target, including those that it already has. `written` is the union
-/// of this process's earlier results.
+/// Returns the commits that the mirror sets on the target, including those that it already has.
 pub fn plan_commits(
     source: &Commits,
-    (target, written): (&Commits, &Commits),
+    (target, group): (&Commits, &GroupStatus),
     limits: &BTreeMap<PartitionName, Limit>,
     occasion: Occasion,
 ) -> Commits {
     let planned = source.iter().filter_map(|(name, (offset, metadata))| {
         let end = limits.get(name)?.end;
         let offset = end.min(*offset);
-        let rewinds = occasion == Occasion::Join || (occasion == Occasion::Release && !written.contains_key(name));
-        let replaces = target.get(name).is_none_or(|current| {
-            current.0 <= offset || written.get(name) == Some(current) || (rewinds && current.0 <= end)
-        });
+        let written = group.written.get(&name.0).and_then(|all| all.get(name.1 as usize)).copied().map(Offset);
+        // A killed mirror may have written later commits than it has stored.
+        let rewinds = occasion == Occasion::Join || written.is_some_and(|written| offset < written);
+        let replaces = target
+            .get(name)
+            .is_none_or(|current| current.0 <= offset || written == Some(current.0) || (rewinds && current.0 <= end));
         replaces.then(|| (name.clone(), (offset, metadata.clone())))
     });
     planned.collect()

@@ -83,6 +83,8 @@ pub struct GroupStatus {
     pub is_waiting: bool,
     /// Whether the source denies joins.
     pub is_fenced: bool,
+    /// The offsets that the mirror last gave the held group, by topic and partition; -1 for none.
+    pub written: BTreeMap<String, Vec<i64>>,
     /// Why its hand-over waits.
     pub delay: Option<String>,
 }

@@ -117,7 +117,7 @@ impl World {
             && let Ok(last) = decide_hand_over(&at(self.source_commit), &spans, &only(limit), false)
         {
             self.target_commits =
-                plan_commits(&last, (&self.target_commits, &Commits::new()), &only(limit), Occasion::Join);
+                plan_commits(&last, (&self.target_commits, &GroupStatus::default()), &only(limit), Occasion::Join);
             self.save();
             self.is_group_marked = fails;
             self.has_group_moved = !fails;
@@ -150,13 +150,16 @@ fn a_name_that_the_target_already_uses_is_a_conflict() {
 fn a_commit_moves_backwards_unless_a_reader_on_the_target_has_made_it() {
     let limits = only(Limit { end: Offset(10), is_final: true });
     let rewinds = |target, written: Commits| {
-        [Occasion::Follow, Occasion::Release, Occasion::Join]
-            .map(|occasion| plan_commits(&at(3), (&at(target), &written), &limits, occasion) == at(3))
+        let mut group = GroupStatus::default();
+        group.note_written(&written);
+        [Occasion::Follow, Occasion::Join]
+            .map(|occasion| plan_commits(&at(3), (&at(target), &group), &limits, occasion) == at(3))
     };
-    assert_eq!(rewinds(7, at(7)), [true, true, true]);
-    assert_eq!(rewinds(7, Commits::new()), [false, true, true]);
-    assert_eq!(rewinds(7, at(3)), [false, false, true]);
-    assert_eq!(rewinds(11, Commits::new()), [false, false, false]);
+    assert_eq!(rewinds(7, at(7)), [true, true]);
+    assert_eq!(rewinds(7, at(6)), [true, true], "the source was reset after a kill");
+    assert_eq!(rewinds(7, Commits::new()), [false, true]);
+    assert_eq!(rewinds(7, at(3)), [false, true]);
+    assert_eq!(rewinds(11, at(6)), [false, false]);
 }
 
 #[test]

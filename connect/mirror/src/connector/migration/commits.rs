@@ -27,7 +27,6 @@ struct Followed {
     source: Option<Commits>,
     /// Since when the group has been queued for a write.
     due: Option<Instant>,
-    written: Commits,
 }
 
 impl<'a> Committer<'a> {
@@ -99,7 +98,7 @@ impl<'a> Committer<'a> {
 
     /// Writes a group's commits to the target, within the limits.
     pub(super) async fn write(
-        &mut self,
+        &self,
         clusters: &mut Clusters,
         id: &str,
         (commits, limits): (&Commits, &Limits),
@@ -111,11 +110,9 @@ impl<'a> Committer<'a> {
         let is_share = self.is_share(id);
         let target = clusters.target.get().await?;
         let current = Box::pin(read_group(target, id, is_share)).await?;
-        let group = self.groups.entry(id.to_owned()).or_default();
-        // After a failure, it is unknown which commits are the mirror's.
-        let mut written = std::mem::take(&mut group.written);
-        let mut planned = plan_commits(commits, (&current, &written), limits, occasion);
-        written.extend(planned.clone());
+        let known = self.migration.state.lock().status.groups.get(id).cloned().unwrap_or_default();
+        let mut planned = plan_commits(commits, (&current, &known), limits, occasion);
+        let written = planned.clone();
         planned.retain(|name, commit| current.get(name) != Some(&*commit));
         if is_share && !planned.is_empty() {
             let offsets: Offsets = planned.into_iter().map(|(name, commit)| (name, commit.0)).collect();
@@ -123,7 +120,7 @@ impl<'a> Committer<'a> {
         } else if !planned.is_empty() {
             Box::pin(target.set_group_commits(id, &planned)).await?;
         }
-        group.written = written;
+        self.migration.change_group(id, |group| group.note_written(&written));
         Ok(())
     }
 

@@ -135,7 +135,14 @@ impl HandOver<'_> {
         let group = state.status.groups.entry(id.to_owned()).or_default();
         group.is_share = is_share.unwrap_or(group.is_share);
         if group.stage != stage {
-            *group = GroupStatus { stage, members: Vec::new(), is_waiting: false, delay: None, ..*group };
+            *group = GroupStatus {
+                stage,
+                members: Vec::new(),
+                written: BTreeMap::new(),
+                is_waiting: false,
+                delay: None,
+                ..*group
+            };
         }
     }
 
@@ -185,7 +192,7 @@ impl HandOver<'_> {
                     Some(format!("waiting until it has had no members for {} s: {reason}", EMPTY_MIN.as_secs()))
                 }
                 (Ok(commits), _) => {
-                    let occasion = if waiting.contains(&id) { Occasion::Join } else { Occasion::Release };
+                    let occasion = if waiting.contains(&id) { Occasion::Join } else { Occasion::Follow };
                     let written = self.committer.write(&mut self.clusters, &id, (&commits, &limits), occasion).await;
                     complete.extend(written.is_ok().then(|| id.clone()));
                     written.err().map(|error| format!("cannot commit its offsets on the target: {error}"))
