@@ -88,7 +88,7 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
     }
     let topic = InternalTopic::migration(context)?;
     let follower = Follower::new(topic.name.clone(), context.endpoint(Role::TargetConsumer)?, Status::replay);
-    let status = loop {
+    let mut status = loop {
         let read = Box::pin(async {
             topic.ensure().await?;
             follower.read_existing().await
@@ -101,6 +101,8 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
     };
     let writer = Writer::new(topic, context.endpoint(Role::TargetProducer)?);
     let store = tokio::sync::Mutex::new(Store { writer, stored: status.clone(), unsent: Vec::new() });
+    // Any topic may have been confirmed meanwhile. The first reading of the marks clears the others.
+    status.topics.values_mut().for_each(TopicStatus::backdate_confirmation);
     let state = Mutex::new(State { source_seen_ms: status.summary.source_seen_ms, status, ..State::default() });
     let migration = Migration { context, tasks, state, store };
     let surveying = Box::pin(survey::run(&migration, Clusters::new(context, Duration::MAX)?));

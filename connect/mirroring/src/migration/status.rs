@@ -61,6 +61,8 @@ pub struct TopicStatus {
     pub written_ms: Option<i64>,
     /// Whether the source denies writes.
     pub is_fenced: bool,
+    /// The sum of the source's ends for which the owner's confirmation is valid.
+    pub confirmed_total: Option<i64>,
     /// Why a requested cut-over waits.
     pub delay: Option<String>,
     /// Why the last request was turned down.

@@ -26,6 +26,21 @@ pub enum Verdict {
     Lapse,
 }
 
+impl TopicStatus {
+    /// Ties a confirmation to the last survey, because the source could not be read when it was given.
+    pub fn backdate_confirmation(&mut self) {
+        if self.stage == Stage::Held && self.confirmed_total.is_none() {
+            self.confirmed_total = Some(self.ends.iter().sum::<i64>() + self.lag);
+        }
+    }
+
+    /// Returns whether the source has grown since the confirmation. The first reading after it is remembered.
+    pub fn check_growth(&mut self, source: &[Offset]) -> bool {
+        let total: i64 = source.iter().map(|end| end.0).sum();
+        *self.confirmed_total.get_or_insert(total) < total
+    }
+}
+
 /// Decides on a topic with this mark, given the ends of its partitions. Silence alone never opens it.
 pub fn decide_request(hold: Hold, (earlier, age): Earlier<'_>, source: &[Offset], target: &[Offset]) -> Verdict {
     let quiet_min = match hold {
@@ -60,7 +75,7 @@ pub fn decide_status(
         TopicStatus { stage: Stage::Held, lag, late: 0, ..status }
     } else if known.is_some_and(|known| known.stage != Stage::Conflict) {
         let late = source.map_or(status.late, |source| beyond(source, &status.ends));
-        TopicStatus { stage: Stage::Moved, lag: 0, late, delay: None, refusal: None, ..status }
+        TopicStatus { stage: Stage::Moved, lag: 0, late, confirmed_total: None, delay: None, refusal: None, ..status }
     } else {
         TopicStatus { stage: Stage::Conflict, ..status }
     }

@@ -139,6 +139,17 @@ proptest! {
 }
 
 #[test]
+fn a_confirmation_that_the_mirror_has_missed_counts_from_the_last_survey() {
+    let mut missed = TopicStatus { ends: vec![3], lag: 2, ..TopicStatus::default() };
+    let mut seen = missed.clone();
+    assert!(!seen.check_growth(&[Offset(6)]));
+    for (topic, last) in [(&mut missed, 5), (&mut seen, 6)] {
+        topic.backdate_confirmation();
+        assert_eq!([last, last + 1].map(|end| topic.check_growth(&[Offset(end)])), [false, true]);
+    }
+}
+
+#[test]
 fn a_name_that_the_target_already_uses_is_a_conflict() {
     let conflict = decide_status(None, false, None, None);
     assert_eq!(decide_status(Some(&conflict), false, None, None).stage, Stage::Conflict);

@@ -8,7 +8,7 @@ use ottla_client::{ClientError, ConfigChange, Edge, Isolation, Offset, OffsetQue
 use ottla_config::catalogue::HOLD_KEY;
 use ottla_mirroring::identical::{Delay, IMPORT};
 use ottla_mirroring::migration::topics::{FENCED_QUIET_MIN, Verdict, decide_request, decide_status};
-use ottla_mirroring::migration::{Hold, Stage};
+use ottla_mirroring::migration::{Hold, Stage, TopicStatus};
 use tokio::time::Instant;
 
 use super::fence::{Fencer, Fencing, SPREADING};
@@ -17,7 +17,8 @@ use super::{Clusters, METADATA_DELAY_MAX, Migration, POLL_INTERVAL, RIGHTS_DELAY
 
 /// How long a copy may be behind an idle source before an open transaction is looked for.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
-const LAPSED: &str = "the source got records after the confirmation; stop its producers, and release the topic again";
+const LAPSED: &str = "the source got records just before or after the confirmation; stop its producers, and release \
+                      the topic again";
 const NOT_MIRRORED: &str = "the source no longer has the topic, or the mirror excludes it; delete the copy, or open it \
                             as it is with `ottla migrate release --force`";
 
@@ -44,6 +45,11 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
     let mut cut_over = CutOver { migration, clusters, fencer, requests: BTreeMap::new() };
     loop {
         let result = Box::pin(cut_over.round()).await;
+        if result.is_err() || !migration.has_rights() {
+            for name in cut_over.asking_for(Hold::Confirm) {
+                migration.change_topic(&name, TopicStatus::backdate_confirmation);
+            }
+        }
         migration.report("cut topics over", result);
         tokio::time::sleep(if cut_over.requests.is_empty() { POLL_INTERVAL } else { FENCED_QUIET_MIN }).await;
     }
@@ -73,6 +79,9 @@ impl CutOver<'_> {
         let mut known = std::mem::take(&mut self.requests);
         known.retain(|_, request| request.withdrawn.is_none_or(|since| since.elapsed() < METADATA_DELAY_MAX));
         for (name, settings) in found {
+            if mark_of(&settings) != Some(Hold::Confirm) {
+                migration.change_topic(&name, |topic| topic.confirmed_total = None);
+            }
             let Some(hold) = mark_of(&settings).filter(|hold| *hold != Hold::Wait && is_copy(&settings)) else {
                 migration.change_topic(&name, |topic| topic.delay = None);
                 continue;
@@ -132,7 +141,13 @@ impl CutOver<'_> {
             let (earlier, since) = request.earlier.take().unwrap_or_else(|| (ends.to_vec(), Instant::now()));
             request.earlier = Some((ends.to_vec(), if earlier == ends { since } else { Instant::now() }));
             let age = asked.saturating_duration_since(since);
-            match decide_request(request.hold, (earlier.as_slice(), age), ends, copied) {
+            let mut verdict = decide_request(request.hold, (earlier.as_slice(), age), ends, copied);
+            self.migration.change_topic(name, |topic| {
+                if request.hold == Hold::Confirm && topic.check_growth(ends) {
+                    verdict = Verdict::Lapse;
+                }
+            });
+            match verdict {
                 Verdict::Open => {
                     self.migration.change_topic(name, |topic| topic.ends = ends.iter().map(|end| end.0).collect());
                     self.migration.state.lock().opened.insert(name.clone(), Instant::now());
@@ -205,6 +220,7 @@ impl CutOver<'_> {
         for (name, request) in &mut self.requests {
             if answers.get(name).is_some_and(Result::is_ok) {
                 request.withdrawn = Some(Instant::now());
+                self.migration.change_topic(name, |topic| topic.confirmed_total = None);
             }
         }
         answers.into_values().collect()
