@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args};
-use ottla_client::Admin;
+use ottla_client::{Admin, Edge, NewRecord, OffsetQuery, Producer, ProducerSettings};
 use ottla_mirroring::filter::Patterns;
-use ottla_mirroring::migration::{Hold, Stage, Status};
+use ottla_mirroring::migration::{Hold, Stage, Status, status_topic};
 use ottla_mirroring::settings::FENCE;
 use ottla_observer::migration::Migration;
 use ottla_observer::now;
@@ -91,7 +91,7 @@ pub(super) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         if arguments.finish {
             Box::pin(ending::finish(&mut admin, migration, others, arguments)).await
         } else if arguments.force {
-            Box::pin(force(&mut admin, &migration.unwrap_or_default().status, others, arguments)).await
+            Box::pin(force(state, &mut admin, &migration.unwrap_or_default(), others, arguments)).await
         } else {
             Box::pin(request(&mut admin, migration.context(NO_MIGRATION)?, arguments)).await
         }
@@ -216,11 +216,29 @@ fn decide_outcome(item: &Item, found: &Marks, stage: Stage, status: &Status) -> 
     }
 }
 
-async fn force(admin: &mut Admin, status: &Status, others: Vec<Migration>, arguments: &Arguments) -> Result<()> {
+async fn force(
+    state: &Path,
+    admin: &mut Admin,
+    migration: &Migration,
+    others: Vec<Migration>,
+    arguments: &Arguments,
+) -> Result<()> {
+    let status = &migration.status;
     let found = marks::read_all(admin, status, others).await?;
     let known = found.keys().cloned().chain(marks::stages(status).into_keys()).collect();
     let mut chosen = choose(&known, arguments)?;
     chosen.retain(|item| matches!(found.get(item), Some(Some(_))));
+    let names = chosen.iter().filter(|item| matches!(item, Item::Topic(name) if status.topics.contains_key(name)));
+    let names = Vec::from_iter(names.map(Item::name));
+    if !names.is_empty() {
+        match Box::pin(store_ends(admin, (state, &arguments.target), &migration.alias, &names)).await {
+            Ok(are_final) => ensure!(are_final, "the mirror still copies these topics; stop it, or omit --force"),
+            // The last resort must work in a damaged cluster too.
+            Err(error) => print_error(&format!(
+                "cannot store where the copies end, so groups that move later may repeat records: {error:#}"
+            )),
+        }
+    }
     let age = ottla_advice::duration(now().0.saturating_sub(status.summary.source_seen_ms) as f64 / 1000.0);
     let rows = chosen.iter().map(|item| {
         let last = match item {
@@ -241,4 +259,25 @@ async fn force(admin: &mut Admin, status: &Status, others: Vec<Migration>, argum
     marks::write(admin, &chosen.into_iter().map(|item| (item, None)).collect()).await?;
     arguments.output.table(&table, "none of them is held");
     Ok(())
+}
+
+/// Stores the ends of copies, which nothing tells once producers write. Returns whether they are still the same.
+async fn store_ends(admin: &mut Admin, (state, target): (&Path, &Target), alias: &str, names: &[&str]) -> Result<bool> {
+    let mut partitions = Vec::new();
+    for (name, topic) in admin.topics_named(names).await? {
+        partitions.extend((0..topic?.partitions.len() as i32).map(|number| (name.clone(), number)));
+    }
+    let ends = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?;
+    let mut status = Status::default();
+    for name in &partitions {
+        status.forced.entry(name.0.clone()).or_default().push(ends.get(name).context("a partition has no leader")?.0);
+    }
+    let changes = status.changes_since(&Status::default()).into_iter();
+    let records = changes.map(|(key, value)| NewRecord { key: Some(key), value: Some(value), ..NewRecord::default() });
+    let (addresses, connection) = target.connection(state, "")?;
+    let settings = ProducerSettings { delivery_max: connection.timeout, connection, ..ProducerSettings::default() };
+    let mut producer = Producer::connect(&addresses, settings).await?;
+    producer.send(&status_topic(alias), &Vec::from_iter(records)).await?;
+    tokio::time::sleep(POLL).await;
+    Ok(admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await? == ends)
 }

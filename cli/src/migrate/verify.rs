@@ -135,7 +135,10 @@ async fn compare(state: &Path, arguments: &Arguments) -> Result<(Findings, usize
     if let Some(migration) = &mut migration {
         migration.catch_up(&mut comparison.new.admin).await?;
     }
-    let status = migration.unwrap_or_default().status;
+    let mut status = migration.unwrap_or_default().status;
+    for (name, ends) in &status.forced {
+        status.topics.entry(name.clone()).and_modify(|topic| topic.note_forced(ends));
+    }
     // The list omits topics that the mirror's user may see, but not this one.
     let known: Vec<&str> = status.topics.keys().map(String::as_str).filter(|name| is_chosen(name)).collect();
     for (name, answer) in comparison.old.admin.topics_named(&known).await? {

@@ -52,6 +52,7 @@ type Changes = BTreeMap<String, ConfigChange>;
 struct Migration<'a> {
     context: &'a Context,
     tasks: &'a Tasks,
+    follower: Follower<Status>,
     state: Mutex<State>,
     store: tokio::sync::Mutex<Store>,
 }
@@ -104,7 +105,7 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
     // Any topic may have been confirmed meanwhile. The first reading of the marks clears the others.
     status.topics.values_mut().for_each(TopicStatus::backdate_confirmation);
     let state = Mutex::new(State { source_seen_ms: status.summary.source_seen_ms, status, ..State::default() });
-    let migration = Migration { context, tasks, state, store };
+    let migration = Migration { context, tasks, follower, state, store };
     let surveying = Box::pin(survey::run(&migration, Clusters::new(context, Duration::MAX)?));
     let counting = Box::pin(census::run(&migration, LazyAdmin::new(context.endpoint(Role::SourceAdmin)?)));
     let cutting_over = Box::pin(topics::run(&migration, Clusters::new(context, URGENT_TIMEOUT)?));

@@ -1,6 +1,6 @@
 //! The records of a migration's status topic, which the mirror writes, and commands and the console read.
 //!
-//! The keys are `summary`, `topic/NAME` and `group/ID`. The values are JSON, and `null` removes an entry.
+//! The keys are `summary`, `topic/NAME`, `group/ID` and `forced/NAME`. The values are JSON, and `null` removes an entry.
 
 use std::collections::BTreeMap;
 
@@ -101,6 +101,9 @@ pub struct Status {
     pub topics: BTreeMap<String, TopicStatus>,
     /// The groups by id.
     pub groups: BTreeMap<String, GroupStatus>,
+    /// The ends of copies just before `ottla migrate release --force` opened them. Only that command writes them.
+    #[serde(skip)]
+    pub forced: BTreeMap<String, Vec<i64>>,
 }
 
 /// Returns the name of the status topic for the source with this alias.
@@ -128,6 +131,8 @@ impl Status {
             replay_entry(&mut self.topics, name, value);
         } else if let Some(id) = key.strip_prefix("group/") {
             replay_entry(&mut self.groups, id, value);
+        } else if let Some(name) = key.strip_prefix("forced/") {
+            replay_entry(&mut self.forced, name, value);
         } else if key == "summary"
             && let Ok(summary) = serde_json::from_slice::<Option<Summary>>(value)
         {
@@ -139,6 +144,7 @@ impl Status {
     pub fn changes_since(&self, stored: &Status) -> Vec<KeyValue> {
         let mut records = changed_entries("topic", &stored.topics, &self.topics);
         records.extend(changed_entries("group", &stored.groups, &self.groups));
+        records.extend(changed_entries("forced", &stored.forced, &self.forced));
         if self.summary != stored.summary {
             records.push(record("summary".to_owned(), &self.summary));
         }

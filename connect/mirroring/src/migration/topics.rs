@@ -27,6 +27,13 @@ pub enum Verdict {
 }
 
 impl TopicStatus {
+    /// Takes over the ends of a forced release. If that was interrupted, the mirror has copied on and knows later ones.
+    pub fn note_forced(&mut self, forced: &[i64]) {
+        if self.stage == Stage::Held && self.ends.iter().sum::<i64>() < forced.iter().sum::<i64>() {
+            self.ends = forced.to_vec();
+        }
+    }
+
     /// Ties a confirmation to the last survey, because the source could not be read when it was given.
     pub fn backdate_confirmation(&mut self) {
         if self.stage == Stage::Held && self.confirmed_total.is_none() {

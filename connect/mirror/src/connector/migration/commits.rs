@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{Admin, Answers, ClientError, Edge, ErrorCode, Offset, OffsetQuery, Offsets};
 use ottla_mirroring::PartitionName;
+use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::migration::Stage;
 use ottla_mirroring::migration::groups::{Commits, Limit, Occasion, Span, decide_hand_over, plan_commits};
 use tokio::time::Instant;
 
+use super::survey::is_copy;
 use super::{Clusters, Ends, Migration, POLL_INTERVAL, ends_of, partitions, read_ends};
 use crate::report::now;
 
@@ -50,7 +52,7 @@ impl<'a> Committer<'a> {
             queue.extend(group.due.map(|due| ((due, id), commits)));
         }
         let topics = topics_of(queue.values());
-        let limits = self.limits(&read_ends(&mut clusters.target, &topics).await?);
+        let limits = Box::pin(self.read_limits(clusters, &topics)).await?;
         let began = Instant::now();
         for ((_, id), commits) in queue {
             let written = self.write(clusters, &id, (&commits, &limits), Occasion::Follow).await;
@@ -81,7 +83,7 @@ impl<'a> Committer<'a> {
         if !names.is_empty() {
             starts = Box::pin(clusters.source.get().await?.offsets(&names, OffsetQuery::Edge(Edge::Beginning))).await?;
         }
-        let limits = self.limits(&read_ends(&mut clusters.target, &topics).await?);
+        let limits = Box::pin(self.read_limits(clusters, &topics)).await?;
         let decide = |id: &str, answer: Result<Commits, ClientError>| -> Result<Commits, String> {
             let commits = answer.map_err(|error| match error.code() {
                 Some(ErrorCode::UnstableOffsetCommit) => "waiting for an open transaction on the source".to_owned(),
@@ -149,8 +151,10 @@ impl<'a> Committer<'a> {
         Ok(answers)
     }
 
-    /// Returns the limits of the partitions that are copies, given the target's ends.
-    fn limits(&self, target: &Ends) -> Limits {
+    /// Returns the limits of the partitions that are copies.
+    async fn read_limits(&self, clusters: &mut Clusters, topics: &[String]) -> Result<Limits, ClientError> {
+        let target = read_ends(&mut clusters.target, topics).await?;
+        let settings = clusters.topic_settings(topics, &[IMPORT]).await?;
         let state = self.migration.state.lock();
         let mut limits = Limits::new();
         for name in target.keys() {
@@ -158,12 +162,15 @@ impl<'a> Committer<'a> {
                 continue;
             };
             let is_final = topic.stage == Stage::Moved;
-            for (index, end) in ends_of(target, name).unwrap_or_default().iter().enumerate() {
+            if !is_final && !settings.get(name).is_some_and(is_copy) {
+                continue; // it was opened after the last survey, so its end may include its producers' records
+            }
+            for (index, end) in ends_of(&target, name).unwrap_or_default().iter().enumerate() {
                 let end = if is_final { Offset(topic.ends.get(index).copied().unwrap_or(0)) } else { *end };
                 limits.insert((name.clone(), index as i32), Limit { end, is_final });
             }
         }
-        limits
+        Ok(limits)
     }
 
     fn is_share(&self, id: &str) -> bool {

@@ -61,6 +61,7 @@ impl Survey<'_> {
         let names = Vec::from_iter(names);
         let target = read_ends(&mut self.clusters.target, &names).await?;
         let settings = self.clusters.topic_settings(&names, &[IMPORT, IMPORT_SOURCE_KEY, HOLD_KEY]).await?;
+        Box::pin(self.read_forced(&settings)).await?;
         let mut unmarked = Vec::new();
         let mut leftover = Vec::new();
         for name in &names {
@@ -82,6 +83,22 @@ impl Survey<'_> {
         let mut answers = self.clusters.alter_topics(&unmarked, &marking(Some(Hold::Wait))).await?;
         answers.extend(self.clusters.alter_topics(&leftover, &marking(None)).await?);
         answers.into_values().collect()
+    }
+
+    /// Reads the last ends of the topics that were opened without the mirror.
+    async fn read_forced(&mut self, settings: &BTreeMap<String, Config>) -> Result<(), ClientError> {
+        let migration = self.migration;
+        let opened: BTreeSet<String> = (migration.state.lock().status.topics.iter())
+            .filter(|&(name, topic)| topic.stage == Stage::Held && settings.get(name).is_some_and(|own| !is_copy(own)))
+            .map(|(name, _)| name.clone())
+            .collect();
+        if !opened.is_empty() {
+            let stored = migration.follower.read_existing().await?;
+            for (name, ends) in stored.forced.iter().filter(|&(name, _)| opened.contains(name)) {
+                migration.change_topic(name, |topic| topic.note_forced(ends));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the ends of all selected topics.
