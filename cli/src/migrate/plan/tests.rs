@@ -155,11 +155,11 @@ fn a_more_permissive_target_is_an_obstacle() {
 fn no_rule_or_quota_is_dropped_because_a_kafka_user_cannot_have_it() {
     let mut survey = both("");
     for (operation, users, words) in [
-        (Operation::Read, "svc_Orders", "not a valid name"),
+        (Operation::Read, "shop/orders", "not a valid name"),
         (Operation::Read, "ada CN=ada", "share the KafkaUser ada"),
         (Operation::Read, "migration-mirror", "share the KafkaUser migration-mirror"),
         (Operation::TwoPhaseCommit, "ada", "no KafkaUser can have its rule"),
-        (Operation::Read, "CN=Ada,O=shop ANONYMOUS", ""),
+        (Operation::Read, "CN=Ada,O=shop ANONYMOUS svc_Orders", ""),
     ] {
         survey.old.rights.acls = acls(Permission::Deny, operation, users);
         check(&survey, "", words);
@@ -205,4 +205,17 @@ fn old_clients_are_found_in_the_metrics() {
         clients::inspect(page, &mut findings);
         assert_eq!(findings.0.first().map(|(kind, ..)| *kind), expected, "{page}");
     }
+}
+
+#[test]
+fn a_restricted_user_does_not_become_a_super_user() {
+    let mut survey = both("");
+    survey.new.rights.super_users = Some(BTreeSet::from(["User:ada".to_owned()]));
+    check(&survey, "", "");
+    survey.old.rights.acls = acls(Permission::Allow, Operation::Read, "ada");
+    check(&survey, "", "User:ada: is a super user");
+    survey.new.user = Some("ada".to_owned());
+    check(&survey, "", "");
+    survey.old.rights.acls = acls(Permission::Deny, Operation::Write, "ada");
+    check(&survey, "--no-users", "give it another login");
 }

@@ -204,10 +204,15 @@ async fn a_migration_copies_all_rights_but_fences_and_those_of_kafka_users() {
 async fn no_topic_migrates_to_a_target_that_is_more_open() {
     let mut source = Cluster::with_property(SECURED).await;
     source.create("pay", 1, &[]).await;
-    source.admin.create_acls(&[reader("pay", "ann")]).await.unwrap();
+    source.admin.create_acls(&[rule(PatternType::Literal, "pay", "User:ann", Permission::Deny)]).await.unwrap();
     has_users(&mut source, &["ann"]).await;
     let open = format!("{SECURED}\nallow.everyone.if.no.acl.found=true");
-    for (property, problem) in [("num.partitions=1", "has no authorizer"), (open.as_str(), "allow.everyone")] {
+    let exempt = format!("{SECURED};User:ann");
+    for (property, problem) in [
+        ("num.partitions=1", "has no authorizer"),
+        (open.as_str(), "target has allow.everyone"),
+        (exempt.as_str(), "who is a super user"),
+    ] {
         let mut pair = Pair::of(source.share().await, Cluster::with_property(property).await, "");
         let connector = migrate(&mut pair);
         connector.running.wait_for_problem(problem).await;
@@ -251,6 +256,15 @@ fn rights_that_go_beyond_the_source_are_found() {
     let target = side(&extra, "User:ann");
     for (principal, count) in [("User:bob", 0), ("User:ann", 1), ("Group:interns", 1)] {
         assert_eq!(openness(&denying(principal), &target).len(), count, "{principal}");
+    }
+    let source = denying("User:bob");
+    let open = Rights { allows_everyone: Some(true), ..source.clone() };
+    for (source, target, words) in [
+        (&source, Rights { super_users: None, ..target.clone() }, "allow Alter"),
+        (&open, open.clone(), "allow.everyone"),
+        (&side(&[], "User:root"), Rights { acls: Acls::NoAuthorizer, ..target.clone() }, "no authorizer"),
+    ] {
+        assert!(openness(source, &target).concat().contains(words), "{words}");
     }
     assert_eq!(extra_permissions(&denying("User:ann"), &target), (extra[..2].to_vec(), extra[2..].to_vec()));
 }

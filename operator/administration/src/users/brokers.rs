@@ -384,7 +384,9 @@ mod tests {
 
     #[test]
     fn the_mirror_and_the_operator_agree_on_the_owner_of_a_principal() {
-        for principal in ["User:ann", "ann", "User:CN=ann", "CN=ann", "User:CN=a,O=b", "User:*", "Group:a", "User:"] {
+        let principals =
+            "User:ann ann User:CN=ann CN=ann User:CN=a,O=b User:* Group:a User: svc_Orders a.b -a a/b a.b/c a/b/c";
+        for principal in principals.split(' ') {
             assert_eq!(can_be_kafka_user(principal), name_of(principal).is_some(), "{principal}");
         }
         assert!(!can_be_kafka_user("User:ANONYMOUS"));

@@ -364,6 +364,9 @@ fn brokers_forget_users_without_a_resource_but_for_those_that_are_meant_to_stay(
         ("User:*", None),
         ("User:CN=my-cluster-kafka,O=io.strimzi", None),
         ("Group:admins", None),
+        ("User:svc_Orders", None),
+        ("User:shop/checkout", Some("shop/checkout")),
+        ("User:kafka/host@REALM", None),
     ] {
         assert_eq!(name_of(principal), name, "{principal}");
     }

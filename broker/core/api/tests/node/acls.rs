@@ -7,12 +7,13 @@ use ottla_vocabulary::Principal;
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_acls_request::DeleteAclsFilter;
+use ottla_wire::describe_configs_request::DescribeConfigsResource;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
     CreateAclsRequest, CreateAclsResponse, CreatePartitionsRequest, DeleteAclsRequest, DeleteAclsResponse,
-    DescribeAclsRequest, DescribeAclsResponse, ErrorCode, FetchRequest, FetchResponse, Message, MetadataRequest,
-    MetadataResponse,
+    DescribeAclsRequest, DescribeAclsResponse, DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode,
+    FetchRequest, FetchResponse, Message, MetadataRequest, MetadataResponse,
 };
 
 use crate::world::{Came, World, batch, read, reply, values};
@@ -49,7 +50,9 @@ fn create(world: &mut World, creations: Vec<AclCreation<'static>>) -> Vec<(Error
 /// Kafka's codes for operations and permissions.
 const READ: i8 = 3;
 const WRITE: i8 = 4;
+const ALTER: i8 = 7;
 const CLUSTER_ACTION: i8 = 9;
+const DESCRIBE_CONFIGS: i8 = 10;
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 
@@ -188,4 +191,28 @@ fn a_large_metadata_response_is_reused_only_for_the_same_rights_and_metadata() {
     let grown = CreatePartitionsTopic { name: "secret".into(), count: 2, assignments: None };
     world.ask(&CreatePartitionsRequest { topics: vec![grown].into(), ..Default::default() }, 3);
     assert_eq!(topics(&mut world, "admin", 12), [200, 2]);
+}
+
+#[test]
+fn super_users_are_described_only_by_name_and_to_those_who_may_change_rules() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), AUTHORIZED);
+    speak_as(&mut world, "admin");
+    let rules = vec![creation("User:*", DESCRIBE_CONFIGS, "", ALLOW), creation("User:alice", ALTER, "", ALLOW)];
+    create(&mut world, rules);
+    for (user, key, is_shown) in [
+        ("alice", Some("ottla.authorizer.super.users"), true),
+        ("bob", Some("ottla.authorizer.super.users"), false),
+        ("alice", Some("super.users"), false),
+        ("alice", None, false),
+    ] {
+        speak_as(&mut world, user);
+        let configuration_keys = key.map(|key| vec![std::borrow::Cow::from(key)].into());
+        let resource = DescribeConfigsResource { resource_type: 4, resource_name: "1".into(), configuration_keys };
+        let bytes = world.ask(&DescribeConfigsRequest { resources: vec![resource].into(), ..Default::default() }, 4);
+        let response = read::<DescribeConfigsResponse<'_>>(&bytes, 4);
+        let result = response.results.iter().next().unwrap();
+        let has_list = result.configs.iter().any(|entry| entry.value.as_deref() == Some("User:admin;User:node-1"));
+        assert_eq!((result.error_code, has_list), (0, is_shown), "{user} {key:?}");
+    }
 }
