@@ -34,7 +34,19 @@ pub struct TopicConfig {
 pub fn can_be_kafka_user(principal: &str) -> bool {
     let user = principal.strip_prefix("User:").unwrap_or(principal);
     let name = user.strip_prefix("CN=").unwrap_or(user);
-    !name.is_empty() && name != "ANONYMOUS" && !name.contains(['=', ',', ':', '*'])
+    // A tenant's user has its namespace in front.
+    name.split_once('/').map_or(is_object_name(name), |(namespace, name)| {
+        is_object_name(namespace) && !namespace.contains('.') && namespace.len() <= 63 && is_object_name(name)
+    })
+}
+
+/// Returns whether Kubernetes accepts a name.
+fn is_object_name(name: &str) -> bool {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    name.len() <= 253
+        && name.starts_with(is_plain)
+        && name.ends_with(is_plain)
+        && name.chars().all(|letter| is_plain(letter) || matches!(letter, '-' | '.'))
 }
 
 /// Divides the effective configuration of a source topic.

@@ -2,16 +2,19 @@
 
 use ottla_crds::kafka::{AuthorizationType, ClusterSpec};
 
+use crate::{names, tenancy};
+
 /// The environment variable with the users that are left alone although they have no KafkaUser. A Kafka resource may
 /// override it for its own users.
 pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
 
 /// Returns the KafkaUser name for a principal: `alice` for `User:alice`, `CN=alice` and `User:CN=alice`. Returns `None`
-/// for principals that no KafkaUser can have, such as longer distinguished names.
+/// for principals that no KafkaUser can have, such as longer distinguished names and `svc_Orders`.
 pub fn name_of(principal: &str) -> Option<&str> {
     let name = principal.strip_prefix("User:").unwrap_or(principal);
     let name = name.strip_prefix("CN=").unwrap_or(name);
-    (!name.is_empty() && !name.contains(['=', ',', ':', '*'])).then_some(name)
+    let (namespace, resource) = tenancy::split(name);
+    (namespace.is_none_or(names::is_namespace) && names::is_valid(resource)).then_some(name)
 }
 
 /// Returns whether the ACLs of KafkaUsers are managed in a cluster.
