@@ -16,7 +16,7 @@ use ottla_wire::describe_configs_response::{
 use ottla_wire::{Budget, DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode, WireError};
 
 use super::{check_right, is_own_id};
-use crate::call::{Context, Encoded, Failure, Operation};
+use crate::call::{self, Context, Encoded, Failure, Operation};
 
 /// Kafka's type code for an unknown key.
 const KIND_UNKNOWN: i8 = 0;
@@ -148,7 +148,7 @@ fn describe_one<'a>(
             // Included only when requested by name, so that tools that list or copy a broker's configuration see only
             // Kafka's keys.
             if selection.names.is_some() {
-                described.extend(of_reports(context));
+                described.extend(of_reports(context, selection));
             }
             Ok(to_wire(selection, described))
         }
@@ -189,10 +189,23 @@ fn to_wire<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -
     entries.collect()
 }
 
-/// Returns the state that the shell reports, as read-only entries.
-fn of_reports(context: &Context<'_>) -> impl Iterator<Item = describe::Described> {
+/// Returns the authorizer's settings, which a migration compares with its source's denials. They have names of their own,
+/// because Kafka hides the values. Only a peer that could grant itself any right gets them.
+fn of_authorizer(context: &Context<'_>, selection: &Selection<'_>) -> Vec<(String, String)> {
+    const NAMES: [&str; 2] = ["ottla.authorizer.super.users", "ottla.authorizer.allow.everyone.if.no.acl.found"];
+    let Some(config) = &context.view.config.authorization else { return Vec::new() };
+    let is_requested = NAMES.iter().any(|name| selection.includes(name));
+    if !is_requested || !context.allows_quietly(Operation::Alter, call::Resource::Cluster) {
+        return Vec::new();
+    }
+    let super_users = Vec::from_iter(config.super_users.iter().map(ToString::to_string)).join(";");
+    NAMES.into_iter().map(str::to_owned).zip([super_users, config.allows_unmentioned.to_string()]).collect()
+}
+
+/// Returns the state that the shell and the authorizer report, as read-only entries.
+fn of_reports(context: &Context<'_>, selection: &Selection<'_>) -> impl Iterator<Item = describe::Described> {
     let entries = context.view.reports.map(|reports| reports.entries()).unwrap_or_default();
-    entries.into_iter().map(|(name, value)| describe::Described {
+    entries.into_iter().chain(of_authorizer(context, selection)).map(|(name, value)| describe::Described {
         name,
         value: Some(value),
         read_only: true,
@@ -201,7 +214,7 @@ fn of_reports(context: &Context<'_>) -> impl Iterator<Item = describe::Described
         synonyms: Vec::new(),
         kind: Some(Kind::String),
         documentation: Some(
-            "State of the running node: fingerprints of loaded certificates, slow requests, or the error of an external service.",
+            "State of the running node: fingerprints of loaded certificates, slow requests, authorization, or the error of an external service.",
         ),
     })
 }
