@@ -5,19 +5,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::rule::EVERYONE;
-use ottla_authorization::{PatternType, Permission, Rule};
+use ottla_authorization::{Operation, PatternType, Permission, ResourceType, Rule};
 use ottla_client::admin::quotas::QuotaEntity;
 use ottla_client::admin::{acls, configs};
 use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_config::broker::authorization::{CLASS, STANDARD};
 use ottla_mirroring::Config;
 use ottla_mirroring::migration::without_fences;
 
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+const SUPER_USERS: &str = "super.users";
+/// Brokers hide the values of both keys. Ottla's show them under these names to a principal with Alter on the cluster.
+const SHOWN_ALLOW_EVERYONE: &str = "ottla.authorizer.allow.everyone.if.no.acl.found";
+const SHOWN_SUPER_USERS: &str = "ottla.authorizer.super.users";
 
 /// The ACLs of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Acls {
-    /// All rules, except for the fences and banners of migrations.
+    /// All rules, except for [`Rights::foreign`], and the fences and banners of migrations.
     Rules(BTreeSet<Rule>),
     /// The brokers allow everything.
     NoAuthorizer,
@@ -30,6 +35,10 @@ pub enum Acls {
 pub struct Rights {
     /// The ACLs.
     pub acls: Acls,
+    /// The rules about a vendor's own resources or operations, which no request to Ottla can name.
+    pub foreign: Vec<Rule>,
+    /// The class of the authorizer, if the brokers tell it.
+    pub authorizer: Option<String>,
     /// The quotas, or why they cannot be read.
     pub quotas: Result<BTreeMap<QuotaEntity, BTreeMap<String, f64>>, String>,
     /// Whether a resource without rules is open to everyone; `None` if the brokers do not tell.
@@ -51,46 +60,58 @@ impl Rights {
 /// # Errors
 /// Only if another attempt may succeed.
 pub async fn read(admin: &mut Admin) -> Result<Rights, ClientError> {
+    let mut foreign = Vec::new();
     let acls = match settled(admin.acls(&acls::ALL).await)? {
-        Ok(rules) => Acls::Rules(without_fences(&rules)),
+        Ok(mut rules) => {
+            foreign.extend(rules.extract_if(.., |rule| {
+                rule.pattern.resource_type == ResourceType::Unknown || rule.operation == Operation::Unknown
+            }));
+            Acls::Rules(without_fences(&rules))
+        }
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Acls::NoAuthorizer,
         Err(error) => Acls::Unreadable(error.to_string()),
     };
     let quotas = settled(admin.quotas().await)?.map_err(|error| error.to_string());
     let broker = settled(Box::pin(broker_config(admin)).await)?.unwrap_or_default();
-    let allows_everyone = match broker.get(ALLOW_EVERYONE) {
-        Some(entry) => entry.value.as_ref().map(|value| value.trim().eq_ignore_ascii_case("true")),
+    let allows_everyone = match broker.get(SHOWN_ALLOW_EVERYONE).or(broker.get(ALLOW_EVERYONE)) {
+        Some(value) => value.as_ref().map(|value| value.trim().eq_ignore_ascii_case("true")),
         // Brokers hide the values of an authorizer's keys, but list those that are set.
-        None => broker.contains_key("authorizer.class.name").then_some(false),
+        None => broker.contains_key(CLASS).then_some(false),
     };
-    let listed = broker.get("super.users").and_then(|entry| entry.value.as_ref());
+    let listed = broker.get(SHOWN_SUPER_USERS).or(broker.get(SUPER_USERS)).and_then(Option::as_ref);
     let super_users =
         listed.map(|list| list.split(';').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect());
-    Ok(Rights { acls, quotas, allows_everyone, super_users })
+    Ok(Rights { acls, foreign, authorizer: broker.get(CLASS).cloned().flatten(), quotas, allows_everyone, super_users })
 }
 
 /// Returns the reasons why the target might allow what the source's rules deny, even once it has those rules.
 pub fn openness(source: &Rights, target: &Rights) -> Vec<String> {
-    if source.rules().is_empty() {
+    let denies_by_default = matches!(source.acls, Acls::Rules(_)) && source.allows_everyone == Some(false);
+    if source.rules().is_empty() && !denies_by_default {
         return Vec::new();
     }
+    let denials = source.rules().iter().filter(|rule| rule.permission == Permission::Deny);
+    let denied = BTreeSet::from_iter(denials.map(|rule| &rule.principal));
+    let may_exempt = target.super_users.is_none() && denied.iter().any(|principal| principal.as_str() != EVERYONE);
     let mut findings = Vec::from_iter(match (&target.acls, target.allows_everyone) {
         (Acls::NoAuthorizer, _) => {
-            Some("the source has ACLs, but the target has no authorizer; turn on its authorization".to_owned())
+            Some("the source enforces ACLs, but the target has no authorizer; turn on its authorization".to_owned())
         }
         (Acls::Unreadable(why), _) => {
             Some(format!("the target's ACLs cannot be read ({why}); allow Describe on that cluster"))
         }
-        (_, Some(false)) => None,
-        _ if source.allows_everyone == Some(true) => None,
+        _ if target.authorizer.as_ref().is_some_and(|class| class.trim() != STANDARD) => {
+            Some("the target's authorizer asks a service that can overrule ACLs; use simple authorization".to_owned())
+        }
+        // Even if the source has it too: a copy would be open to everyone until its permissions have arrived.
         (_, Some(true)) => Some(format!("the target has {ALLOW_EVERYONE}=true; remove that setting")),
-        (_, None) => Some(format!(
-            "the target may have {ALLOW_EVERYONE}=true; remove that setting even if it is false, because brokers hide its \
-             value, and allow DescribeConfigs on that cluster"
+        (_, Some(false)) if !may_exempt => None,
+        _ => Some(format!(
+            "the target hides {SUPER_USERS} and {ALLOW_EVERYONE} from this login; allow Alter and DescribeConfigs on \
+             that cluster"
         )),
     });
-    let denials = source.rules().iter().filter(|rule| rule.permission == Permission::Deny);
-    for principal in BTreeSet::from_iter(denials.map(|rule| &rule.principal)) {
+    for principal in denied {
         let is_super = |side: &Rights| side.super_users.as_ref().is_some_and(|users| users.contains(principal));
         if is_super(target) && !is_super(source) {
             findings.push(format!(
@@ -163,14 +184,15 @@ pub(crate) fn settled<T>(result: Result<T, ClientError>) -> Result<Result<T, Cli
     }
 }
 
-/// Returns the configuration of the first broker that responds.
-async fn broker_config(admin: &mut Admin) -> Result<BTreeMap<String, configs::Config>, ClientError> {
+/// Returns the authorizer's settings on the first broker that responds.
+async fn broker_config(admin: &mut Admin) -> Result<BTreeMap<String, Option<String>>, ClientError> {
+    const KEYS: [&str; 5] = [CLASS, ALLOW_EVERYONE, SUPER_USERS, SHOWN_ALLOW_EVERYONE, SHOWN_SUPER_USERS];
     let mut result = Ok(BTreeMap::new());
     for id in admin.cluster().await?.brokers {
-        result = admin.config(configs::ResourceType::Broker, &id.to_string()).await;
+        result = async { admin.at_broker(id).await?.broker_config(id, KEYS).await }.await;
         if !result.as_ref().is_err_and(ClientError::is_retriable) {
             break;
         }
     }
-    result
+    Ok(result?.into_iter().map(|(key, setting)| (key, setting.value)).collect())
 }

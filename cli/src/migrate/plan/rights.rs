@@ -74,7 +74,7 @@ fn why_unknown(old: &OldCluster) -> Option<String> {
     if let Acls::Unreadable(why) = &old.rights.acls {
         return Some(format!("the old ACLs cannot be read ({why}), which takes Describe on the cluster"));
     }
-    let class = old.authorizer.as_deref().filter(|class| !AUTHORIZERS.contains(&class.trim()))?;
+    let class = old.rights.authorizer.as_deref().filter(|class| !AUTHORIZERS.contains(&class.trim()))?;
     Some(format!("the authorizer {class} may have rules that are not ACLs, and those cannot move"))
 }
 
@@ -88,7 +88,7 @@ fn inspect_rules(arguments: &Arguments, survey: &Survey, mirror: Option<&String>
     if old.rights.acls == Acls::NoAuthorizer {
         return;
     }
-    if old.authorizer.is_none() {
+    if old.rights.authorizer.is_none() {
         findings
             .note("rights", "the old brokers do not name their authorizer; only ACLs move, and no roles or policies");
     }
@@ -96,25 +96,51 @@ fn inspect_rules(arguments: &Arguments, survey: &Survey, mirror: Option<&String>
         Some(names) => findings.note_all("super users", "do not move, and pass the fence", names),
         None => findings.note("super users", "do not move, and pass the fence; the old brokers do not name them"),
     }
-    if new.rights.super_users.is_none() {
-        findings
-            .note("super users", "the new brokers do not name theirs; check that the old ACLs restrict none of them");
-    }
+    inspect_super_users(survey, mirror, findings);
+    let foreign = old.rights.foreign.iter().map(|rule| &rule.principal);
+    findings.note_all("rights", "these principals' rules on a vendor's own resources do not move", foreign);
     let with_hosts = rules(old).filter(|rule| rule.host != ALL_HOSTS).map(|rule| &rule.principal);
     let detail = "the new brokers may see other client addresses than those in the rules of these principals";
     findings.note_all("rights", detail, with_hosts);
+    let binding = Vec::from_iter(rules(old).filter(|rule| stops_mirror(rule, arguments, old)));
+    // As a super user, it would pass its own denial, which is an obstacle too.
+    for rule in binding.iter().filter(|rule| Some(&rule.principal) == mirror) {
+        let detail =
+            format!("is denied by a copied rule ({}); give it another login on the new cluster", describe(rule));
+        findings.obstacle("mirror", detail);
+    }
     let kind = match mirror.zip(new.rights.super_users.as_ref()) {
         Some((mirror, super_users)) if super_users.contains(mirror) => return,
         Some(_) => Kind::Obstacle,
         // An obstacle would remain after its remedy.
         None => Kind::Note,
     };
-    let binding = rules(old).filter(|rule| rule.principal == EVERYONE || Some(&rule.principal) == mirror);
-    for rule in binding.filter(|rule| stops_mirror(rule, arguments, old)) {
+    for rule in binding.iter().filter(|rule| rule.principal == EVERYONE) {
         let who = mirror.map_or("its principal", String::as_str);
         let detail =
             format!("is stopped by a copied rule ({}); make {who} a super user of the new cluster", describe(rule));
         findings.add(kind, "mirror", detail);
+    }
+}
+
+/// Names those who become super users. That is an obstacle for one whom the old rules limit, unless it does the migration.
+fn inspect_super_users(survey: &Survey, mirror: Option<&String>, findings: &mut Findings) {
+    let Survey { old, new, .. } = survey;
+    let Some(names) = &new.rights.super_users else {
+        if new.rights.acls != Acls::NoAuthorizer && rules(old).next().is_some() {
+            findings.obstacle("super users", "of the new cluster are hidden; allow Alter and DescribeConfigs on it");
+        }
+        return;
+    };
+    findings.note_all("super users", "pass all copied rules on the new cluster", names);
+    // A principal that a token or a certificate decides may be any of them.
+    let kind = if mirror.is_some() { Kind::Obstacle } else { Kind::Note };
+    let own = new.user.as_ref().map(|user| format!("User:{user}"));
+    let exempt = Vec::from_iter(old.rights.super_users.iter().flatten().chain(mirror).chain(&own));
+    for name in names.iter().filter(|name| !exempt.contains(name) && rules(old).any(|rule| rule.principal == **name)) {
+        let detail = "is a super user of the new cluster, but has ACLs on the old one; remove it from super.users, or if \
+                      it is a super user of both, delete those ACLs";
+        findings.add(kind, name, detail);
     }
 }
 

@@ -33,8 +33,6 @@ pub(super) struct Survey {
 pub(super) struct OldCluster {
     pub(super) properties: Properties,
     pub(super) rights: Rights,
-    /// The class of the authorizer, if the brokers tell it.
-    pub(super) authorizer: Option<String>,
     /// The topics that move, with their settings.
     pub(super) topics: BTreeMap<String, BTreeMap<String, ConfigEntry>>,
     pub(super) skipped_topics: BTreeSet<String>,
@@ -168,7 +166,6 @@ async fn observe_old(
     Ok(OldCluster {
         properties: source.properties.iter().collect(),
         rights: Box::pin(rights::read(admin)).await?,
-        authorizer: Box::pin(broker_setting(admin, "authorizer.class.name")).await?,
         bytes: Box::pin(size(admin, &names.into_iter().collect())).await,
         topics,
         skipped_topics: skipped.iter().filter(|topic| !topic.is_internal).map(|topic| topic.name.clone()).collect(),

@@ -22,6 +22,8 @@ const IAM: &str = "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n\
 fn both(old_login: &str) -> Survey {
     let rights = Rights {
         acls: Acls::Rules(BTreeSet::new()),
+        foreign: Vec::new(),
+        authorizer: None,
         quotas: Ok(BTreeMap::new()),
         allows_everyone: Some(false),
         super_users: Some(BTreeSet::new()),
@@ -29,7 +31,6 @@ fn both(old_login: &str) -> Survey {
     let old = OldCluster {
         properties: Properties::parse(&format!("bootstrap.servers=old:9092\n{old_login}")).unwrap(),
         rights: rights.clone(),
-        authorizer: None,
         topics: BTreeMap::from([("orders".to_owned(), BTreeMap::new())]),
         skipped_topics: BTreeSet::new(),
         groups: BTreeMap::new(),
@@ -127,7 +128,7 @@ fn rights_that_cannot_be_read_are_an_obstacle_until_the_owner_takes_them_over() 
     let mut unreadable = both("");
     unreadable.old.rights.acls = Acls::Unreadable("refused".to_owned());
     let mut vendor = both("");
-    vendor.old.authorizer = Some("com.example.Roles".to_owned());
+    vendor.old.rights.authorizer = Some("com.example.Roles".to_owned());
     for (survey, words) in [(unreadable, "cannot be read"), (vendor, "com.example.Roles"), (both(IAM), "IAM policies")]
     {
         check(&survey, "", words);

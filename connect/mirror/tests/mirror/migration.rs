@@ -247,6 +247,8 @@ async fn a_migration_carries_effective_settings_and_leaves_the_targets_own_topic
 fn rights_that_go_beyond_the_source_are_found() {
     let side = |rules: &[Rule], super_user: &str| Rights {
         acls: Acls::Rules(rules.iter().cloned().collect()),
+        foreign: Vec::new(),
+        authorizer: None,
         quotas: Ok(BTreeMap::new()),
         allows_everyone: Some(false),
         super_users: Some([super_user.to_owned()].into()),
@@ -261,6 +263,7 @@ fn rights_that_go_beyond_the_source_are_found() {
     let open = Rights { allows_everyone: Some(true), ..source.clone() };
     for (source, target, words) in [
         (&source, Rights { super_users: None, ..target.clone() }, "allow Alter"),
+        (&source, Rights { authorizer: Some("Keycloak".to_owned()), ..target.clone() }, "overrule"),
         (&open, open.clone(), "allow.everyone"),
         (&side(&[], "User:root"), Rights { acls: Acls::NoAuthorizer, ..target.clone() }, "no authorizer"),
     ] {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_authorization::{Operation, Permission, ResourceType, Rule};
+use ottla_authorization::{Permission, Rule};
 use ottla_client::admin::quotas::{QuotaChanges, QuotaEntity, USER};
 use ottla_client::admin::{acls, configs};
 use ottla_client::{ClientError, ConfigChange, Effect};
@@ -117,11 +117,10 @@ impl<'a> RightsSync<'a> {
         let (owned, permissions): (Vec<Rule>, Vec<Rule>) =
             missing(source, target, Permission::Allow).into_iter().partition(|rule| self.is_owned(&rule.principal));
         let (extra, _) = extra_permissions(source, target);
-        let foreign = Vec::from_iter(source.rules().iter().filter(|rule| is_foreign(rule)).cloned());
         for (subject, rules, text) in [
             ("missing permissions", owned, "is missing on the target; add it to the KafkaUser"),
             ("extra permissions", extra, "exists only on the target; delete it unless it is needed"),
-            ("foreign rules", foreign, "is not copied, because Kafka has no such resource or operation"),
+            ("foreign rules", source.foreign.clone(), "is not copied, because Kafka has no such resource or operation"),
         ] {
             self.note(subject, rules.iter().map(|rule| format!("the ACL \"{}\" {text}", describe(rule))).collect());
         }
@@ -219,12 +218,7 @@ impl<'a> RightsSync<'a> {
 /// Returns the source's denials or permissions that the target lacks.
 fn missing(source: &Rights, target: &Rights, permission: Permission) -> Vec<Rule> {
     let rules = source.rules().difference(target.rules());
-    rules.filter(|rule| rule.permission == permission && !is_foreign(rule)).cloned().collect()
-}
-
-/// Returns whether a rule is about a vendor's own resource or operation, which no request to the target can name.
-fn is_foreign(rule: &Rule) -> bool {
-    rule.pattern.resource_type == ResourceType::Unknown || rule.operation == Operation::Unknown
+    rules.filter(|rule| rule.permission == permission).cloned().collect()
 }
 
 fn describe_entity(entity: &QuotaEntity) -> String {
