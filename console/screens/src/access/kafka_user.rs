@@ -266,7 +266,9 @@ mod tests {
     async fn a_new_kafka_user_is_offered_only_under_a_free_and_valid_name() {
         let preview = |principal| plan(&json!({"type": "simple"}), principal).0;
         assert!(preview("carl").yaml.is_some());
-        for (principal, warnings) in [("ada", 0), ("bob", 0), ("ottla_console", 0), ("dora@example.com", 1)] {
+        for (principal, warnings) in
+            [("ada", 0), ("bob", 0), ("ottla_console", 0), ("dora@example.com", 0), ("other/dora", 1)]
+        {
             let Preview { yaml, consequences, .. } = preview(principal);
             assert_eq!((yaml, consequences.len()), (None, warnings), "{principal}");
         }
