@@ -6,10 +6,12 @@ use ottla_replicas::counts::BrokerCount;
 use ottla_simulation::cluster::{Client, Cluster, Connection, Death, Layout, Voting};
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, CreateTopicsRequest, EndTxnRequest, EndTxnResponse,
-    ErrorCode, InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse, Records,
+    ErrorCode, InitProducerIdRequest, InitProducerIdResponse, ListOffsetsRequest, ListOffsetsResponse, ProduceRequest,
+    ProduceResponse, Records,
 };
 
 use crate::configs::{TOPIC, set};
@@ -240,4 +242,32 @@ fn a_deposed_leader_counts_its_parked_batch() {
     assert!(cluster.until(30_000, has_counted).unwrap());
     drain(&mut cluster, &mut connection);
     assert!(connection.is_closed());
+}
+
+#[test]
+fn the_debugging_replica_sees_unreplicated_records_unless_they_are_imported() {
+    for (imports, expected) in [(true, [0, 0]), (false, [0, 1])] {
+        let mut cluster = begin(7);
+        let mut bytes = batch(&cluster, "a", BatchOptions::default());
+        if imports {
+            let view = BatchView::parse(&bytes).unwrap();
+            bytes = import::encode(view.header(), view.records_bytes(), Offset::ZERO);
+        } else {
+            release(&mut cluster);
+        }
+        let place = leader(&cluster, ORDERS);
+        cluster.freeze(if place == 2 { 3 } else { 2 }, true);
+        let _connection = send(&cluster, &[bytes], -1);
+        cluster.pass(500).unwrap();
+        let ends = [-1, -2].map(|replica_id| {
+            let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }].into();
+            let topics = vec![ListOffsetsTopic { name: ORDERS.into(), partitions }].into();
+            let request = ListOffsetsRequest { replica_id, topics, ..Default::default() };
+            let bytes = cluster.ask(place, &request, 7, 1000).unwrap().unwrap();
+            let response: ListOffsetsResponse<'_> = cluster.read(&bytes, 7).unwrap();
+            let topic = response.topics.iter().next().unwrap();
+            topic.partitions.iter().next().unwrap().offset
+        });
+        assert_eq!(ends, expected);
+    }
 }
