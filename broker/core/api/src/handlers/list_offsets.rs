@@ -19,6 +19,8 @@ use crate::call::{
 
 /// The first version whose responses include the leader epoch.
 const EPOCHS: i16 = 4;
+/// The replica id that asks for the log's end instead of the high watermark. It needs no further right, as in Kafka.
+const DEBUGGING_REPLICA: i32 = -2;
 /// The least time that a disk gets. Kafka applies the timeout only to tiered storage, so clients may send a tiny one.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
@@ -67,7 +69,11 @@ pub(crate) fn handle<'a>(
             partitions,
         });
     }
-    let isolation = Isolation::of(request.isolation_level);
+    let isolation = if request.replica_id == DEBUGGING_REPLICA {
+        Isolation::Replicate
+    } else {
+        Isolation::of(request.isolation_level)
+    };
     // Versions before 10 have no timeout.
     let timeout = u64::try_from(request.timeout_ms).ok().filter(|millis| 0 < *millis).map(Duration::from_millis);
     let deadline = timeout.map(|timeout| context.now.instant + timeout.max(TIMEOUT_MIN));
@@ -98,7 +104,8 @@ impl Referral for ListOffsetsRequest<'_> {
             partitions: topic.partitions.into_iter().map(partition).collect(),
         });
         let ListOffsetsRequest { isolation_level, timeout_ms, .. } = *self;
-        ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.collect(), timeout_ms }
+        let replica_id = if self.replica_id == DEBUGGING_REPLICA { DEBUGGING_REPLICA } else { -1 };
+        ListOffsetsRequest { replica_id, isolation_level, topics: topics.collect(), timeout_ms }
     }
 
     fn read(answer: &PeerAnswer) -> Result<Vec<Self::Outcome>, PeerError> {

@@ -291,6 +291,7 @@ impl Partition {
         let (offset, epoch) = match spec {
             OffsetSpec::Latest if !status.knows_end(status.found_end, high_watermark) => return None,
             OffsetSpec::Latest if isolation == Isolation::ReadCommitted => (status.last_stable, role.epoch),
+            OffsetSpec::Latest if self.lists_log_end(isolation) => (status.log_end, role.epoch),
             OffsetSpec::Latest => (high_watermark, role.epoch),
             OffsetSpec::EarliestLocal if status.log_start < status.local_start => return None,
             OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
@@ -315,6 +316,12 @@ impl Partition {
     ) -> Result<ListedOffset, ErrorCode> {
         let found = self.list_local_offset(isolation, known, spec)?;
         if self.may_be_offloaded(spec) { Err(ErrorCode::OffsetMovedToTieredStorage) } else { Ok(found) }
+    }
+
+    /// Returns whether the latest offset includes unreplicated records. Imports never count, because a cut-over takes the
+    /// copy's end as proof that its records survive an election.
+    fn lists_log_end(&self, isolation: Isolation) -> bool {
+        isolation == Isolation::Replicate && !self.settings.load().imports
     }
 
     /// Looks up an offset in the local log. Fails if it leaves a slow scan in `scans`.
@@ -345,6 +352,7 @@ impl Partition {
             };
             match spec {
                 OffsetSpec::Latest if !knows_end => Err(ErrorCode::OffsetNotAvailable),
+                OffsetSpec::Latest if self.lists_log_end(isolation) => Ok(at(log.log_end(), role.epoch)),
                 OffsetSpec::Latest => Ok(at(end, role.epoch)),
                 OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
                     let start = if spec == OffsetSpec::Earliest { log.partition_start() } else { log.log_start() };
