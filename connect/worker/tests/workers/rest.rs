@@ -135,3 +135,39 @@ fn a_task_without_its_secret_fails_until_it_is_restarted() {
     worker.await_states(&RUNNING);
     rig.check_mirroring();
 }
+
+#[test]
+fn a_login_sends_only_what_the_providers_allow() {
+    let rig = Rig::start();
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().display();
+    let worker = rig.worker(&format!("config.providers.dir.param.allowed.paths={root}/open,{root}/token\n"));
+    let strimzi = "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler";
+    let kafka = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler";
+    let amazon = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler";
+    let file = |option: &str, name: &str| format!("oauth.{option}.location=\"{root}/{name}\"");
+    let request = format!("oauth.client.id=a oauth.token.endpoint.uri=\"http://{}\"", worker.address);
+    for (handler, options, is_allowed) in [
+        (strimzi, file("access.token", "token"), true),
+        (strimzi, file("access.token", "open/a"), true),
+        (strimzi, file("access.token", "closed"), false),
+        (strimzi, file("access.token", "open/../closed"), false),
+        (strimzi, file("access.token", "open:a"), false),
+        (strimzi, format!("{request} {}", file("client.assertion", "closed")), false),
+        (strimzi, format!("{request} {}", file("client.secret", "closed")), false),
+        (strimzi, "oauth.access.token=\"${strimzienv:UNSET}\"".to_owned(), false),
+        (kafka, String::new(), false),
+        (amazon, String::new(), false),
+    ] {
+        for prefix in ["source.cluster.sasl", "producer.override.sasl"] {
+            let mut config = rig.config(1);
+            config[format!("{prefix}.mechanism")] = json!("OAUTHBEARER");
+            config[format!("{prefix}.login.callback.handler.class")] = json!(handler);
+            config[format!("{prefix}.jaas.config")] = json!(format!("M required {options};"));
+            config[format!("{prefix}.oauthbearer.token.endpoint.url")] = json!(format!("file:{root}/closed"));
+            // A validation creates no client.
+            let said = worker.call("PUT", "/connector-plugins/MirrorSource/config/validate", &config).1.to_string();
+            assert_eq!(said.contains("the worker does not allow"), !is_allowed, "{prefix} {handler} {options}");
+        }
+    }
+}

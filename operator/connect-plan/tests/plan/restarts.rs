@@ -304,3 +304,19 @@ fn workers_log_no_settings_unless_asked_and_follow_that_without_a_restart() {
     namespace.converge(&mut connect);
     assert!(!is_quiet(&namespace) && namespace.restarted.is_empty());
 }
+
+#[test]
+fn native_workers_allow_the_token_files_of_their_connectors() {
+    let hidden = json!({"sasl.mechanism": "OAUTHBEARER", "sasl.jaas.config": "${strimzienv:JAAS}"});
+    for (login, paths) in [
+        (json!({"type": "oauth", "accessTokenLocation": "/var/token"}), "/opt/kafka,/var/token"),
+        (json!({"type": "oauth", "accessTokenLocation": "token"}), "/opt/kafka"),
+        (json!({"type": "custom", "sasl": true, "config": hidden}), "/opt/kafka,/mnt"),
+    ] {
+        let mut resource = mirror();
+        resource.spec["mirrors"][0]["source"]["authentication"] = login;
+        let namespace = running(resource).0;
+        let files = namespace.get(ObjectKind::ConfigMap, "my-mirrormaker2-config").to_string();
+        assert!(files.contains(&format!("allowed.paths={paths}\\n")), "{files}");
+    }
+}
