@@ -1,7 +1,8 @@
 //! The settings of Java's Kafka clients: which keys apply to which client of a connector, and which of them the native
 //! mirror honors.
 
-use ottla_config::broker::oauth_client::{self, HANDLER, OAuthClientConfig};
+use ottla_config::broker::oauth_client::{self, Grant, HANDLER, OAuthClientConfig};
+use ottla_config::broker::service::SecretSource;
 use ottla_config::jaas::LoginModule;
 use ottla_vocabulary::Secret;
 
@@ -192,9 +193,7 @@ pub fn uses_iam(client: &Config) -> bool {
 
 /// Returns an error if a login by OAuth or IAM needs Java's handler, which has more options and also reads variables.
 pub fn unsupported_login(client: &Config) -> Option<SettingError> {
-    /// Replaces a value that is not known yet. It is valid as a URL, a path, a name and a secret.
-    const ANY: &str = "https://unresolved.invalid";
-    let mut module = LoginModule::parse(client.get(JAAS)?).ok()?;
+    let module = LoginModule::parse(client.get(JAAS)?).ok()?;
     if uses_iam(client) {
         let option = module.options.keys().find(|name| !IAM_OPTIONS.contains(&name.as_str()))?;
         let remedy = "give the role to the pod or the machine, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
@@ -204,11 +203,49 @@ pub fn unsupported_login(client: &Config) -> Option<SettingError> {
     if !is_oauth || client.get(HANDLER).is_some_and(|class| has_placeholder(class)) {
         return None;
     }
+    read_unresolved(client, module).err().map(|(key, why)| SettingError::new(key, why))
+}
+
+/// Returns the sources of what a client's login sends to a broker or a provider. Its placeholders must be resolved.
+pub fn sent_secrets(client: &Config) -> Vec<SecretSource> {
+    if uses_iam(client) {
+        // The token contains the key's id, wherever the keys come from, but never the secret key.
+        return vec![SecretSource::Variable("AWS_ACCESS_KEY_ID".to_owned())];
+    }
+    let module = client.get(JAAS).and_then(|text| LoginModule::parse(text.trim()).ok());
+    let login = module.and_then(|module| OAuthClientConfig::read(&client.iter().collect(), &module).ok());
+    login.map(secrets).unwrap_or_default()
+}
+
+/// Returns the files that a login by OAuth sends, or `None` if a placeholder hides its options.
+pub fn token_files(client: &Config) -> Option<Vec<String>> {
+    let is_oauth = client.get("sasl.mechanism").is_some_and(|name| name.trim() == "OAUTHBEARER") && !uses_iam(client);
+    let Some(text) = client.get(JAAS).filter(|_| is_oauth) else { return Some(Vec::new()) };
+    let sources = read_unresolved(client, LoginModule::parse(text).ok()?).map(secrets).ok()?;
+    let files = sources.into_iter().filter_map(|source| match source {
+        SecretSource::File(path) => Some(path),
+        SecretSource::Text(_) | SecretSource::Variable(_) => None,
+    });
+    Some(files.collect())
+}
+
+fn secrets(login: OAuthClientConfig) -> Vec<SecretSource> {
+    match login.grant {
+        Grant::Given(token) => vec![token],
+        Grant::Requested { basic, form, .. } => {
+            form.into_iter().map(|(_, value)| value).chain(basic.map(|(_, secret)| secret)).collect()
+        }
+    }
+}
+
+fn read_unresolved(client: &Config, mut module: LoginModule) -> Result<OAuthClientConfig, (&'static str, String)> {
+    /// Replaces a value that is not known yet. It is valid as a URL, a path, a name and a secret.
+    const ANY: &str = "https://unresolved.invalid";
     for value in module.options.values_mut().filter(|value| has_placeholder(value.reveal())) {
         *value = Secret::new(ANY);
     }
     let known = client.iter().map(|(key, value)| (key, if has_placeholder(value) { ANY } else { value.as_str() }));
-    OAuthClientConfig::read(&known.collect(), &module).err().map(|(key, why)| SettingError::new(key, why))
+    OAuthClientConfig::read(&known.collect(), &module)
 }
 
 /// Returns whether a key says where a cluster is or how to authenticate to it.

@@ -3,14 +3,15 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
-use ottla_config::providers::{Providers, is_declaration};
-use ottla_config::{ConfigErrors, Properties};
+use ottla_config::broker::service::SecretSource;
+use ottla_config::providers::{Providers, Source, is_declaration};
+use ottla_config::{ConfigError, ConfigErrors, Properties};
 use ottla_coordination::Config;
 use ottla_coordination::settings::WorkerSettings;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint};
-use ottla_mirroring::client::FOREIGN_HANDLER;
-use ottla_mirroring::settings::conceal;
+use ottla_mirroring::client::{self, FOREIGN_HANDLER, Role};
+use ottla_mirroring::settings::{conceal, list};
 use ottla_mirroring::worker::{UNKNOWN, unsupported};
 
 /// The settings that a connector inherits from its worker.
@@ -57,6 +58,7 @@ impl WorkerProperties {
     }
 
     /// Resolves the placeholders of a connector or a task with the worker's providers, and adds inherited settings.
+    /// Fails if a placeholder or a login reaches beyond the providers' allowlists.
     pub(crate) async fn resolve(&self, config: &Config) -> Result<Config, ConfigErrors> {
         // A connector must not declare providers, which would get around the worker's allowlists.
         let declarations = self.all.iter().filter(|(key, _)| is_declaration(key));
@@ -65,13 +67,52 @@ impl WorkerProperties {
         for (key, value) in inherited.chain(config).filter(|(key, _)| !is_declaration(key)).chain(declarations) {
             file.set(key, value);
         }
-        let resolving = tokio::task::spawn_blocking(move || {
-            let providers = Providers::read(&file).map_err(|error| ConfigErrors(vec![error]))?;
-            providers.resolve(&file, program::read_source)
-        });
+        let providers = Providers::read(&file).map_err(|error| ConfigErrors(vec![error]))?;
+        let readers = providers.clone();
+        let resolving = tokio::task::spawn_blocking(move || readers.resolve(&file, program::read_source));
         let mut resolved = to_config(&resolving.await.expect("resolving does not panic")?);
         resolved.retain(|key, _| !is_declaration(key));
+        self.check_logins(&providers, &resolved)?;
         Ok(resolved)
+    }
+
+    /// Refuses a login that would send a file or a variable which the connector could not read with a placeholder.
+    fn check_logins(&self, providers: &Providers, connector: &Config) -> Result<(), ConfigErrors> {
+        let inherited = client::sent_secrets(&client::config(Role::Writer, &Config::new(), &self.all));
+        for role in Role::ALL {
+            let sent = client::sent_secrets(&client::config(role, connector, &self.all));
+            // Every connector may use the login of the worker's producer.
+            if sent == inherited {
+                continue;
+            }
+            // Paths and names are not quoted, because they may come from placeholders.
+            let why = match sent.iter().find(|secret| !self.allows(providers, secret)) {
+                None => continue,
+                Some(SecretSource::File(_)) => "file; add it to allowed.paths of a DirectoryConfigProvider",
+                Some(_) => {
+                    "variable (for IAM, AWS_ACCESS_KEY_ID); add it to allowlist.pattern of an EnvVarConfigProvider"
+                }
+            };
+            let key = format!("{}sasl.jaas.config", role.prefix());
+            let message = format!("{key}: the worker does not allow this login's {why} in its config.providers");
+            return Err(ConfigErrors(vec![ConfigError { key, message, value: None, allowed: None }]));
+        }
+        Ok(())
+    }
+
+    /// Returns whether some provider accepts a placeholder for exactly this secret. Nothing is read.
+    fn allows(&self, providers: &Providers, secret: &SecretSource) -> bool {
+        let (address, wanted) = match secret {
+            SecretSource::Text(_) => return true,
+            // With an empty key, the allowlist may name the file itself.
+            SecretSource::File(path) => (format!("{path}:"), Source::File(path.into())),
+            SecretSource::Variable(name) => (name.clone(), Source::Variable(name)),
+        };
+        list(self.all.get("config.providers").map_or("", String::as_str)).any(|name| {
+            let probe = Properties::from_iter([("secret", format!("${{{name}:{address}}}"))]);
+            let found = providers.resolve(&probe, |source| Ok((source == wanted).to_string()));
+            found.is_ok_and(|found| found.get("secret") == Some("true"))
+        })
     }
 }
 

@@ -1,5 +1,6 @@
 //! The properties of a worker, by Apache's keys. Both runtimes read them.
 
+use ottla_mirroring::client::{Role, token_files};
 use ottla_model::names::METRICS_PORT;
 use ottla_plan::allow_list::{self, Process};
 use ottla_plan::platform::{LOOPBACK, Platform};
@@ -66,6 +67,9 @@ pub(super) fn of(workers: &Workers) -> Properties {
     set(&mut all, "rest.advertised.port", names::REST_PORT.to_string());
     add_providers(&mut all);
     set(&mut all, ALLOWED_PATHS, "/opt/kafka");
+    if workers.runtime == Runtime::Native {
+        allow_token_files(workers, &mut all);
+    }
     if workers.runtime == Runtime::Java {
         set(&mut all, "plugin.path", names::PLUGINS_PATH);
         add_metrics(workers, &mut all);
@@ -153,6 +157,21 @@ fn defaults(workers: &Workers) -> Properties {
         set(&mut all, "consumer.client.rack", names::RACK);
     }
     all
+}
+
+/// Allows the files that the connectors' logins send, which a native worker would refuse otherwise.
+fn allow_token_files(workers: &Workers, all: &mut Properties) {
+    for connector in &workers.connectors {
+        for role in Role::ALL {
+            let files = token_files(&ottla_mirroring::client::config(role, &connector.config, all));
+            // A login that comes from a Secret may name a file in any of the user's volumes.
+            let files = files.unwrap_or_else(|| vec!["/mnt".to_owned()]);
+            // A worker does not start with a relative path in this list.
+            for file in files.iter().filter(|file| file.starts_with('/') && !file.contains(',')) {
+                add_to_list(all, ALLOWED_PATHS, file);
+            }
+        }
+    }
 }
 
 fn add_metrics(workers: &Workers, all: &mut Properties) {
