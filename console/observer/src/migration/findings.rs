@@ -37,7 +37,7 @@ const NOTES: [&str; 3] = [
 
 /// Returns the report about a migration, with at most `facts_max` facts in each finding.
 pub fn inspect(migration: &Migration, now: Timestamp, facts_max: usize) -> Report {
-    let Status { summary, topics, groups } = &migration.status;
+    let Status { summary, topics, groups, .. } = &migration.status;
     let finding = |severity, texts: [&str; 3], lines: Vec<String>| {
         let [what, why, remedy] = texts.map(str::to_owned);
         let more_facts = lines.len().saturating_sub(facts_max);
@@ -81,7 +81,7 @@ pub fn inspect(migration: &Migration, now: Timestamp, facts_max: usize) -> Repor
 
 /// Returns the severity, the state and the next step.
 fn decide_state(status: &Status, now: Timestamp) -> (Severity, &'static str, &'static str) {
-    let Status { summary, topics, groups } = status;
+    let Status { summary, topics, groups, .. } = status;
     let mut stages = topics.values().map(|topic| topic.stage).chain(groups.values().map(|group| group.stage));
     if summary.is_stale(now.0) {
         let remedy = "Start the mirror. If you have deleted it after the move, run `ottla migrate release --finish`.";
