@@ -98,8 +98,8 @@ impl Admin {
         self.fetch_commits(ids, require_stable).await
     }
 
-    /// Returns the end of each leader's log. Apache Kafka includes the records that are not replicated yet; other
-    /// brokers, also Ottla, return the high watermark. Nothing is retried, and partitions without an answer are omitted.
+    /// Returns the end of each leader's log. Apache Kafka and Ottla include the records that are not replicated yet,
+    /// unless they are imports. Nothing is retried, and partitions without an answer are omitted.
     ///
     /// # Errors
     /// If the leaders cannot be looked up.
