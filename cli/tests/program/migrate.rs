@@ -273,8 +273,11 @@ fn a_lost_migration_is_forced_and_finished_with_a_warning_about_denials() {
     assert_eq!(shell.cells("ottla migrate release --all --force", "name"), "orders; shop");
     shell.await_cells("ottla migrate release --all --force", "name", "");
 
-    publish(&shell, "summary", &json!({"config": {"ottla.migration": "true", "ottla.migration.kafka.users": "true"}}));
-    shell.fails("ottla migrate release --finish", "User:bob");
+    for has_users in ["true", "false"] {
+        let config = json!({"ottla.migration": "true", "ottla.migration.kafka.users": has_users});
+        publish(&shell, "summary", &json!({"config": config}));
+        shell.fails("ottla migrate release --finish", "User:bob");
+    }
     shell.run("ottla migrate release --finish --confirm");
     shell.await_cells("ottla acls list", "principal", "User:bob");
     await_text(&shell, "ottla migrate release --finish", "no migration to finish");
