@@ -9,9 +9,9 @@ use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::authorization::{Permission, Rule};
 use ottla_client::{Admin, ErrorCode};
 use ottla_mirror::rights::describe;
-use ottla_mirroring::Settings;
 use ottla_mirroring::arrival::can_be_kafka_user;
 use ottla_mirroring::migration::{banner, fences, status_topic};
+use ottla_model::users::IGNORED_USERS;
 use ottla_observer::migration::Migration;
 use ottla_observer::now;
 use serde_json::json;
@@ -80,7 +80,7 @@ pub(super) async fn finish(
     let own_banner = banner(&migration.alias);
     let has_banner = present.contains(&own_banner);
     if has_banner {
-        warn_of_denials(&present, !has_topic || Settings::parse(config)?.has_kafka_users, arguments.confirm)?;
+        warn_of_denials(&present, arguments.confirm)?;
     }
     let url = config.get(REGISTRY_URL).map(String::as_str).filter(|url| !url.is_empty());
     // The mode of a registry that took no part is its owner's choice.
@@ -115,7 +115,7 @@ async fn await_silence(admin: &mut Admin, migration: &mut Migration, arguments: 
     Ok(())
 }
 
-fn warn_of_denials(rules: &[Rule], has_kafka_users: bool, is_confirmed: bool) -> Result<()> {
+fn warn_of_denials(rules: &[Rule], is_confirmed: bool) -> Result<()> {
     let is_at_risk = |rule: &&Rule| rule.permission == Permission::Deny && can_be_kafka_user(&rule.principal);
     let denials: Vec<&Rule> = rules.iter().filter(is_at_risk).collect();
     if denials.is_empty() {
@@ -128,8 +128,10 @@ fn warn_of_denials(rules: &[Rule], has_kafka_users: bool, is_confirmed: bool) ->
         print_error(&format!("  {}", one_line(&describe(rule))));
     }
     ensure!(
-        is_confirmed || !has_kafka_users,
-        "run `ottla migrate plan` again, apply its KafkaUsers, and then add --confirm"
+        is_confirmed,
+        "these denials may be lost; add --confirm once they are safe\n\
+         hint: if the Kafka has a userOperator, run `ottla migrate plan` again and apply its KafkaUsers, or after \
+         --no-users, make {IGNORED_USERS} match these users"
     );
     Ok(())
 }
