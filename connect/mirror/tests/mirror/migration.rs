@@ -8,9 +8,10 @@ use ottla_client::admin::{acls, configs};
 use ottla_client::{ConfigChange, Effect};
 use ottla_mirror::Kind;
 use ottla_mirror::rights::{Acls, Rights, extra_permissions, group_configs, openness};
-use ottla_mirroring::migration::{banner, fence};
+use ottla_mirroring::migration::{Hold, Stage, banner, fence};
 use ottla_mirroring::settings::{KAFKA_USERS, MIGRATION, REVOKE_ACLS};
 
+use crate::moving::{request, shows};
 use crate::pair::{Cluster, Connector, Pair, until};
 use crate::sharing::at;
 
@@ -195,9 +196,63 @@ async fn a_migration_copies_all_rights_but_fences_and_those_of_kafka_users() {
     has_rules(&mut pair.source, &rules[2..]).await;
     pair.config.remove(KAFKA_USERS);
     let _connector = migrate(&mut pair);
-    copied.push(reader("pay", "ann"));
+    copied[2] = reader("pay", "ann");
     has_rules(&mut pair.target, &copied).await;
     until("both quotas", async || pair.target.admin.quotas().await.ok().filter(|all| all.len() == 2)).await;
+}
+
+#[tokio::test]
+async fn a_migration_revokes_the_permissions_that_it_copied_unless_their_topics_have_moved() {
+    let mut pair = secured().await;
+    for topic in ["held", "moved"] {
+        pair.source.create(topic, 1, &[]).await;
+    }
+    let prefixed = |prefix: &str| rule(PatternType::Prefixed, prefix, "User:bob", Permission::Allow);
+    let mut transactional = reader("shop", "bob");
+    transactional.pattern.resource_type = ResourceType::TransactionalId;
+    let mut member = reader("moved", "bob");
+    member.pattern.resource_type = ResourceType::Group;
+    let rules = [banner("a"), reader("held", "ann"), prefixed("mov"), transactional, prefixed("hel"), member];
+    pair.source.admin.create_acls(&rules[1..]).await.unwrap();
+    pair.target.admin.create_acls(&rules[1..2]).await.unwrap();
+    has_users(&mut pair.target, &["ann"]).await;
+    let connector = migrate(&mut pair);
+    has_rules(&mut pair.target, &rules).await;
+    shows(&pair, "readiness", |status| status.summary.is_ready).await;
+    request(&mut pair, "moved", Hold::Confirm).await;
+    shows(&pair, "the cut-over", |status| status.topics["moved"].stage == Stage::Moved).await;
+
+    drop(connector);
+    pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
+    has_rules(&mut pair.source, &[]).await;
+    let _connector = migrate(&mut pair);
+    shows(&pair, "the kept one", |status| status.summary.notes.concat().contains("Topic prefix mov")).await;
+    has_rules(&mut pair.target, &rules[..4]).await;
+}
+
+#[tokio::test]
+async fn a_revoked_permission_of_a_kafka_user_is_a_problem_until_the_owner_removes_it() {
+    let mut pair = secured().await;
+    pair.config.insert(KAFKA_USERS.to_owned(), "true".to_owned());
+    pair.source.create("pay", 1, &[]).await;
+    for cluster in [&mut pair.source, &mut pair.target] {
+        cluster.admin.create_acls(&[reader("pay", "ann")]).await.unwrap();
+        has_users(cluster, &["ann"]).await;
+    }
+    let connector = migrate(&mut pair);
+    shows(&pair, "readiness", |status| status.summary.is_ready).await;
+    pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
+    shows(&pair, "the problem", |status| status.summary.problems.concat().contains("migrate plan` again")).await;
+    request(&mut pair, "pay", Hold::Confirm).await;
+    shows(&pair, "the cut-over", |status| status.topics["pay"].stage == Stage::Moved).await;
+
+    drop(connector);
+    let connector = migrate(&mut pair);
+    connector.running.wait_for_problem("Allow User:ann Read on Topic pay").await;
+    has_users(&mut pair.target, &["*", "ann"]).await;
+    shows(&pair, "the problem", |status| !status.summary.problems.is_empty()).await;
+    pair.target.admin.delete_acls(&[acls::exactly(&reader("pay", "ann"))]).await.unwrap();
+    shows(&pair, "no problem", |status| status.summary.problems.is_empty()).await;
 }
 
 #[tokio::test]

@@ -51,7 +51,7 @@ async fn write(cluster: &Cluster, numbers: Range<usize>) -> Result<Option<Offset
     Ok(producer.send("orders", &records(0, numbers, 9)).await?[0].offset)
 }
 
-async fn shows(pair: &Pair, what: &str, is_reached: impl Fn(&Status) -> bool) -> Status {
+pub(crate) async fn shows(pair: &Pair, what: &str, is_reached: impl Fn(&Status) -> bool) -> Status {
     until(what, async || {
         let mut status = Status::default();
         for record in pair.target.read(&status_topic("a"), 1).await?.remove(0) {
@@ -70,7 +70,7 @@ fn mark(hold: Hold) -> BTreeMap<String, ConfigChange> {
     BTreeMap::from([(HOLD_KEY.to_owned(), ConfigChange::Set(hold.name().to_owned()))])
 }
 
-async fn request(pair: &mut Pair, topic: &str, hold: Hold) {
+pub(crate) async fn request(pair: &mut Pair, topic: &str, hold: Hold) {
     pair.target.admin.alter_topic_config(topic, &mark(hold)).await.unwrap();
 }
 
