@@ -4,6 +4,7 @@
 //! every step can be repeated. The [`Status`] adds what a deleted mark cannot tell. Settings and rights are in [`crate::arrival`].
 
 mod fencing;
+pub mod grants;
 pub mod groups;
 mod status;
 pub mod topics;

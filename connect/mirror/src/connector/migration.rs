@@ -100,6 +100,7 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
             None => tokio::time::sleep(RETRY_PAUSE).await,
         }
     };
+    status.grants.clear(); // the sync of rights writes them, and each save would clone them
     let writer = Writer::new(topic, context.endpoint(Role::TargetProducer)?);
     let store = tokio::sync::Mutex::new(Store { writer, stored: status.clone(), unsent: Vec::new() });
     // Any topic may have been confirmed meanwhile. The first reading of the marks clears the others.

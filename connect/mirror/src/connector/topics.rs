@@ -1,8 +1,9 @@
 //! The source connector's work: creates mirrored topics and partitions, and syncs their configurations and ACLs.
 //!
 //! The three activities run side by side, so a slow comparison of configurations does not delay a new topic.
-//! A migration has its own rules for topics, in `held`, and for ACLs, in `rights`.
+//! A migration has its own rules for topics, in `held`, and for ACLs, in `rights` and `grants`.
 
+mod grants;
 mod held;
 mod rights;
 

@@ -240,7 +240,7 @@ async fn a_revoked_permission_of_a_kafka_user_is_a_problem_until_the_owner_remov
         has_users(cluster, &["ann"]).await;
     }
     let connector = migrate(&mut pair);
-    shows(&pair, "readiness", |status| status.summary.is_ready).await;
+    shows(&pair, "readiness", |status| status.summary.is_ready && !status.grants.is_empty()).await;
     pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
     shows(&pair, "the problem", |status| status.summary.problems.concat().contains("migrate plan` again")).await;
     request(&mut pair, "pay", Hold::Confirm).await;

@@ -39,12 +39,7 @@ pub fn without_fences(rules: &[Rule]) -> BTreeSet<Rule> {
 /// Returns whether one of the owner's rules covers a resource. If none does, either a fence would also lock readers out
 /// (`allow.everyone.if.no.acl.found`), or the resource's clients are not subject to ACLs.
 pub fn can_fence(rules: &BTreeSet<Rule>, kind: ResourceType, name: &str) -> bool {
-    let covers = |pattern: &Pattern| match pattern.pattern_type {
-        PatternType::Literal => pattern.name == name || pattern.name == ALL_NAMES,
-        PatternType::Prefixed => name.starts_with(&pattern.name),
-        _ => false,
-    };
-    name != ALL_NAMES && rules.iter().any(|rule| rule.pattern.resource_type == kind && covers(&rule.pattern))
+    name != ALL_NAMES && rules.iter().any(|rule| covers(&rule.pattern, kind, name))
 }
 
 /// Returns the rule that tells the operator that a migration from this source is copying denials.
@@ -56,6 +51,16 @@ pub fn banner(alias: &str) -> Rule {
 /// Returns whether a rule is the [`banner`] of any source.
 pub fn is_banner(rule: &Rule) -> bool {
     rule.pattern.name.strip_prefix(BANNER_PREFIX).is_some_and(|alias| *rule == banner(alias))
+}
+
+/// Returns whether a pattern matches a resource.
+pub(super) fn covers(pattern: &Pattern, kind: ResourceType, name: &str) -> bool {
+    match pattern.pattern_type {
+        _ if pattern.resource_type != kind => false,
+        PatternType::Literal => pattern.name == name || pattern.name == ALL_NAMES,
+        PatternType::Prefixed => name.starts_with(&pattern.name),
+        _ => false,
+    }
 }
 
 fn is_tag(rule: &Rule) -> bool {

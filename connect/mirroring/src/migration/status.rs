@@ -1,12 +1,14 @@
 //! The records of a migration's status topic, which the mirror writes, and commands and the console read.
 //!
-//! The keys are `summary`, `topic/NAME`, `group/ID` and `forced/NAME`. The values are JSON, and `null` removes an entry.
+//! The keys are `summary`, `topic/NAME`, `group/ID`, `forced/NAME` and `grant/ACL`. The values are JSON, and `null`
+//! removes an entry.
 
 use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::grants::Grant;
 use crate::formats::KeyValue;
 
 /// The age at which a summary shows that the mirror is not running. It has then missed six writes.
@@ -104,6 +106,9 @@ pub struct Status {
     /// The ends of copies just before `ottla migrate release --force` opened them. Only that command writes them.
     #[serde(skip)]
     pub forced: BTreeMap<String, Vec<i64>>,
+    /// The permissions that have come from the source, by the text of their rules.
+    #[serde(skip)]
+    pub grants: BTreeMap<String, Grant>,
 }
 
 /// Returns the name of the status topic for the source with this alias.
@@ -133,6 +138,8 @@ impl Status {
             replay_entry(&mut self.groups, id, value);
         } else if let Some(name) = key.strip_prefix("forced/") {
             replay_entry(&mut self.forced, name, value);
+        } else if let Some(rule) = key.strip_prefix("grant/") {
+            replay_entry(&mut self.grants, rule, value);
         } else if key == "summary"
             && let Ok(summary) = serde_json::from_slice::<Option<Summary>>(value)
         {
@@ -145,6 +152,7 @@ impl Status {
         let mut records = changed_entries("topic", &stored.topics, &self.topics);
         records.extend(changed_entries("group", &stored.groups, &self.groups));
         records.extend(changed_entries("forced", &stored.forced, &self.forced));
+        records.extend(changed_entries("grant", &stored.grants, &self.grants));
         if self.summary != stored.summary {
             records.push(record("summary".to_owned(), &self.summary));
         }

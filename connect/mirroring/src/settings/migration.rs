@@ -78,7 +78,11 @@ pub(super) fn validate(kind: Kind, config: &Config, settings: &Settings) -> Vec<
         (kind != Kind::Source, MIGRATION, "applies only to a source connector, which also moves groups; remove it"),
         (!settings.reads_committed, MIGRATION, "copies only committed records; remove isolation.level"),
         (settings.cut_over.is_some(), CUT_OVER, "does not apply to a migration; use `ottla migrate release` instead"),
-        (settings.revokes_acls, REVOKE_ACLS, "does not apply to a migration, which never deletes a right; remove it"),
+        (
+            settings.revokes_acls,
+            REVOKE_ACLS,
+            "does not apply to a migration, which always follows revocations; remove it",
+        ),
         (policy.fails_back(), FAILBACK, "does not apply to a migration; to go back, replace this mirror"),
         (policy.source == policy.target, "source.cluster.alias", "must differ from the target's alias; change it"),
         (

@@ -1,5 +1,5 @@
-//! Copies the ACLs, quotas and group settings of a migration. Denials come first, and nothing is ever deleted, so a round
-//! may stop anywhere.
+//! Copies the ACLs, quotas and group settings of a migration. Denials come first, and only revoked permissions are
+//! deleted, so a round may stop anywhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,12 @@ use ottla_client::admin::quotas::{QuotaChanges, QuotaEntity, USER};
 use ottla_client::admin::{acls, configs};
 use ottla_client::{ClientError, ConfigChange, Effect};
 use ottla_mirroring::Config;
-use ottla_mirroring::arrival::{can_be_kafka_user, plan_values};
+use ottla_mirroring::arrival::plan_values;
 use ottla_mirroring::client::Role;
+use ottla_mirroring::migration::grants::{Fate, Grant};
 use ottla_mirroring::migration::{RIGHTS, banner};
 
+use super::grants::Grants;
 use crate::connector::acls::ROUND_RULES_MAX;
 use crate::connector::within_timeout;
 use crate::endpoint::LazyAdmin;
@@ -34,6 +36,7 @@ pub(super) struct RightsSync<'a> {
     context: &'a Context,
     source: LazyAdmin,
     target: LazyAdmin,
+    grants: Grants,
     /// The source's quotas in the last round that has copied them.
     quotas: Quotas,
     /// The same for the settings of its groups.
@@ -46,6 +49,7 @@ impl<'a> RightsSync<'a> {
             context,
             source: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
             target: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
+            grants: Grants::new(context)?,
             quotas: Quotas::new(),
             groups: BTreeMap::new(),
         })
@@ -104,8 +108,13 @@ impl<'a> RightsSync<'a> {
         Ok((source, target))
     }
 
-    /// Copies quotas and then permissions, except for those that KafkaUsers own.
+    /// Follows revocations, and copies quotas and then permissions, except for those that KafkaUsers own.
     async fn permit(&mut self, source: &Rights, target: &Rights) -> Result<(), Failure> {
+        let failure = |error| Failure::of("record the source's permissions in the status topic", &error);
+        let admin = self.target.get().await.map_err(failure)?;
+        let dropped = Box::pin(self.grants.update(admin, source, target)).await.map_err(failure)?;
+        let revoked = Box::pin(self.revoke(&dropped)).await;
+        self.context.report.outcome("revoked permissions", revoked);
         let notes = match (&source.quotas, &target.quotas) {
             (Ok(source), Ok(target)) => {
                 self.limit(source, target).await.map_err(|error| Failure::of("copy quotas", &error))?
@@ -114,9 +123,12 @@ impl<'a> RightsSync<'a> {
             (_, Err(why)) => vec![format!("quotas are not copied, because the target's cannot be read: {why}")],
         };
         self.note("quotas", notes);
-        let (owned, permissions): (Vec<Rule>, Vec<Rule>) =
-            missing(source, target, Permission::Allow).into_iter().partition(|rule| self.is_owned(&rule.principal));
-        let (extra, _) = extra_permissions(source, target);
+        let (owned, permissions): (Vec<Rule>, Vec<Rule>) = missing(source, target, Permission::Allow)
+            .into_iter()
+            .partition(|rule| self.grants.is_owned(&rule.principal));
+        let mut extra = BTreeSet::from_iter(extra_permissions(source, target).0);
+        extra.extend(dropped.into_iter().filter(|(_, grant)| grant.fate == Some(Fate::Kept)).map(|(rule, _)| rule));
+        let extra = Vec::from_iter(extra);
         for (subject, rules, text) in [
             ("missing permissions", owned, "is missing on the target; add it to the KafkaUser"),
             ("extra permissions", extra, "exists only on the target; delete it unless it is needed"),
@@ -127,6 +139,32 @@ impl<'a> RightsSync<'a> {
         self.create(&permissions).await
     }
 
+    /// Deletes the revoked permissions that the mirror has created. Those of KafkaUsers are a failure.
+    async fn revoke(&mut self, dropped: &[(Rule, Grant)]) -> Result<(), Failure> {
+        let revoked = |is_copied: bool| {
+            let wanted = Grant { is_copied, fate: Some(Fate::Revoked) };
+            Vec::from_iter(dropped.iter().filter(|(_, grant)| *grant == wanted).map(|(rule, _)| rule.clone()))
+        };
+        let failure = |error| Failure::of("delete the permissions that the source has revoked", &error);
+        for chunk in revoked(true).chunks(ROUND_RULES_MAX) {
+            let filters = Vec::from_iter(chunk.iter().map(acls::exactly));
+            let answers = self.target.get().await.map_err(failure)?.delete_acls(&filters).await.map_err(failure)?;
+            for (rule, answer) in chunk.iter().zip(answers) {
+                answer.map_err(failure)?;
+                tracing::info!(acl = describe(rule), "deleted a revoked ACL");
+            }
+            self.grants.forget(chunk).await.map_err(failure)?;
+        }
+        let owned = revoked(false);
+        let Some((first, others)) = owned.split_first() else { return Ok(()) };
+        let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        Err(Failure::lasting(format!(
+            "KafkaUsers allow what the source does not: {}{more}; run `ottla migrate plan` again, apply its KafkaUsers, \
+             and delete those that it no longer has",
+            describe(first)
+        )))
+    }
+
     /// Creates rules. One that is refused does not hold up the others.
     async fn create(&mut self, rules: &[Rule]) -> Result<(), Failure> {
         let cluster = self.context.target();
@@ -134,11 +172,17 @@ impl<'a> RightsSync<'a> {
         let mut result = Ok(());
         for chunk in rules.chunks(ROUND_RULES_MAX) {
             let answers = self.target.get().await.map_err(failure)?.create_acls(chunk).await.map_err(failure)?;
+            let mut absent = Vec::new();
             for (rule, answer) in chunk.iter().zip(answers) {
+                if answer.as_ref().is_err_and(|error| error.code().is_some() && !error.is_retriable()) {
+                    absent.push(rule.clone());
+                }
                 let acl = describe(rule);
                 let refused = |error| Failure::of(format_args!("create the ACL \"{acl}\" in {cluster}"), &error);
                 result = result.and(answer.map_err(refused));
             }
+            let forgotten = self.grants.forget(&absent).await;
+            result = result.and(forgotten.map_err(failure));
         }
         result
     }
@@ -150,7 +194,7 @@ impl<'a> RightsSync<'a> {
         for (entity, values) in source.iter().filter(|(entity, values)| target.get(*entity) != Some(*values)) {
             let user = entity.get(USER).and_then(Option::as_deref).filter(|_| entity.len() == 1);
             let due = plan_values(values, self.quotas.get(entity), target.get(entity));
-            if due.is_empty() || user.is_some_and(|user| self.is_owned(user)) {
+            if due.is_empty() || user.is_some_and(|user| self.grants.is_owned(user)) {
                 notes.push(format!("the quotas of {} differ between the clusters", describe_entity(entity)));
             } else {
                 changes.push((entity.clone(), due.into_iter().map(|(key, value)| (key, Some(value))).collect()));
@@ -199,10 +243,6 @@ impl<'a> RightsSync<'a> {
         result?;
         self.groups.insert(id.to_owned(), values);
         Ok(())
-    }
-
-    fn is_owned(&self, principal: &str) -> bool {
-        self.context.settings.has_kafka_users && can_be_kafka_user(principal)
     }
 
     fn note(&self, subject: &'static str, mut lines: Vec<String>) {
