@@ -23,6 +23,8 @@ const TOPICS_PER_REQUEST: usize = 500;
 
 /// The facts about both clusters.
 pub(super) struct Survey {
+    /// Whether the new cluster has the status topic of this migration.
+    pub(super) has_begun: bool,
     pub(super) old: OldCluster,
     pub(super) new: NewCluster,
     /// The old and the new registry, if schemas move.
@@ -79,7 +81,7 @@ pub(super) async fn observe(
     let (addresses, client) = arguments.target.connection(state, "").context(NEW)?;
     let mut target = Admin::connect(&addresses, client).await.context(NEW)?;
     let topics = source.admin.topics().await.context(OLD)?;
-    Box::pin(find_taken(&mut target, &topics, settings, findings)).await.context(NEW)?;
+    let has_begun = Box::pin(find_taken(&mut target, &topics, settings, findings)).await.context(NEW)?;
     let old = Box::pin(observe_old(&mut source, &topics, settings, findings)).await.context(OLD)?;
     let new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
     let has_schemas = old.skipped_topics.contains("_schemas") && settings.topics.include.matches("_schemas");
@@ -100,11 +102,12 @@ pub(super) async fn observe(
             None
         }
     };
-    Ok(Survey { old, new, registries })
+    Ok(Survey { has_begun, old, new, registries })
 }
 
 /// Finds the target's topics that are in the way of a copy. Once the migration runs, its status names them instead.
-async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, findings: &mut Findings) -> Result<()> {
+/// Returns whether it has begun.
+async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, findings: &mut Findings) -> Result<bool> {
     let present: BTreeMap<_, _> = target.topics().await?.into_iter().map(|topic| (topic.name, topic.id)).collect();
     // Without this check, the advice below would be to delete the originals.
     ensure!(
@@ -113,7 +116,7 @@ async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, find
     );
     if present.contains_key(&status_topic(&settings.policy.source)) {
         findings.note("migration", "has already begun; `ottla migrate status` names any topics that are in its way");
-        return Ok(());
+        return Ok(true);
     }
     let names = old.iter().map(|topic| topic.name.as_str());
     let shared: Vec<&str> =
@@ -125,7 +128,7 @@ async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, find
             findings.obstacle(format!("topic {name}"), detail);
         }
     }
-    Ok(())
+    Ok(false)
 }
 
 async fn observe_old(

@@ -42,7 +42,7 @@ fn both(old_login: &str) -> Survey {
     let properties = listener("tls");
     let new =
         NewCluster { kafka: "shop".to_owned(), properties, user: None, rights, broker_count: 5, default_replicas: 1 };
-    Survey { old, new, registries: None }
+    Survey { has_begun: false, old, new, registries: None }
 }
 
 fn listener(login: &str) -> Properties {
@@ -150,6 +150,17 @@ fn a_more_permissive_target_is_an_obstacle() {
         survey.new.rights.acls = target;
         check(&survey, "", words);
     }
+}
+
+#[test]
+fn a_second_plan_takes_a_revoked_permission_from_its_kafka_user() {
+    let mut survey = Survey { has_begun: true, ..both("") };
+    survey.old.rights.acls = acls(Permission::Allow, Operation::Read, "ada");
+    survey.new.rights.acls = acls(Permission::Allow, Operation::Write, "ada");
+    check(&survey, "", "");
+    check(&survey, "--no-users", "only the new cluster");
+    survey.new.rights.acls = acls(Permission::Allow, Operation::Write, "*");
+    check(&survey, "", "only the new cluster");
 }
 
 #[test]
