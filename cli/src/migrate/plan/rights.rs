@@ -4,6 +4,7 @@ use ottla_client::authorization::host::ALL_HOSTS;
 use ottla_client::authorization::rule::{ALL_NAMES, EVERYONE};
 use ottla_client::authorization::{Operation, PatternType, Permission, ResourceType, Rule};
 use ottla_mirror::rights::{Acls, describe, extra_permissions, openness};
+use ottla_mirroring::arrival::can_be_kafka_user;
 use ottla_mirroring::migration::{can_fence, status_topic};
 
 use super::survey::{OldCluster, Survey};
@@ -35,7 +36,12 @@ pub(super) fn inspect(arguments: &Arguments, survey: &Survey, findings: &mut Fin
     }
     let (widening, others) = extra_permissions(&old.rights, &new.rights);
     for rule in &widening {
-        findings.add(kind, "rights", format!("only the new cluster has this permission: {}", describe(rule)));
+        // Planning again is the remedy for a permission that the old cluster has revoked.
+        if survey.has_begun && arguments.moves_users() && can_be_kafka_user(&rule.principal) {
+            findings.note("KafkaUsers", format!("remove this permission from the new cluster: {}", describe(rule)));
+        } else {
+            findings.add(kind, "rights", format!("only the new cluster has this permission: {}", describe(rule)));
+        }
     }
     let others = others.iter().map(|rule| &rule.principal).filter(|principal| Some(*principal) != mirror.as_ref());
     findings.note_all("rights", "these principals have permissions only on the new cluster", others);
