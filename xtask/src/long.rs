@@ -16,6 +16,7 @@ mod hostile;
 mod http;
 mod install;
 mod kubernetes;
+mod migration;
 mod overload;
 mod programs;
 mod results;
@@ -136,6 +137,12 @@ enum Run {
         /// How many times each cluster goes there and back.
         #[arg(long, default_value_t = adoption::TRIPS, value_parser = clap::value_parser!(u32).range(1..))]
         trips: u32,
+    },
+    /// Applications move in from Kafka 2.8 with ZooKeeper and from 4.3 with OAuth, while the mirror and leaders are killed.
+    Migration {
+        /// Only the tests whose names contain this, such as streams or 2_8.
+        #[arg(default_value = "", hide_default_value = true)]
+        only: String,
     },
     /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed; Kafka Streams runs its smoke test.
     Ecosystem,
@@ -333,6 +340,7 @@ fn perform(run: &Run) -> Result<Finding> {
         Run::Roll => kubernetes::roll()?,
         Run::Kubernetes(arguments) => kubernetes::tests(arguments)?,
         Run::Adoption { only, trips } => adoption::run(only, *trips)?,
+        Run::Migration { only } => migration::run(only)?,
         Run::Ecosystem => scenarios::ecosystem()?,
         Run::Connect { scenarios, only, seed } => scenarios::connect(scenarios, only.as_deref(), *seed)?,
         Run::ConnectDemo => scenarios::connect_demo(),

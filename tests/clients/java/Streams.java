@@ -18,8 +18,7 @@ import org.apache.kafka.streams.state.Stores;
  */
 public class Streams {
     public static void main(String[] arguments) throws Exception {
-        Properties settings = new Properties();
-        settings.put("bootstrap.servers", arguments[1]);
+        Properties settings = Client.settings(arguments[1]);
         settings.put("application.id", arguments[4]);
         settings.put("processing.guarantee", StreamsConfig.EXACTLY_ONCE_V2);
         settings.put("state.dir", Files.createTempDirectory("streams").toString());

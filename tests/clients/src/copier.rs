@@ -32,8 +32,7 @@ impl Copier {
     /// # Errors
     /// When its runtime or library cannot be installed.
     pub fn command(self) -> Result<Command> {
-        let java =
-            |jars, main: &str| java::compiled(jars, &[install::sources().join(format!("java/{main}.java"))], main);
+        let source = |class: &str| install::sources().join(format!("java/{class}.java"));
         match self {
             Copier::Classic(client) => client.command(),
             Copier::Consumer(client) => {
@@ -41,14 +40,14 @@ impl Copier {
                 command.env("CLIENT_GROUP_PROTOCOL", "consumer");
                 Ok(command)
             }
-            Copier::Streams => java(Jars::Streams, "Streams"),
+            Copier::Streams => java::compiled(Jars::Streams, &[source("Streams"), source("Client")], "Streams"),
             Copier::StreamsGroup => {
                 let mut command = Copier::Streams.command()?;
                 command.env("CLIENT_GROUP_PROTOCOL", "streams");
                 Ok(command)
             }
             Copier::RustRdkafka => Ok(Command::new(install::rust()?)),
-            Copier::Flink => java(Jars::Flink, "Flink"),
+            Copier::Flink => java::compiled(Jars::Flink, &[source("Flink")], "Flink"),
             Copier::Spark => {
                 let mut command = Command::new(install::spark()?);
                 command.arg(install::sources().join("python/spark.py")).env("SPARK_JARS", Jars::Spark.class_path()?);

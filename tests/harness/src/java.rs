@@ -29,6 +29,8 @@ pub enum Jars {
     Kafka4_0,
     /// Apache Kafka 3.9.2.
     Kafka3_9,
+    /// Apache Kafka 2.8.2, with ZooKeeper.
+    Kafka2_8,
     /// The token validators of Apache Kafka and of Strimzi.
     OAuth,
     /// The archive of the Keycloak server.
@@ -68,6 +70,7 @@ impl Jars {
             Jars::Kafka4_1 => "kafka-4-1",
             Jars::Kafka4_0 => "kafka-4-0",
             Jars::Kafka3_9 => "kafka-3-9",
+            Jars::Kafka2_8 => "kafka-2-8",
             Jars::OAuth => "oauth",
             Jars::Keycloak => "keycloak",
             Jars::Streams => "streams",

@@ -59,6 +59,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("kubernetes --oldest --ipv6", 60, "tests passed", ALL),
     entry("kubernetes --policies", 60, "tests passed", ALL),
     entry("log-crashes", 20, "images", SIMULATOR),
+    entry("migration", 50, "records arrived once", &["cli", "tests/local"]),
     entry("monitoring", 45, "alerts fired", ALL),
     entry("odd-values", 15, "passed", &["operator/plan", "tests/manifests"]),
     entry("opa", 20, "", &["broker/external", "cli", "tests/local", "xtask/modules/opa"]),
