@@ -12,7 +12,8 @@ use anyhow::{Context, Result, ensure};
 use ottla_harness::pages::{self, Block};
 
 /// The commands that only look at a cluster. They are repeated until it has reached the state that the page shows.
-const OBSERVERS: [&str; 5] = ["ottla audit", "ottla status", "ottla get", "ottla groups describe", "kubectl get"];
+const OBSERVERS: [&str; 6] =
+    ["ottla audit", "ottla migrate status", "ottla status", "ottla get", "ottla groups describe", "kubectl get"];
 /// The timeout for that. It takes seconds on an idle machine, but may take minutes on one that is compiling.
 const TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -11,6 +11,7 @@ mod guides;
 mod kubectl;
 mod local;
 mod markdown;
+mod migration;
 mod plans;
 mod released;
 mod resources;

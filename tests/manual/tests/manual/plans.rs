@@ -121,6 +121,4 @@ fn workers_and_their_changes_are_planned() {
     // The operator sends the settings of a mirror to running workers.
     let expected = ["docs/integrate/identical-offsets.md", "docs/integrate/mirror.md"];
     assert_eq!(guides_without_effect(&first_manifest("docs/integrate/mirror.md")), expected);
-    let page = "docs/migrate/new-cluster.md";
-    plan(page, &first_manifest(page));
 }
