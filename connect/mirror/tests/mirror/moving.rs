@@ -226,3 +226,33 @@ async fn a_share_group_with_unfinished_records_stays_held_until_it_is_confirmed(
     release_group(&mut pair, "workers").await;
     assert_eq!(pair.target.admin.offsets_of_group("workers", true).await.unwrap(), at("orders", 2));
 }
+
+#[tokio::test]
+async fn a_group_waits_for_the_state_that_it_left_but_not_for_later_records() {
+    // The second group has no commits in mirrored topics, like the workers of Kafka Connect.
+    for (group, topic, policy) in [("readers", "readers-counts-changelog", "delete"), ("workers", "offsets", "compact")]
+    {
+        let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
+        pair.source.create(topic, 1, &[FOREVER, ("cleanup.policy", policy)]).await;
+        pair.source.create("a.replica", 1, &[]).await;
+        pair.source.admin.set_group_offsets("workers", &at("a.replica", 0)).await.unwrap();
+        pair.source.admin.set_group_offsets("read", &at("orders", 3)).await.unwrap();
+        let (mut connector, task) = start(&pair).await;
+        reaches(&mut pair.target, "readers", 3).await;
+        task.stop().await;
+        let mut producer = Producer::connect(&pair.source.bootstrap, Default::default()).await.unwrap();
+        producer.send(topic, &records(0, 1..5, 9)).await.unwrap();
+        let resource = (configs::ResourceType::Group, group);
+        pair.target.admin.alter_config(resource, &mark(Hold::Confirm), Effect::Apply).await.unwrap();
+        let reason = format!("topic {topic} has reached offset 4");
+        shows(&pair, &reason, |status| says(status.groups[group].delay.as_deref(), &reason)).await;
+        release_group(&mut pair, "read").await;
+
+        // An open transaction keeps the copy behind the source's end.
+        let settings = TransactionSettings { timeout: std::time::Duration::from_secs(600), ..Default::default() };
+        let mut other = TransactionalProducer::connect(&pair.source.bootstrap, settings, "other").await.unwrap();
+        other.send(topic, &records(0, 5..7, 9)).await.unwrap();
+        let _task = pair.task(Kind::Source, connector.first_task().await);
+        shows(&pair, "the hand-over", |status| status.groups[group].stage == Stage::Moved).await;
+    }
+}
