@@ -1,13 +1,14 @@
 //! Moves the topics and groups of a migration, and writes its status topic.
 //!
 //! Five loops share the status, each with its own connections, so that a slow one does not keep clients waiting. `survey`
-//! and `census` watch the topics and groups. `topics` and `groups` move them, with a `fence` and the groups' `commits`. The
-//! fifth stores the status. Only timers are lost in a kill.
+//! and `census` watch the topics and groups. `topics` and `groups` move them, with a `fence` and the groups' `commits` and
+//! `stores`. The fifth writes the status. Only timers are lost in a kill.
 
 mod census;
 mod commits;
 mod fence;
 mod groups;
+mod stores;
 mod survey;
 mod topics;
 

@@ -40,7 +40,7 @@ pub enum Occasion {
 /// Why a group without members is not handed over yet.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Delay {
-    /// The copy lacks records that the group has read.
+    /// The copy lacks records that the group has read, or will restore its state from.
     #[error("waiting until the copy of partition {1} of topic {0} has reached offset {2}")]
     Behind(String, i32, Offset),
     /// A share group may have acknowledged records after its start offset, which Kafka does not tell.
@@ -79,6 +79,15 @@ pub fn decide_hold(known: Option<Stage>, is_marked: bool, runs_on_target: bool) 
         _ if runs_on_target => (Some(Stage::Conflict), false),
         _ => (is_marked.then_some(Stage::Held), true),
     }
+}
+
+/// Returns whether a topic is named like one that Kafka Streams creates for a group. The last two endings are those of
+/// foreign-key joins.
+pub fn is_internal_topic(group: &str, topic: &str) -> bool {
+    const ENDINGS: [&str; 4] = ["-changelog", "-repartition", "-registration-topic", "-response-topic"];
+    topic.strip_prefix(group).is_some_and(|rest| {
+        rest.starts_with("-KTABLE-FK-JOIN-") || (rest.starts_with('-') && ENDINGS.iter().any(|end| rest.ends_with(end)))
+    })
 }
 
 /// Returns the commits with which a group continues. `spans` has all partitions of the group's mirrored topics.

@@ -52,7 +52,7 @@ impl<'a> Committer<'a> {
             queue.extend(group.due.map(|due| ((due, id), commits)));
         }
         let topics = topics_of(queue.values());
-        let limits = Box::pin(self.read_limits(clusters, &topics)).await?;
+        let limits = Box::pin(read_limits(self.migration, clusters, &topics)).await?;
         let began = Instant::now();
         for ((_, id), commits) in queue {
             let written = self.write(clusters, &id, (&commits, &limits), Occasion::Follow).await;
@@ -83,7 +83,7 @@ impl<'a> Committer<'a> {
         if !names.is_empty() {
             starts = Box::pin(clusters.source.get().await?.offsets(&names, OffsetQuery::Edge(Edge::Beginning))).await?;
         }
-        let limits = Box::pin(self.read_limits(clusters, &topics)).await?;
+        let limits = Box::pin(read_limits(self.migration, clusters, &topics)).await?;
         let decide = |id: &str, answer: Result<Commits, ClientError>| -> Result<Commits, String> {
             let commits = answer.map_err(|error| match error.code() {
                 Some(ErrorCode::UnstableOffsetCommit) => "waiting for an open transaction on the source".to_owned(),
@@ -151,31 +151,35 @@ impl<'a> Committer<'a> {
         Ok(answers)
     }
 
-    /// Returns the limits of the partitions that are copies.
-    async fn read_limits(&self, clusters: &mut Clusters, topics: &[String]) -> Result<Limits, ClientError> {
-        let target = read_ends(&mut clusters.target, topics).await?;
-        let settings = clusters.topic_settings(topics, &[IMPORT]).await?;
-        let state = self.migration.state.lock();
-        let mut limits = Limits::new();
-        for name in target.keys() {
-            let Some(topic) = state.status.topics.get(name).filter(|topic| topic.stage != Stage::Conflict) else {
-                continue;
-            };
-            let is_final = topic.stage == Stage::Moved;
-            if !is_final && !settings.get(name).is_some_and(is_copy) {
-                continue; // it was opened after the last survey, so its end may include its producers' records
-            }
-            for (index, end) in ends_of(&target, name).unwrap_or_default().iter().enumerate() {
-                let end = if is_final { Offset(topic.ends.get(index).copied().unwrap_or(0)) } else { *end };
-                limits.insert((name.clone(), index as i32), Limit { end, is_final });
-            }
-        }
-        Ok(limits)
-    }
-
     fn is_share(&self, id: &str) -> bool {
         self.migration.state.lock().status.groups.get(id).is_some_and(|group| group.is_share)
     }
+}
+
+/// Returns the limits of the partitions that are copies.
+pub(super) async fn read_limits(
+    migration: &Migration<'_>,
+    clusters: &mut Clusters,
+    topics: &[String],
+) -> Result<Limits, ClientError> {
+    let target = read_ends(&mut clusters.target, topics).await?;
+    let settings = clusters.topic_settings(topics, &[IMPORT]).await?;
+    let state = migration.state.lock();
+    let mut limits = Limits::new();
+    for name in target.keys() {
+        let Some(topic) = state.status.topics.get(name).filter(|topic| topic.stage != Stage::Conflict) else {
+            continue;
+        };
+        let is_final = topic.stage == Stage::Moved;
+        if !is_final && !settings.get(name).is_some_and(is_copy) {
+            continue; // it was opened after the last survey, so its end may include its producers' records
+        }
+        for (index, end) in ends_of(&target, name).unwrap_or_default().iter().enumerate() {
+            let end = if is_final { Offset(topic.ends.get(index).copied().unwrap_or(0)) } else { *end };
+            limits.insert((name.clone(), index as i32), Limit { end, is_final });
+        }
+    }
+    Ok(limits)
 }
 
 /// Returns a group's commits, or a share group's start offsets.

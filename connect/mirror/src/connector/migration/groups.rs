@@ -15,6 +15,7 @@ use tokio::time::Instant;
 use super::census::{may_be_live, read_members};
 use super::commits::Committer;
 use super::fence::{Fencer, Fencing, SPREADING};
+use super::stores::{Stores, delay_incomplete};
 use super::{
     CHUNK_ITEMS_MAX, Clusters, METADATA_DELAY_MAX, Migration, POLL_INTERVAL, REFRESH_INTERVAL, RIGHTS_DELAY, borrowed,
     marking,
@@ -33,6 +34,8 @@ struct HandOver<'a> {
     held: BTreeMap<String, Held>,
     /// When this process first saw each held group. Another broker may not know the mark that early.
     first_seen: BTreeMap<String, Instant>,
+    /// The state of the groups that the last round saw without members. Any other may have changed its state since.
+    stores: BTreeMap<String, Stores>,
 }
 
 #[derive(Default)]
@@ -54,6 +57,7 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
         committer: Committer::new(migration),
         held: BTreeMap::new(),
         first_seen: BTreeMap::new(),
+        stores: BTreeMap::new(),
     };
     let mut next_refresh = Instant::now();
     loop {
@@ -164,6 +168,7 @@ impl HandOver<'_> {
     }
 
     async fn round(&mut self) -> Result<(), ClientError> {
+        let stores = std::mem::take(&mut self.stores);
         if self.held.is_empty() {
             return Ok(());
         }
@@ -175,7 +180,8 @@ impl HandOver<'_> {
         }
         let confirmed: BTreeSet<String> =
             self.held.iter().filter(|(_, held)| held.is_confirmed).map(|(id, _)| id.clone()).collect();
-        let (finals, limits) = Box::pin(self.committer.read_finals(&mut self.clusters, &empty, &confirmed)).await?;
+        let (mut finals, limits) = Box::pin(self.committer.read_finals(&mut self.clusters, &empty, &confirmed)).await?;
+        self.stores = Box::pin(delay_incomplete(self.migration, &mut self.clusters, &mut finals, stores)).await?;
         let mut unfenced = Vec::new();
         let mut complete = Vec::new();
         for (id, commits) in finals {
