@@ -72,6 +72,22 @@ fn workers_start_only_after_a_mirror_has_excluded_their_storage_topics() {
 }
 
 #[test]
+fn workers_start_beside_a_migration_which_keeps_copying_their_storage_topics() {
+    let mut mirror = mirror();
+    let source = mirror.spec["mirrors"][0]["source"].take();
+    mirror.spec["mirrors"][0] = json!({"source": source, "sourceConnector": {"config": {"ottla.migration": true}}});
+    let (mut namespace, mut mirror) = running(mirror);
+    mirror.status["connectors"] = json!([{"name": SOURCE, "connector": {"state": "RUNNING"}}]);
+    let before = mirror.status["applied"]["connectors"][0].clone();
+    assert_eq!(before["name"], SOURCE);
+    let new = beside(&mirror, connect(&json!({"bootstrapServers": "west:9092"})));
+    assert_state(&new, "Ready", "");
+    namespace.others = vec![new];
+    namespace.converge(&mut mirror);
+    assert_eq!(mirror.status["applied"]["connectors"][0], before);
+}
+
+#[test]
 fn an_alias_changes_only_after_its_connector_was_removed() {
     for alias in ["/target/alias", "/mirrors/0/source/alias"] {
         let (mut namespace, mut mirror) = running(mirror());
