@@ -2,6 +2,8 @@
 //!
 //! Workers on the source often have storage topics of the same names. Copied records would replace the connectors and
 //! the offsets of the workers on the target.
+//!
+//! A migration moves those workers, so it copies their topics. It cannot write to a topic that workers have created.
 
 use ottla_crds::raw::WorkerResource;
 use ottla_mirroring::settings::{DEFINITIONS, is_migration, list};
@@ -34,7 +36,7 @@ pub(super) fn exclude(resource: &WorkerResource, role: &mut Role, others: &[&Wor
     for connector in role.connectors.iter_mut().filter(|connector| connector.class() == SOURCE) {
         let naming = Naming::of(&connector.config);
         let mut excluded: Vec<String> = role.topics.all().into_iter().filter_map(|own| naming.original(own)).collect();
-        for Foreign { topic, owner, is_standby } in &foreign {
+        for Foreign { topic, owner, is_standby } in foreign.iter().filter(|_| !is_migration(&connector.config)) {
             let Some(original) = naming.original(topic).filter(|original| !excluded.contains(original)) else {
                 continue;
             };

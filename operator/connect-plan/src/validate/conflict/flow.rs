@@ -63,11 +63,13 @@ impl<'a> Flow<'a> {
         self.target.is_same_cluster(&other.target).then(|| self.named_alike(other)).flatten()
     }
 
-    /// Returns whether the flow would write to a topic of a cluster, if the source had its original.
+    /// Returns whether the flow would write to a topic of a cluster, if the source had its original. A migration
+    /// does not count, because it writes only to copies that are closed to producers.
     pub(super) fn writes(&self, cluster: &Address, topic: &str) -> bool {
         let prefix = format!("{}{}", self.settings.policy.source, self.settings.policy.separator);
         let mut originals = [Some(topic), topic.strip_prefix(&prefix)].into_iter().flatten();
-        self.target.is_same_cluster(cluster)
+        !self.settings.migrates
+            && self.target.is_same_cluster(cluster)
             && originals.any(|original| self.settings.mirrored_name(original).as_deref() == Some(topic))
     }
 
