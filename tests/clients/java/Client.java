@@ -25,6 +25,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /** Kafka's own Java client, idempotent as it is by default, behind the commands of the README beside this folder. */
 public class Client {
     static final ObjectMapper JSON = new ObjectMapper();
+    static final int PATIENCE_MS = 1000 * Integer.parseInt(System.getenv().getOrDefault("CLIENT_PATIENCE_SECONDS", "60"));
 
     public static void main(String[] arguments) throws Exception {
         if (arguments[0].equals("produce")) {
@@ -85,7 +86,7 @@ public class Client {
         Properties settings = settings(bootstrap);
         settings.put("compression.type", codec);
         settings.put("linger.ms", "5");
-        settings.put("delivery.timeout.ms", "60000");
+        settings.put("delivery.timeout.ms", PATIENCE_MS);
         settings.put("request.timeout.ms", "20000");
         List<Future<RecordMetadata>> answers = new ArrayList<>();
         try (KafkaProducer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
@@ -158,7 +159,7 @@ public class Client {
     static void consume(String bootstrap, String topic, String group, long count) throws Exception {
         Properties settings = memberSettings(bootstrap, group);
         long seen = 0;
-        long patience = (count == 0 ? 2 : 60) * 1000;
+        long patience = count == 0 ? 2000 : PATIENCE_MS;
         long last = System.currentTimeMillis();
         try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(topic));

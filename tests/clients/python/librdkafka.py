@@ -23,7 +23,7 @@ def security():
 def produce(bootstrap, topic, codec):
     failures = []
     producer = Producer(security() | {"bootstrap.servers": bootstrap, "compression.type": codec, "enable.idempotence": True,
-                         "linger.ms": 5, "message.timeout.ms": 60000})
+                         "linger.ms": 5, "message.timeout.ms": 1000 * records.PATIENCE_SECONDS})
     count = 0
     for key, value, headers in records.read():
         while True:
@@ -35,7 +35,7 @@ def produce(bootstrap, topic, codec):
                 producer.poll(0.1)
         producer.poll(0)
         count += 1
-    left = producer.flush(60)
+    left = producer.flush(records.PATIENCE_SECONDS)
     if failures or left:
         sys.exit(f"{left} unanswered; refused: {failures[:3]}")
     records.acknowledged(count)

@@ -4,7 +4,7 @@ import json
 import os
 import sys
 
-PATIENCE_SECONDS = 60
+PATIENCE_SECONDS = int(os.environ.get("CLIENT_PATIENCE_SECONDS", 60))
 IDLE_SECONDS = 2
 SESSION_MS = int(os.environ.get("CLIENT_SESSION_MS", 45000))
 ABORTED = b"aborted"

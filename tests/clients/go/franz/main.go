@@ -116,10 +116,12 @@ func produce(bootstrap, topic, codec string) (int, error) {
 }
 
 // isRejoining reports whether an error only says that the member has to join again, which franz-go then does. This happens
-// when the coordinator moves before the generation is replicated. The other clients do not report it to the application.
+// when the coordinator moves before the generation is replicated, and when a group is held for longer than a request is retried.
+// The other clients do not report it to the application.
 func isRejoining(err error) bool {
 	var session *kgo.ErrGroupSession
-	return errors.As(err, &session) && (errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration))
+	return errors.As(err, &session) &&
+		(errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) || kerr.IsRetriable(err))
 }
 
 func consume(bootstrap, topic, group string, count int) (int, error) {

@@ -14,10 +14,16 @@ import (
 )
 
 // How long consume waits for a record before it gives up, and before it is content when no count was asked.
-const (
+var (
 	Patience = 60 * time.Second
 	Idle     = 2 * time.Second
 )
+
+func init() {
+	if seconds, err := strconv.Atoi(os.Getenv("CLIENT_PATIENCE_SECONDS")); err == nil {
+		Patience = time.Duration(seconds) * time.Second
+	}
+}
 
 // Record is one line.
 type Record struct {

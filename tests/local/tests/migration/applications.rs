@@ -44,9 +44,13 @@ pub(crate) fn library(both: &Clusters, who: Client) -> Result<()> {
 
 /// The output counts the input, so it is right only if the state has moved too.
 pub(crate) fn streams(both: &Clusters) -> Result<()> {
+    let settings = both.new.state().join("streams.properties");
+    std::fs::write(&settings, "transaction.timeout.ms=240000\nmax.block.ms=240000\n")?;
     let start = |side: Side| {
         let mut command = both.login(side, "app", Copier::Streams.command()?);
         command.args(["copy", both.address(side), "orders", "counts", "shop"]).env("CLIENT_SESSION_MS", "10000");
+        // The old instance is killed, and its transaction must expire soon.
+        command.envs(matches!(side, New).then_some(("CLIENT_SETTINGS", &settings)));
         Process::start("Streams", &mut command, &both.new.state().join(format!("streams-{side:?}.log")))
     };
     both.write(Old, Java, 0, 0..1)?;
@@ -59,13 +63,13 @@ pub(crate) fn streams(both: &Clusters) -> Result<()> {
     both.write(Old, Java, 0, 1..3)?;
     old.kill()?;
     both.write(Old, Java, 0, 3..4)?;
-    both.await_status("/topics/orders/ends", |ends| ends.as_array().unwrap().contains(&json!(4 * ROUND)))?;
+    both.await_status("/groups/shop/stage", |stage| stage == "moved")?;
     both.release_with_kills()?;
     both.write(New, Java, 0, 4..5)?;
     both.compare("counts", 5).map_err(|error| error.context(new.last_lines()))
 }
 
-/// The new worker finds its connector in the copied topics, and appends to the same file.
+/// The new worker waits for the old one, finds its connector in the copied topics, and appends to the same file.
 pub(crate) fn sink(both: &Clusters) -> Result<()> {
     let file = both.new.state().join("sink.txt");
     let await_lines = |rounds: usize| {
@@ -89,16 +93,18 @@ pub(crate) fn sink(both: &Clusters) -> Result<()> {
     both.write(Old, Java, 0, 0..1)?;
     await_lines(1).map_err(|error| error.context(old.diagnosis()))?;
     both.begin("--fence")?;
-    both.kill()?;
-    both.write(Old, Java, 0, 1..2)?;
-    old.end()?;
-    both.write(Old, Java, 0, 2..3)?;
-    both.await_status("/topics/orders/ends", |ends| ends.as_array().unwrap().contains(&json!(3 * ROUND)))?;
-    both.release_with_kills()?;
     let mut connect = workers("my-cluster-kafka-bootstrap:9093");
     let authority = json!({"secretName": "my-cluster-cluster-ca-cert", "certificate": "ca.crt"});
     connect["spec"]["tls"] = json!({"trustedCertificates": [authority]});
     both.new.apply(&[connect])?;
+    both.await_status("/groups/workers/isWaiting", |waits| waits.as_bool() == Some(true))?;
+    both.kill()?;
+    both.write(Old, Java, 0, 1..2)?;
+    old.end()?;
+    both.write(Old, Java, 0, 2..3)?;
+    // A task that restarts repeats its uncommitted records, with any broker.
+    both.await_commit(New, "connect-sink", 3)?;
+    both.release_with_kills()?;
     both.write(New, Java, 0, 3..4)?;
     await_lines(4)?;
     both.compare("orders", 4)
@@ -113,7 +119,11 @@ fn workers(bootstrap: &str) -> Value {
             "replicas": 1, "bootstrapServers": bootstrap, "groupId": "workers",
             "configStorageTopic": "configs", "offsetStorageTopic": "offsets", "statusStorageTopic": "statuses",
             "authentication": {"type": "scram-sha-512", "username": "app", "passwordSecret": password},
-            "config": {"key.converter": converter, "value.converter": converter},
+            "config": {
+                "key.converter": converter, "value.converter": converter, "offset.flush.interval.ms": 1000,
+                // A worker that has lost its coordinator may otherwise leave its tasks stopped for five minutes.
+                "scheduled.rebalance.max.delay.ms": 0,
+            },
         },
     })
 }

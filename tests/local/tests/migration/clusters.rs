@@ -106,6 +106,16 @@ impl Clusters {
         })
     }
 
+    /// Waits until a group has committed so many rounds in one partition.
+    pub(crate) fn await_commit(&self, side: Side, group: &str, rounds: usize) -> Result<()> {
+        retry(|| {
+            let rows = self.json(side, &format!("groups describe {group}"))?;
+            let has_arrived = rows.as_array().unwrap().iter().any(|row| row["currentOffset"] == rounds * ROUND);
+            ensure!(has_arrived, "the group is at {rows}");
+            Ok(())
+        })
+    }
+
     /// Kills the mirror and a leader of the new cluster. `ottla up` starts them again.
     pub(crate) fn kill(&self) -> Result<()> {
         retry(|| {
@@ -145,7 +155,8 @@ impl Clusters {
                 .env("CLIENT_LOGIN", format!("SCRAM-SHA-512 {user} {PASSWORD}"))
                 .env("CLIENT_AUTHORITY", self.new.state().join("default/users/app/cluster-ca.crt")),
         };
-        command.env("CLIENT_ID", user);
+        // An early client waits through two rounds of kills.
+        command.env("CLIENT_ID", user).env("CLIENT_PATIENCE_SECONDS", "240");
         command
     }
 

@@ -11,7 +11,7 @@ use ottla_test_scenarios::Driver;
 use serde_json::json;
 
 use crate::clusters::Side::{self, New, Old};
-use crate::clusters::{Clusters, MIRROR, ROUND, check_sequences, retry};
+use crate::clusters::{Clusters, MIRROR, check_sequences, retry};
 
 /// Without the fence, the source stays unchanged. A denial holds throughout, and the last release opens the result.
 pub(crate) fn finish(both: &Clusters) -> Result<()> {
@@ -23,19 +23,29 @@ pub(crate) fn finish(both: &Clusters) -> Result<()> {
         let lines = ["topics list", "acls list", "quotas describe", "users list", "groups describe shop"];
         lines.into_iter().map(|line| both.ottla(Old, line)).collect()
     };
+    // No KafkaUser can have this name, so the mirror copies and revokes its permissions.
+    let permission = "--allow-principal User:svc_Orders --operation Read --topic";
+    both.ottla(Old, &format!("acls add {permission} kept"))?;
+    await_rule(both, Old, "kept", true)?;
     let before = contents()?;
+    both.ottla(Old, &format!("acls add {permission} revoked"))?;
     both.begin("")?;
+    await_rule(both, New, "revoked", true)?;
+    both.ottla(Old, &format!("acls remove {permission} revoked"))?;
+    await_rule(both, New, "revoked", false)?;
     check_denied(both, New)?;
     check_refused(both.ottla(New, "migrate release --all"), "--confirm")?;
     both.ottla(New, "migrate release --all --confirm")?;
     both.write(New, Java, 0, 1..2)?;
     both.compare("orders", 2)?;
     both.new.delete(MIRROR)?;
+    check_refused(both.ottla(New, "migrate release --finish"), "Deny User:eve")?;
     for _ in 0..2 {
         both.ottla(New, "migrate release --finish --confirm")?;
     }
     assert_eq!(contents()?, before);
     check_denied(both, New)?;
+    await_rule(both, New, "kept", true)?;
 
     let stopped = both.new.nodes()?;
     both.new.end()?;
@@ -83,16 +93,20 @@ pub(crate) fn go_back(both: &Clusters) -> Result<()> {
         "apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaMirrorMaker2", "metadata": {"name": "back"},
         "spec": {"replicas": 1, "target": target, "mirrors": [mirror]},
     })])?;
-    retry(|| {
-        let rows = both.json(Old, "groups describe shop")?;
-        ensure!(rows.as_array().unwrap().iter().any(|row| row["currentOffset"] == 2 * ROUND), "the group is at {rows}");
-        Ok(())
-    })?;
+    both.await_commit(Old, "shop", 2)?;
     assert_eq!(both.ottla(Old, "acls list")?, rules);
     both.write(Old, Java, 0, 2..3)?;
     seen.extend(both.read(Old, Java, "orders", "shop", 1)?);
     check_sequences(&seen, 3)?;
     check_sequences(&both.read_all(Old, "orders", 3)?, 3)
+}
+
+fn await_rule(both: &Clusters, side: Side, topic: &str, exists: bool) -> Result<()> {
+    retry(|| {
+        let rules = both.ottla(side, "acls list")?;
+        ensure!(rules.contains(topic) == exists, "waiting for a change of the rule on {topic}: {rules}");
+        Ok(())
+    })
 }
 
 /// Checks that the denial for a prefix still limits a user who is allowed all topics.
