@@ -232,6 +232,15 @@ fn a_release_needs_a_fence_or_a_confirmation_and_says_why_it_waits() {
         hold(&shell, "topic", "orders");
     });
 
+    hold(&shell, "group", "shop");
+    publish(&shell, "group/shop", &json!({}));
+    shell.fails("ottla migrate release --group shop", "may not fence");
+    std::thread::scope(|scope| {
+        scope.spawn(|| shell.fails("ottla migrate release --group shop --confirm", "after the confirmation"));
+        await_text(&shell, "ottla configs describe --group shop", "confirm");
+        hold(&shell, "group", "shop");
+    });
+
     // Another migration's force leaves these holds alone.
     shell.run("ottla topics create mm2-migration.other.internal");
     shell.fails("ottla migrate release --all --force", "--source must choose");
@@ -259,6 +268,12 @@ fn a_forced_topic_is_cut_over_at_the_end_of_its_copy() {
     await_text(new, "ottla migrate status", "1 offset beyond the cut-over");
     // The group would differ at the offset in the mirror's last report.
     clusters.verify("", &["Differs late same-0"]);
+
+    // No ACL covers the group, so it gets no fence.
+    await_text(new, "ottla migrate status", "0 of 1 group");
+    new.fails("ottla migrate release --group shop --timeout 1s", "did not move");
+    await_text(new, "ottla migrate status -o json", "ottla migrate release --group 'shop' --confirm");
+    assert_eq!(new.cells("ottla migrate release --group 'shop' --confirm", "name result"), "shop Moved");
 }
 
 #[test]

@@ -74,9 +74,12 @@ pub(crate) async fn request(pair: &mut Pair, topic: &str, hold: Hold) {
     pair.target.admin.alter_topic_config(topic, &mark(hold)).await.unwrap();
 }
 
+async fn request_group(pair: &mut Pair, id: &str, hold: Hold) {
+    pair.target.admin.alter_config((configs::ResourceType::Group, id), &mark(hold), Effect::Apply).await.unwrap();
+}
+
 async fn release_group(pair: &mut Pair, id: &str) {
-    let group = (configs::ResourceType::Group, id);
-    pair.target.admin.alter_config(group, &mark(Hold::Confirm), Effect::Apply).await.unwrap();
+    request_group(pair, id, Hold::Confirm).await;
     shows(pair, "the hand-over", |status| status.groups[id].stage == Stage::Moved).await;
 }
 
@@ -134,7 +137,8 @@ async fn a_topic_is_fenced_only_on_request_waits_for_a_transaction_and_can_go_ba
     let status = shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
     assert_eq!(status.topics["orders"].ends, [8]);
     assert_eq!(write(&pair.target, 7..9).await.unwrap(), Some(Offset(8)));
-    release_group(&mut pair, "readers").await;
+    request_group(&mut pair, "readers", Hold::Fence).await;
+    shows(&pair, "the hand-over", |status| status.groups["readers"].stage == Stage::Moved).await;
     pair.target.admin.set_group_offsets("readers", &at("orders", 9)).await.unwrap();
 
     drop(connector);
@@ -178,6 +182,7 @@ async fn a_write_ends_a_confirmation_and_a_late_one_raises_the_alarm() {
     let connector = pair.connector(Kind::Source);
     measures(&connector, "ottla_migration_late_records", 2.0).await;
     connector.running.wait_for_problem("after their cut-over: orders").await;
+    release_group(&mut pair, "readers").await;
     assert_eq!(next_offset(&mut join(&pair.target, "readers")).await, 7, "no record of the target is skipped");
 
     let _returned = join(&pair.source, "readers");
@@ -202,6 +207,34 @@ async fn a_group_continues_on_the_target_once_its_last_member_has_left_the_sourc
     assert_eq!(next_offset(&mut new).await, 5);
     let denied = pair.source.admin.set_group_offsets("readers", &at("orders", 0)).await.unwrap_err();
     assert_eq!(denied.code(), Some(ErrorCode::GroupAuthorizationFailed));
+}
+
+#[tokio::test]
+async fn a_group_without_a_fence_stays_held_until_a_confirmation_that_no_member_disproves() {
+    let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
+    let _mirror = start(&pair).await;
+    let command = "`ottla migrate release --group 'readers' --confirm`";
+    let mut new = join(&pair.target, "readers");
+    waits(&pair, &mut new, "readers", command).await;
+
+    let mut old = join(&pair.source, "readers");
+    assert_eq!(next_offset(&mut old).await, 3);
+    request_group(&mut pair, "readers", Hold::Confirm).await;
+    // The hand-over of another group takes as long as this one's would.
+    for other in ["first", "second"] {
+        pair.source.admin.set_group_offsets(other, &at("orders", 3)).await.unwrap();
+        shows(&pair, "the hold", |status| status.groups.contains_key(other)).await;
+    }
+    release_group(&mut pair, "first").await;
+    old.commit().await.unwrap();
+    old.leave().await.unwrap();
+    release_group(&mut pair, "second").await;
+    waits(&pair, &mut new, "readers", command).await;
+    assert_eq!(pair.target.admin.group_values(&["readers"], HOLD_KEY).await.unwrap()["readers"], "wait");
+
+    write(&pair.source, 5..8).await.unwrap();
+    release_group(&mut pair, "readers").await;
+    assert_eq!(next_offset(&mut new).await, 5);
 }
 
 #[tokio::test]
@@ -242,8 +275,7 @@ async fn a_group_waits_for_the_state_that_it_left_but_not_for_later_records() {
         task.stop().await;
         let mut producer = Producer::connect(&pair.source.bootstrap, Default::default()).await.unwrap();
         producer.send(topic, &records(0, 1..5, 9)).await.unwrap();
-        let resource = (configs::ResourceType::Group, group);
-        pair.target.admin.alter_config(resource, &mark(Hold::Confirm), Effect::Apply).await.unwrap();
+        request_group(&mut pair, group, Hold::Confirm).await;
         let reason = format!("topic {topic} has reached offset 4");
         shows(&pair, &reason, |status| says(status.groups[group].delay.as_deref(), &reason)).await;
         release_group(&mut pair, "read").await;
