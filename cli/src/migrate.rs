@@ -18,6 +18,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Write the manifests, and list what cannot move", "ottla migrate plan --from old.properties --fence > move.yaml"),
     ("Show what still uses the old cluster", "ottla migrate status"),
     ("Cut topics over, once their producers have the new address", "ottla migrate release --topic 'orders.*'"),
+    ("Move a group without a fence, once it has stopped", "ottla migrate release --group billing --confirm"),
     ("Move all that is left", "ottla migrate release --all"),
     ("Compare both clusters", "ottla migrate verify --from old.properties"),
     ("Clean up, after deleting the mirror", "ottla migrate release --finish"),

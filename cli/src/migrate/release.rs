@@ -42,14 +42,15 @@ pub(crate) struct Arguments {
     /// The topics whose producers have the new address, as a regular expression; may be repeated.
     #[arg(long, group = "subject", value_name = "REGEX")]
     topic: Vec<String>,
-    /// Groups to move although no member waits on the new cluster; may be repeated.
+    /// Groups to move, as a regular expression; may be repeated. With a fence, a group moves by itself once a member
+    /// waits on the new cluster.
     #[arg(long, group = "subject", value_name = "REGEX")]
     group: Vec<String>,
     /// All topics and groups.
     #[arg(long, group = "subject", conflicts_with_all = ["topic", "group"])]
     all: bool,
-    /// Confirm that the old producers have stopped for good, and set no fence. Also accepts the warnings about share
-    /// groups, and those of --finish and --unfence.
+    /// Confirm that the old producers and consumers have stopped for good, so that no fence is needed. Also accepts
+    /// the warnings about share groups, and those of --finish and --unfence.
     #[arg(long)]
     confirm: bool,
     /// Open them at once, because the mirror or the old cluster is lost. Records that were not copied stay behind.
@@ -116,8 +117,10 @@ async fn request(admin: &mut Admin, mut migration: Migration, arguments: &Argume
 
     let found = marks::read(admin, &chosen).await?;
     migration.catch_up(admin).await?;
-    let outcomes: BTreeMap<_, _> =
-        chosen.iter().map(|item| (item, decide_outcome(item, &found, stages[item], &migration.status))).collect();
+    let outcomes: BTreeMap<_, _> = chosen
+        .iter()
+        .map(|item| (item, decide_outcome(item, &found, stages[item], &migration.status, arguments.confirm)))
+        .collect();
     let rows = outcomes.iter().map(|(item, (result, detail))| json!([item.kind(), item.name(), result, detail]));
     arguments.output.table(&Table::new(COLUMNS, rows), "the migration has no topics or groups");
     let failures = outcomes.iter().filter_map(|(item, (_, detail))| Some(format!("{item}: {}", detail.as_ref()?)));
@@ -151,19 +154,16 @@ fn choose(known: &BTreeSet<Item>, arguments: &Arguments) -> Result<BTreeSet<Item
 fn plan_requests(held: Marks, status: &Status, is_confirmed: bool) -> Result<Marks> {
     let mut requests = Marks::new();
     for item in held.into_keys() {
-        let hold = match &item {
-            Item::Topic(_) if !is_confirmed => {
-                ensure!(
-                    status.summary.may_fence,
-                    "the mirror may not fence the old cluster, so a forgotten producer could write where nobody reads\n\
-                     hint: set {FENCE}=true, or stop all old producers of these topics and add --confirm"
-                );
-                Hold::Fence
-            }
-            Item::Group(_) if is_share(&item, status) && !is_confirmed => continue,
-            Item::Topic(_) | Item::Group(_) => Hold::Confirm,
-        };
-        requests.insert(item, Some(hold));
+        if is_confirmed {
+            requests.insert(item, Some(Hold::Confirm));
+        } else if !is_share(&item, status) {
+            ensure!(
+                status.summary.may_fence,
+                "the mirror may not fence the old cluster, so a forgotten client could go on using {item} there\n\
+                 hint: set {FENCE}=true, or stop the old clients for good and add --confirm"
+            );
+            requests.insert(item, Some(Hold::Fence));
+        }
     }
     Ok(requests)
 }
@@ -194,12 +194,21 @@ async fn await_moves(admin: &mut Admin, mut pending: BTreeSet<Item>, timeout: Du
 }
 
 /// Returns the result for an item, and the reason unless it has moved.
-fn decide_outcome(item: &Item, found: &Marks, stage: Stage, status: &Status) -> (&'static str, Option<String>) {
+fn decide_outcome(
+    item: &Item,
+    found: &Marks,
+    stage: Stage,
+    status: &Status,
+    is_confirmed: bool,
+) -> (&'static str, Option<String>) {
     const SHARE: &str = "a share group repeats the records that it acknowledged beyond its start offsets; \
         let it read to the end on the old cluster, and add --confirm";
+    const LAPSED: &str = "it had a member or a commit on the old cluster after the confirmation; \
+        stop its old instances, wait until `ottla migrate status` shows no members, and confirm again";
+    let of_group = if is_confirmed { Some(LAPSED) } else { is_share(item, status).then_some(SHARE) };
     let reasons = match item {
         Item::Topic(name) => status.topics.get(name).map(|topic| (topic.delay.as_deref(), topic.refusal.as_deref())),
-        Item::Group(id) => status.groups.get(id).map(|group| (group.delay.as_deref(), group.is_share.then_some(SHARE))),
+        Item::Group(id) => status.groups.get(id).map(|group| (group.delay.as_deref(), of_group)),
     };
     let (delay, refusal) = reasons.unwrap_or_default();
     let unknown = "`ottla migrate status` says why";

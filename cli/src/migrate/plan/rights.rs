@@ -171,15 +171,17 @@ fn inspect_fence(arguments: &Arguments, old: &OldCluster, findings: &mut Finding
     const CONFIRM: &str = "`ottla migrate release --confirm`";
     match &old.rights.acls {
         _ if !arguments.fence => {
-            findings
-                .note("fence", format!("is off, so nothing stops an old client, and each cut-over needs {CONFIRM}"));
+            findings.note(
+                "fence",
+                format!("is off, so nothing stops an old client, and each topic and group needs {CONFIRM}"),
+            );
         }
         Acls::Rules(rules) if !uses_iam(old) => {
             findings.note("fence", "needs Alter on the old cluster for the mirror's login");
             let topics = old.topics.keys().filter(|name| !can_fence(rules, ResourceType::Topic, name));
             findings.note_all("fence", &format!("cannot lock topics without an ACL, which need {CONFIRM}"), topics);
             let groups = old.groups.keys().filter(|id| !can_fence(rules, ResourceType::Group, id));
-            findings.note_all("fence", "cannot lock groups without an ACL", groups);
+            findings.note_all("fence", &format!("cannot lock groups without an ACL, which need {CONFIRM}"), groups);
         }
         _ => {
             let detail = format!("needs readable ACLs that bind the old clients; leave out --fence, and use {CONFIRM}");

@@ -171,6 +171,10 @@ impl Migration<'_> {
         !id.is_empty() && !is_own && self.context.settings.groups.selects(id)
     }
 
+    fn is_confirmed(&self, id: &str) -> bool {
+        self.state.lock().status.groups.get(id).is_some_and(GroupStatus::is_confirmed)
+    }
+
     fn change_topic(&self, name: &str, change: impl FnOnce(&mut TopicStatus)) {
         if let Some(topic) = self.state.lock().status.topics.get_mut(name) {
             change(topic);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_vocabulary::Offset;
+use serde::{Deserialize, Serialize};
 
 use super::{GroupStatus, Stage};
 use crate::PartitionName;
@@ -37,6 +38,18 @@ pub enum Occasion {
     Join,
 }
 
+/// The owner's word that a group's old instances have stopped for good. Only that moves a group without a fence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Confirmation {
+    /// The source's commits have not been read since.
+    Given,
+    /// It is valid while the source's commits have this sum.
+    Total(i64),
+    /// The source has had a member or a commit since, so it must not take effect later.
+    Lapsed,
+}
+
 /// Why a group without members is not handed over yet.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Delay {
@@ -52,6 +65,19 @@ pub enum Delay {
 }
 
 impl GroupStatus {
+    /// Returns whether it has a confirmation that nothing has disproved.
+    pub fn is_confirmed(&self) -> bool {
+        matches!(self.confirmation, Some(Confirmation::Given | Confirmation::Total(_)))
+    }
+
+    /// Ends a confirmation if the source's commits have changed. The first reading after it is remembered.
+    pub fn check_commits(&mut self, source: &Commits) {
+        let total = Confirmation::Total(source.values().map(|(offset, _)| offset.0).fold(0, i64::wrapping_add));
+        if let Some(known) = &mut self.confirmation {
+            *known = if *known == Confirmation::Given || *known == total { total } else { Confirmation::Lapsed };
+        }
+    }
+
     /// Records the result of [`plan_commits`], once the target has it.
     pub fn note_written(&mut self, commits: &Commits) {
         for ((topic, number), (offset, _)) in commits {
@@ -79,6 +105,17 @@ pub fn decide_hold(known: Option<Stage>, is_marked: bool, runs_on_target: bool) 
         _ if runs_on_target => (Some(Stage::Conflict), false),
         _ => (is_marked.then_some(Stage::Held), true),
     }
+}
+
+/// Returns the command that confirms this group alone. Clients choose ids, so the pattern is escaped for shells too.
+pub fn confirm_command(id: &str) -> String {
+    let escape = |(index, character): (usize, char)| match character {
+        'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => character.to_string(),
+        '-' if 0 < index => character.to_string(),
+        '.' => r"\.".to_owned(),
+        _ => format!(r"\x{{{:x}}}", u32::from(character)),
+    };
+    format!("ottla migrate release --group '{}' --confirm", String::from_iter(id.char_indices().map(escape)))
 }
 
 /// Returns whether a topic is named like one that Kafka Streams creates for a group. The last two endings are those of

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::grants::Grant;
+use super::groups::Confirmation;
 use crate::formats::KeyValue;
 
 /// The age at which a summary shows that the mirror is not running. It has then missed six writes.
@@ -89,6 +90,8 @@ pub struct GroupStatus {
     pub is_fenced: bool,
     /// The offsets that the mirror last gave the held group, by topic and partition; -1 for none.
     pub written: BTreeMap<String, Vec<i64>>,
+    /// The state of the owner's confirmation, while its mark is `confirm`.
+    pub confirmation: Option<Confirmation>,
     /// Why its hand-over waits.
     pub delay: Option<String>,
 }

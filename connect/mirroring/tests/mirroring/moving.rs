@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use ottla_authorization::{PatternType, ResourceType};
 use ottla_mirroring::PartitionName;
+use ottla_mirroring::filter::Patterns;
 use ottla_mirroring::migration::groups::{
-    Commits, Delay, Limit, Occasion, Span, decide_hand_over, decide_hold, plan_commits,
+    Commits, Confirmation, Delay, Limit, Occasion, Span, confirm_command, decide_hand_over, decide_hold, plan_commits,
 };
 use ottla_mirroring::migration::topics::{Verdict, decide_request, decide_status};
 use ottla_mirroring::migration::{
@@ -23,7 +24,7 @@ fn at(offset: i64) -> Commits {
     only((Offset(offset), String::new()))
 }
 
-/// One partition and one group in both clusters. A kill loses `status` and `earlier`.
+/// One partition and one fenced group in both clusters. A kill loses `status` and `earlier`.
 #[derive(Default)]
 struct World {
     source_end: i64,
@@ -146,6 +147,24 @@ fn a_confirmation_that_the_mirror_has_missed_counts_from_the_last_survey() {
     for (topic, last) in [(&mut missed, 5), (&mut seen, 6)] {
         topic.backdate_confirmation();
         assert_eq!([last, last + 1].map(|end| topic.check_growth(&[Offset(end)])), [false, true]);
+    }
+}
+
+#[test]
+fn a_commit_on_the_source_ends_a_groups_confirmation_for_good() {
+    let mut group = GroupStatus { confirmation: Some(Confirmation::Given), ..GroupStatus::default() };
+    for (offset, stands) in [(3, true), (3, true), (4, false), (3, false)] {
+        group.check_commits(&at(offset));
+        assert_eq!(group.is_confirmed(), stands);
+    }
+}
+
+#[test]
+fn the_suggested_command_confirms_only_its_group() {
+    for id in ["a.b", "a-b,c", "-it's $(a) é", ".*"] {
+        let command = confirm_command(id);
+        let patterns = Patterns::parse(command.split('\'').nth(1).unwrap()).unwrap();
+        assert!(patterns.matches(id) && !patterns.matches("a-b"), "{command}");
     }
 }
 

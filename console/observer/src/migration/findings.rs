@@ -22,11 +22,11 @@ const PROBLEMS: [&str; 3] = [
 const WAITS: [&str; 3] = [
     "Topics or groups wait to move.",
     "Their clients on this cluster retry until the old clients have stopped and the copy is complete.",
-    "Finish the deployment before these clients time out.",
+    "Finish the deployment, and release them, before these clients time out.",
 ];
 const USES: [&str; 3] = [
     "Topics or groups are still on the old cluster.",
-    "Groups move when their members do. A topic moves only on request, because a quiet producer looks like a stopped one.",
+    "With the fence, groups move when their members do. All else moves on request, because a quiet client looks like a stopped one.",
     "Once a topic's producers have the new address, run `ottla migrate release --topic NAME`.",
 ];
 const NOTES: [&str; 3] = [

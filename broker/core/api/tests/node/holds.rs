@@ -127,7 +127,7 @@ fn producers_wait_only_for_a_topic_that_imports_and_is_held() {
         assert_eq!(produce(&mut world, 0), code, "{imports} {mark}");
     }
     assert_eq!(alter(&mut world, TOPIC, "flights", &[(HOLD_KEY, SET, "off")]).0, ErrorCode::InvalidConfig);
-    assert_eq!(alter(&mut world, GROUP, "app", &[(HOLD_KEY, SET, "fence")]).0, ErrorCode::InvalidConfig);
+    assert_eq!(alter(&mut world, GROUP, "app", &[(HOLD_KEY, SET, "off")]).0, ErrorCode::InvalidConfig);
 }
 
 #[test]

@@ -67,12 +67,11 @@ impl<'a> Committer<'a> {
         result
     }
 
-    /// Reads the commits with which groups without members continue. The `confirmed` ones may repeat shared records.
+    /// Reads the commits with which groups without members continue. Confirmed ones may repeat shared records.
     pub(super) async fn read_finals(
         &self,
         clusters: &mut Clusters,
         ids: &[String],
-        confirmed: &BTreeSet<String>,
     ) -> Result<(Finals, Limits), ClientError> {
         let answers = self.read_source(clusters, ids, true).await?;
         let topics = topics_of(answers.values().flatten());
@@ -91,7 +90,7 @@ impl<'a> Committer<'a> {
             })?;
             let spans =
                 spans(&commits, &starts, &ends).ok_or("waiting until its partitions have leaders on the source")?;
-            let must_be_finished = self.is_share(id) && !confirmed.contains(id);
+            let must_be_finished = self.is_share(id) && !self.migration.is_confirmed(id);
             decide_hand_over(&commits, &spans, &limits, must_be_finished).map_err(|delay| delay.to_string())
         };
         let finals: Finals = answers.into_iter().map(|(id, answer)| (id.clone(), decide(&id, answer))).collect();
@@ -145,8 +144,10 @@ impl<'a> Committer<'a> {
         }
         let mut mirrored = BTreeSet::from_iter(topics_of(answers.values().flatten()));
         mirrored.retain(|topic| self.migration.context.settings.mirrored_name(topic).is_some());
-        for commits in answers.values_mut().flatten() {
+        for (id, answer) in &mut answers {
+            let Ok(commits) = answer else { continue };
             commits.retain(|name, _| mirrored.contains(&name.0));
+            self.migration.change_group(id, |group| group.check_commits(commits));
         }
         Ok(answers)
     }

@@ -1,6 +1,7 @@
 //! Holds the source's groups on the target, and hands each over once it is wanted there and has left the source.
 //!
 //! A group is fenced only when nothing else delays it. The next round then reads its members and commits again.
+//! Without a fence it needs the owner's confirmation, because an old instance may only be restarting.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use ottla_authorization::ResourceType;
 use ottla_client::ClientError;
 use ottla_config::catalogue::HOLD_KEY;
-use ottla_mirroring::migration::groups::{Occasion, decide_hold};
+use ottla_mirroring::migration::groups::{Confirmation, Occasion, confirm_command, decide_hold};
 use ottla_mirroring::migration::{GroupStatus, Hold, Stage};
 use tokio::time::Instant;
 
@@ -21,7 +22,7 @@ use super::{
     marking,
 };
 
-/// How long a group without a fence must have no members. An old instance may only be restarting.
+/// How long a group without a fence must have no members after its confirmation, so that a mistaken one can show.
 const EMPTY_MIN: Duration = Duration::from_secs(5);
 const HAS_MEMBERS: &str = "waiting until its members on the source have left";
 
@@ -40,8 +41,8 @@ struct HandOver<'a> {
 
 #[derive(Default)]
 struct Held {
-    is_confirmed: bool,
-    /// Since when it has been wanted on the target, and seen without members on the source.
+    is_requested: bool,
+    /// Since when it has been confirmed, and seen without members on the source.
     empty_since: Option<Instant>,
     /// Since when it has had no use for a fence.
     idle_since: Option<Instant>,
@@ -119,13 +120,24 @@ impl HandOver<'_> {
                 (None, true) => unmarked.push(id),
                 (Some(_), false) => leftover.push(id),
                 (Some(mark), true) => {
-                    let held = Held { is_confirmed: mark == Hold::Confirm, ..earlier.remove(&id).unwrap_or_default() };
+                    self.migration.change_group(&id, |group| {
+                        let confirmation = group.confirmation.unwrap_or(Confirmation::Given);
+                        group.confirmation = (mark == Hold::Confirm).then_some(confirmation);
+                    });
+                    if mark == Hold::Confirm && !self.migration.is_confirmed(&id) {
+                        unmarked.push(id); // the confirmation has lapsed
+                        continue;
+                    }
+                    let held = Held { is_requested: mark != Hold::Wait, ..earlier.remove(&id).unwrap_or_default() };
                     self.held.insert(id, held);
                 }
                 (None, false) => {}
             }
         }
         let mut answers = self.clusters.alter_groups(&unmarked, &marking(Some(Hold::Wait))).await?;
+        for (id, _) in answers.iter().filter(|(_, answer)| answer.is_ok()) {
+            self.migration.change_group(id, |group| group.confirmation = None);
+        }
         answers.extend(self.clusters.alter_groups(&leftover, &marking(None)).await?);
         answers.into_values().collect()
     }
@@ -144,6 +156,7 @@ impl HandOver<'_> {
                 members: Vec::new(),
                 written: BTreeMap::new(),
                 is_waiting: false,
+                confirmation: None,
                 delay: None,
                 ..*group
             };
@@ -178,22 +191,26 @@ impl HandOver<'_> {
         if empty.is_empty() {
             return Ok(());
         }
-        let confirmed: BTreeSet<String> =
-            self.held.iter().filter(|(_, held)| held.is_confirmed).map(|(id, _)| id.clone()).collect();
-        let (mut finals, limits) = Box::pin(self.committer.read_finals(&mut self.clusters, &empty, &confirmed)).await?;
+        let (mut finals, limits) = Box::pin(self.committer.read_finals(&mut self.clusters, &empty)).await?;
         self.stores = Box::pin(delay_incomplete(self.migration, &mut self.clusters, &mut finals, stores)).await?;
         let mut unfenced = Vec::new();
         let mut complete = Vec::new();
         for (id, commits) in finals {
             let Some(held) = self.held.get_mut(&id) else { continue };
-            held.idle_since = held.idle_since.filter(|_| commits.is_err());
+            // An idle group asks for its fence again, since the owner may have corrected the source's ACLs.
+            let is_refused = matches!(held.fencing, Fencing::Refused(_));
+            held.idle_since = held.idle_since.filter(|_| commits.is_err() || is_refused);
             let is_quiet = held.empty_since.is_some_and(|since| since + EMPTY_MIN <= asked);
             let delay = match (commits, held.fencing.clone()) {
                 (Err(delay), _) => Some(delay),
                 (Ok(_), Fencing::Pending) => {
-                    unfenced.push(id.clone());
-                    self.migration.context.settings.may_fence.then(|| SPREADING.to_owned())
+                    unfenced.push(id);
+                    continue;
                 }
+                (Ok(_), Fencing::Refused(reason)) if !self.migration.is_confirmed(&id) => Some(format!(
+                    "it has no fence: {reason}; once its old instances have stopped for good, run `{}`",
+                    confirm_command(&id)
+                )),
                 (Ok(_), Fencing::Refused(reason)) if !is_quiet => {
                     Some(format!("waiting until it has had no members for {} s: {reason}", EMPTY_MIN.as_secs()))
                 }
@@ -208,7 +225,12 @@ impl HandOver<'_> {
         }
         let released = self.release(&complete).await;
         for (id, fencing) in self.fencer.raise(&mut self.clusters.source, &unfenced).await? {
-            self.migration.change_group(&id, |group| group.is_fenced = fencing == Fencing::Standing);
+            self.migration.change_group(&id, |group| {
+                group.is_fenced = fencing == Fencing::Standing;
+                if fencing == Fencing::Pending {
+                    group.delay = Some(SPREADING.to_owned());
+                }
+            });
             self.held.entry(id).and_modify(|held| held.fencing = fencing);
         }
         released
@@ -223,11 +245,12 @@ impl HandOver<'_> {
             migration.change_group(id, |group| group.is_waiting = is_waiting);
             let is_live = migration.state.lock().status.groups.get(id).is_some_and(|group| !group.members.is_empty());
             held.idle_since.get_or_insert_with(Instant::now);
-            let delay = if !is_waiting && !held.is_confirmed {
+            let is_confirmed = migration.is_confirmed(id);
+            let delay = if !is_waiting && !held.is_requested {
                 None
             } else if !migration.has_rights() {
                 Some(RIGHTS_DELAY.to_owned())
-            } else if is_live && !is_waiting {
+            } else if is_live && !is_waiting && !is_confirmed {
                 Some(HAS_MEMBERS.to_owned())
             } else {
                 let members = read_members(&mut self.clusters.source, id).await;
@@ -236,11 +259,16 @@ impl HandOver<'_> {
                 }
                 match members {
                     Ok(members) if members.is_empty() => {
-                        held.empty_since.get_or_insert_with(Instant::now);
+                        held.empty_since = is_confirmed.then(|| held.empty_since.unwrap_or_else(Instant::now));
                         empty.push(id.clone());
                         continue;
                     }
-                    Ok(_) => Some(HAS_MEMBERS.to_owned()),
+                    Ok(_) => {
+                        if is_confirmed {
+                            migration.change_group(id, |group| group.confirmation = Some(Confirmation::Lapsed));
+                        }
+                        Some(HAS_MEMBERS.to_owned())
+                    }
                     Err(error) => Some(format!("cannot read its members on the source: {error}")),
                 }
             };

@@ -97,8 +97,8 @@ pub const TRASH: &[Key] = &[unset(crate::trash::RETENTION, Kind::Long).at_least(
 pub const GROUP: &[Key] = group_level::GROUP;
 
 /// The group key of migrations, which Kafka does not have.
-pub const GROUP_HOLD: &[Key] = &[string(HOLD_KEY, "").one_of(&["", "wait", "confirm"]).cluster_wide().internal().by("groups").doc(
-    "Makes joining members wait. A migration sets `wait`, and `ottla migrate release` requests the hand-over with `confirm`.",
+pub const GROUP_HOLD: &[Key] = &[string(HOLD_KEY, "").one_of(&["", "wait", "fence", "confirm"]).cluster_wide().internal().by("groups").doc(
+    "Makes joining members wait. A migration sets `wait`, and `ottla migrate release` requests the hand-over with `fence` or `confirm`.",
 )];
 
 /// The keys of a client-metrics subscription, sorted by name.
