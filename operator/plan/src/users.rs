@@ -21,6 +21,7 @@ use ottla_crds::raw::KafkaUser;
 use ottla_crds::{Kind, Status};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_model::tenancy::{cluster_of, login_of, tenant_of};
+use ottla_model::users::name_of;
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
@@ -146,7 +147,7 @@ pub fn secrets(resource: &KafkaUser, controller: &UserController) -> (ObjectKey,
 impl UserController {
     /// Returns whether the ACLs, quotas and password of this user are removed if it has no KafkaUser.
     pub fn forgets(&self, name: &str) -> bool {
-        let is_ignored = self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
+        let is_ignored = name_of(name).is_none() || self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
         !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS" && name != ottla_model::console::USER
     }
 }

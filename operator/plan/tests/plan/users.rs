@@ -379,6 +379,7 @@ fn brokers_forget_users_without_a_resource_but_for_those_that_are_meant_to_stay(
     let controller = controller.controller;
     let forgotten = ["alice", "team-a", "my-team-a", "root", "admin", "ANONYMOUS"].map(|name| controller.forgets(name));
     assert_eq!(forgotten, [true, false, true, false, false, false]);
+    assert!(!controller.forgets("svc_Orders"), "no KafkaUser could keep this user's password");
     let wrong = json!([{"name": "STRIMZI_IGNORED_USERS_PATTERN", "value": "team-("}]);
     assert!(!Cluster::asking(&[(container, wrong)]).controller.forgets("alice"), "a slip must not delete anybody");
     let source = json!({"configMapKeyRef": {"name": "users", "key": "ignored"}});
