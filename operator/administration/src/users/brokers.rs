@@ -125,7 +125,7 @@ impl KnownUsers {
         let mut kept = kept.lock().expect("logging does not panic");
         for rule in change.delete.iter().filter(|rule| rule.permission == Permission::Deny) {
             if kept.insert(rule.clone()) {
-                tracing::info!(target: "ottla_operator::user", %rule, "keep a denial until the migration is finished");
+                tracing::info!(target: "ottla_operator::user", "keep a denial until the migration is finished: {rule}");
             }
         }
         change.delete.retain(|rule| rule.permission != Permission::Deny);

@@ -151,7 +151,7 @@ impl<'a> RightsSync<'a> {
             let answers = self.target.get().await.map_err(failure)?.delete_acls(&filters).await.map_err(failure)?;
             for (rule, answer) in chunk.iter().zip(answers) {
                 answer.map_err(failure)?;
-                tracing::info!(acl = describe(rule), "deleted a revoked ACL");
+                tracing::info!("deleted a revoked ACL: {}", describe(rule));
             }
             self.grants.forget(chunk).await.map_err(failure)?;
         }
