@@ -120,8 +120,8 @@ func produce(bootstrap, topic, codec string) (int, error) {
 // The other clients do not report it to the application.
 func isRejoining(err error) bool {
 	var session *kgo.ErrGroupSession
-	return errors.As(err, &session) &&
-		(errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) || kerr.IsRetriable(err))
+	return errors.As(err, &session) && (errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) ||
+		errors.Is(err, kerr.CoordinatorLoadInProgress))
 }
 
 func consume(bootstrap, topic, group string, count int) (int, error) {
