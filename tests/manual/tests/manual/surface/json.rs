@@ -129,7 +129,13 @@ fn add_value(list: &mut List, line: &str, path: &str, value: &Value) {
 fn add_sources(list: &mut List) {
     let keys = Regex::new(r#""(\w+)"(?::|\] =) |(?:Table::new\(|COLUMNS: &str =)\s*"([a-z0-9 -]+)""#).unwrap();
     // The other files build resources for Kubernetes.
-    let files = ["cli/src", ":!cli/src/recover.rs", ":!cli/src/kubectl.rs", ":!cli/src/adopt/definitions.rs"];
+    let files = [
+        "cli/src",
+        ":!cli/src/recover.rs",
+        ":!cli/src/kubectl.rs",
+        ":!cli/src/adopt/definitions.rs",
+        ":!cli/src/migrate/plan",
+    ];
     for (file, text) in sources::shipped(&files) {
         for found in keys.captures_iter(&text) {
             let words = found.get(1).or(found.get(2)).unwrap().as_str();
