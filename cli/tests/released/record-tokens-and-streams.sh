@@ -62,7 +62,8 @@ ottla tokens revoke "${as_ada[@]}" "$id"
 
 for topic in input output; do ottla topics create $topic --partitions 1 --config retention.ms=-1; done
 seq -f 0:%.0f 5 | ottla produce input -K :
-CLIENT_GROUP_PROTOCOL=streams java "$samples/../../../tests/clients/java/Streams.java" \
+javac -d classes "$samples"/../../../tests/clients/java/{Streams,Client}.java
+CLIENT_GROUP_PROTOCOL=streams java -cp "$CLASSPATH:classes" Streams \
     copy $OTTLA_BOOTSTRAP_SERVER input output counter >streams.log 2>&1 &
 processes+=($!)
 ottla consume output --isolation-level read_committed --timeout-ms 120000 -n 5 | diff - <(seq 0 4)
