@@ -163,6 +163,14 @@ spec:
           )
         labels:
           severity: critical
+      - alert: OttlaHeldRecordsDropped
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.pod }} has dropped records with
+            acks=0 for a topic that a migration holds.'
+        expr: max by (namespace, strimzi_io_cluster, pod) (increase(ottla_held_batches_dropped_total[30m]))
+          > 0
+        labels:
+          severity: critical
       - alert: OttlaDiskFailed
         annotations:
           summary: A log directory of {{ $labels.namespace }}/{{ $labels.pod }} is offline.
@@ -430,3 +438,19 @@ spec:
         for: 10m
         labels:
           severity: warning
+      - alert: OttlaMigrationLateWrites
+        annotations:
+          summary: Topic {{ $labels.topic }} got records in the old cluster after {{ $labels.namespace
+            }}/{{ $labels.strimzi_io_cluster }} moved it.
+        expr: max by (namespace, strimzi_io_cluster, source, topic) (ottla_migration_late_records)
+          > 0
+        labels:
+          severity: critical
+      - alert: OttlaMigrationGroupInBoth
+        annotations:
+          summary: 'Groups that use both clusters of the migration {{ $labels.namespace
+            }}/{{ $labels.strimzi_io_cluster }}: {{ $value }}.'
+        expr: max by (namespace, strimzi_io_cluster, source) (ottla_migration_groups_in_both)
+          > 0
+        labels:
+          severity: critical
