@@ -87,6 +87,13 @@ async fn reaches(cluster: &mut Cluster, id: &str, offset: i64) {
     until(id, async || cluster.admin.group_offsets(id).await.ok().filter(|all| *all == at("orders", offset))).await;
 }
 
+async fn has_mark(cluster: &mut Cluster, id: &str, hold: Hold) {
+    until(id, async || {
+        cluster.admin.group_values(&[id], HOLD_KEY).await.ok()?.remove(id).filter(|mark| mark == hold.name())
+    })
+    .await;
+}
+
 async fn is_refused(pair: &mut Pair, topic: &str, reason: &str) {
     shows(pair, reason, |status| says(status.topics[topic].refusal.as_deref(), reason)).await;
     let admin = &mut pair.target.admin;
@@ -182,6 +189,7 @@ async fn a_write_ends_a_confirmation_and_a_late_one_raises_the_alarm() {
     let connector = pair.connector(Kind::Source);
     measures(&connector, "ottla_migration_late_records", 2.0).await;
     connector.running.wait_for_problem("after their cut-over: orders").await;
+    reaches(&mut pair.target, "readers", 7).await;
     release_group(&mut pair, "readers").await;
     assert_eq!(next_offset(&mut join(&pair.target, "readers")).await, 7, "no record of the target is skipped");
 
@@ -238,10 +246,22 @@ async fn a_group_without_a_fence_stays_held_until_a_confirmation_that_no_member_
 }
 
 #[tokio::test]
+async fn a_commit_ends_a_confirmation_that_the_mirror_has_missed() {
+    let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
+    drop(start(&pair).await);
+    request_group(&mut pair, "readers", Hold::Confirm).await;
+    has_mark(&mut pair.target, "readers", Hold::Confirm).await;
+    pair.source.admin.set_group_offsets("readers", &at("orders", 4)).await.unwrap();
+    let _mirror = start(&pair).await;
+    has_mark(&mut pair.target, "readers", Hold::Wait).await;
+    release_group(&mut pair, "readers").await;
+}
+
+#[tokio::test]
 async fn a_release_after_a_restart_keeps_the_commit_of_a_reader_without_members() {
     let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
     let mirror = start(&pair).await;
-    reaches(&mut pair.target, "readers", 3).await;
+    shows(&pair, "the commit", |status| status.groups["readers"].written.get("orders") == Some(&vec![3])).await;
     drop(mirror);
     pair.target.admin.set_group_offsets("readers", &at("orders", 4)).await.unwrap();
     let _mirror = start(&pair).await;
