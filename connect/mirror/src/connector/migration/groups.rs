@@ -60,6 +60,8 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
         first_seen: BTreeMap::new(),
         stores: BTreeMap::new(),
     };
+    // Any group may have been confirmed meanwhile. The first reading of the marks clears the others.
+    groups.backdate_confirmations(&[None, Some(Confirmation::Given)]);
     let mut next_refresh = Instant::now();
     loop {
         if next_refresh <= Instant::now() {
@@ -81,6 +83,17 @@ impl HandOver<'_> {
         let held = Vec::from_iter(self.held.keys().cloned());
         let followed = Box::pin(self.committer.follow(&mut self.clusters, &held)).await;
         self.migration.report("copy the commits of groups", followed);
+        self.backdate_confirmations(&[Some(Confirmation::Given)]);
+    }
+
+    /// Ties confirmations in these states to the last copied commits, because the source was not read in time.
+    fn backdate_confirmations(&self, states: &[Option<Confirmation>]) {
+        for group in self.migration.state.lock().status.groups.values_mut() {
+            if group.stage == Stage::Held && states.contains(&group.confirmation) {
+                let offsets = group.written.values().flatten().copied().filter(|offset| 0 <= *offset);
+                group.confirmation = Some(Confirmation::Total(offsets.fold(0, i64::wrapping_add)));
+            }
+        }
     }
 
     /// Reads the marks, derives the stages, and corrects the marks.
