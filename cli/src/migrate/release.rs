@@ -203,7 +203,7 @@ fn decide_outcome(
 ) -> (&'static str, Option<String>) {
     const SHARE: &str = "a share group repeats the records that it acknowledged beyond its start offsets; \
         let it read to the end on the old cluster, and add --confirm";
-    const LAPSED: &str = "it had a member or a commit on the old cluster after the confirmation; \
+    const LAPSED: &str = "it had a member or a commit on the old cluster just before or after the confirmation; \
         stop its old instances, wait until `ottla migrate status` shows no members, and confirm again";
     let of_group = if is_confirmed { Some(LAPSED) } else { is_share(item, status).then_some(SHARE) };
     let reasons = match item {
@@ -220,7 +220,7 @@ fn decide_outcome(
         Some(None) => ("Moved", None),
         Some(Some(Hold::Wait)) => ("Refused", Some(refusal.unwrap_or(unknown).into())),
         Some(Some(Hold::Fence | Hold::Confirm)) => {
-            ("Waiting", Some(format!("{}; the request stands, and the mirror completes it", delay.unwrap_or(unknown))))
+            ("Waiting", Some(format!("{}; the request stands", delay.unwrap_or(unknown))))
         }
     }
 }
