@@ -221,7 +221,7 @@ fn a_release_needs_a_fence_or_a_confirmation_and_says_why_it_waits() {
     assert_eq!(status["old"]["topics"]["orders"]["lag"], 7);
     shell.fails("ottla migrate release --topic order", "must match the whole name");
     shell.fails("ottla migrate release --topic orders", "add --confirm");
-    shell.fails("ottla migrate release --group jobs", "a share group repeats");
+    shell.fails("ottla migrate release --group jobs", "may not fence");
     shell.fails("ottla migrate release --finish --timeout 1s", "the mirror still reports");
     shell.fails("ottla migrate release --topic orders --confirm --timeout 1s", "is open; the request stands");
 
@@ -241,12 +241,20 @@ fn a_release_needs_a_fence_or_a_confirmation_and_says_why_it_waits() {
         hold(&shell, "group", "shop");
     });
 
+    // A plain release asks for a share group's fence, and keeps a confirmation.
+    publish(&shell, "summary", &json!({"atMs": FRESH_MS, "sourceSeenMs": FRESH_MS, "mayFence": true}));
+    for (option, mark) in [("", "fence"), ("--confirm", "confirm"), ("", "confirm")] {
+        shell.fails(&format!("ottla migrate release --group jobs --timeout 1s {option}"), "the request stands");
+        await_text(&shell, "ottla configs describe --group jobs", mark);
+    }
+
     // Another migration's force leaves these holds alone.
     shell.run("ottla topics create mm2-migration.other.internal");
     shell.fails("ottla migrate release --all --force", "--source must choose");
     shell.fails("ottla migrate status --source typo", "--source must name");
     assert_eq!(shell.cells("ottla migrate release --all --force --source other", "name"), "");
-    let forced = shell.run("ottla migrate release --all --force --source old");
+    let forced = shell.run("ottla migrate release --all --force --source old 2>&1");
+    assert!(forced.contains("share group jobs repeats"), "{forced}");
     assert!(forced.contains("lag 7") && forced.contains("worker@pod"), "{forced}");
     shell.run("echo new | ottla produce orders");
 }

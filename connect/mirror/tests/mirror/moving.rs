@@ -165,6 +165,23 @@ async fn a_topic_is_fenced_only_on_request_waits_for_a_transaction_and_can_go_ba
 }
 
 #[tokio::test]
+async fn a_confirmed_topic_is_fenced_where_possible_and_then_does_not_lapse() {
+    let mut pair = Box::pin(prepare_fence()).await;
+    pair.source.create("open", 1, &[]).await;
+    let (connector, _task) = start(&pair).await;
+    drop(connector);
+    write(&pair.source, 5..6).await.unwrap();
+    request(&mut pair, "orders", Hold::Confirm).await;
+    request(&mut pair, "open", Hold::Confirm).await;
+    let _connector = pair.connector(Kind::Source);
+    for (topic, is_fenced) in [("orders", true), ("open", false)] {
+        let status = shows(&pair, topic, |status| status.topics[topic].stage == Stage::Moved).await;
+        assert_eq!(status.topics[topic].is_fenced, is_fenced);
+    }
+    assert_eq!(write(&pair.source, 6..7).await.unwrap_err().code(), Some(ErrorCode::TopicAuthorizationFailed));
+}
+
+#[tokio::test]
 async fn a_write_ends_a_confirmation_and_a_late_one_raises_the_alarm() {
     let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
     let (connector, task) = start(&pair).await;
@@ -270,13 +287,22 @@ async fn a_release_after_a_restart_keeps_the_commit_of_a_reader_without_members(
 }
 
 #[tokio::test]
-async fn a_share_group_with_unfinished_records_stays_held_until_it_is_confirmed() {
+async fn a_share_group_with_unfinished_records_stays_held_until_it_is_forced() {
     let mut pair = Box::pin(prepare(Cluster::ottla().await, "")).await;
     pair.source.admin.set_offsets_of_group("workers", true, &at("orders", 2)).await.unwrap();
     let _mirror = start(&pair).await;
     // A hold treats all kinds of members alike.
     waits(&pair, &mut join(&pair.target, "workers"), "workers", "from offset 2 on").await;
-    release_group(&mut pair, "workers").await;
+    request_group(&mut pair, "workers", Hold::Confirm).await;
+    shows(&pair, "the confirmation", |status| status.groups["workers"].is_confirmed()).await;
+    // The hand-over of another group takes as long as this one's would.
+    release_group(&mut pair, "readers").await;
+    let command = "`ottla migrate release --group 'workers' --force`";
+    shows(&pair, command, |status| says(status.groups["workers"].delay.as_deref(), command)).await;
+
+    let force = BTreeMap::from([(HOLD_KEY.to_owned(), ConfigChange::Delete)]);
+    pair.target.admin.alter_config((configs::ResourceType::Group, "workers"), &force, Effect::Apply).await.unwrap();
+    shows(&pair, "the move", |status| status.groups["workers"].stage == Stage::Moved).await;
     assert_eq!(pair.target.admin.offsets_of_group("workers", true).await.unwrap(), at("orders", 2));
 }
 
