@@ -6,7 +6,9 @@ use ottla_client::{Admin, Answers, ClientError, Edge, ErrorCode, Offset, OffsetQ
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::migration::Stage;
-use ottla_mirroring::migration::groups::{Commits, Limit, Occasion, Span, decide_hand_over, plan_commits};
+use ottla_mirroring::migration::groups::{
+    Commits, Delay, Limit, Occasion, Span, confirm_command, decide_hand_over, plan_commits,
+};
 use tokio::time::Instant;
 
 use super::survey::is_copy;
@@ -67,7 +69,7 @@ impl<'a> Committer<'a> {
         result
     }
 
-    /// Reads the commits with which groups without members continue. Confirmed ones may repeat shared records.
+    /// Reads the commits with which groups without members continue.
     pub(super) async fn read_finals(
         &self,
         clusters: &mut Clusters,
@@ -90,8 +92,10 @@ impl<'a> Committer<'a> {
             })?;
             let spans =
                 spans(&commits, &starts, &ends).ok_or("waiting until its partitions have leaders on the source")?;
-            let must_be_finished = self.is_share(id) && !self.migration.is_confirmed(id);
-            decide_hand_over(&commits, &spans, &limits, must_be_finished).map_err(|delay| delay.to_string())
+            // The copy is checked first, so that force is only suggested once the start offsets can be copied.
+            decide_hand_over(&commits, &spans, &limits, false)
+                .and_then(|_| decide_hand_over(&commits, &spans, &limits, self.is_share(id)))
+                .map_err(|delay| explain(id, &delay))
         };
         let finals: Finals = answers.into_iter().map(|(id, answer)| (id.clone(), decide(&id, answer))).collect();
         Ok((finals, limits))
@@ -181,6 +185,16 @@ pub(super) async fn read_limits(
         }
     }
     Ok(limits)
+}
+
+/// Returns the text of a group's delay, with the command that overrides it for a share group.
+fn explain(id: &str, delay: &Delay) -> String {
+    let Delay::Unfinished(topic, number, offset) = delay else { return delay.to_string() };
+    format!(
+        "the share group has not finished partition {number} of topic {topic} from offset {offset} on; let it finish \
+         on the source, or accept repeated records with `{} --force`",
+        confirm_command(id).trim_end_matches(" --confirm")
+    )
 }
 
 /// Returns a group's commits, or a share group's start offsets.
