@@ -32,6 +32,8 @@ struct CutOver<'a> {
 /// The progress of a topic whose mark is not `wait`.
 struct Request {
     hold: Hold,
+    /// Whether its fence stood in the last round.
+    is_fenced: bool,
     /// The source's ends, and when they were first read.
     earlier: Option<(Vec<Offset>, Instant)>,
     refusal: Option<String>,
@@ -62,11 +64,12 @@ impl CutOver<'_> {
             self.requests.keys().for_each(|name| self.delay(name, RIGHTS_DELAY));
             return Ok(());
         }
-        let mut due = self.asking_for(Hold::Confirm);
-        let fenced = Box::pin(self.fence(&mut due)).await;
-        let compared = Box::pin(self.compare(&due)).await;
+        let compared = match Box::pin(self.fence()).await {
+            Ok(due) => Box::pin(self.compare(&due)).await,
+            Err(error) => Err(error),
+        };
         let refused = Box::pin(self.withdraw_refused()).await;
-        fenced.and(compared).and(refused)
+        compared.and(refused)
     }
 
     async fn read_requests(&mut self) -> Result<(), ClientError> {
@@ -90,7 +93,7 @@ impl CutOver<'_> {
                 migration.change_topic(&name, |topic| topic.refusal = None);
                 let refusal =
                     migration.context.settings.mirrored_name(&name).is_none().then(|| NOT_MIRRORED.to_owned());
-                Request { hold, earlier: None, refusal, withdrawn: None }
+                Request { hold, is_fenced: false, earlier: None, refusal, withdrawn: None }
             });
             self.requests.insert(name, request);
         }
@@ -102,25 +105,30 @@ impl CutOver<'_> {
         asking.map(|(name, _)| name.clone()).collect()
     }
 
-    /// Adds the topics whose fence stands. It is checked in every round, since others can delete it.
-    async fn fence(&mut self, due: &mut Vec<String>) -> Result<(), ClientError> {
-        let names = self.asking_for(Hold::Fence);
+    /// Returns the topics whose fence stands, and the confirmed ones that cannot have one. A fence is checked in every
+    /// round, since others can delete it.
+    async fn fence(&mut self) -> Result<Vec<String>, ClientError> {
+        let names = [self.asking_for(Hold::Fence), self.asking_for(Hold::Confirm)].concat();
+        let mut due = Vec::new();
         let states = self.fencer.raise(&mut self.clusters.source, &names).await;
         for (name, state) in states.inspect_err(|error| self.delay_all(&names, error))? {
-            self.migration.change_topic(&name, |topic| topic.is_fenced = state == Fencing::Standing);
+            let is_fenced = state == Fencing::Standing;
+            self.migration.change_topic(&name, |topic| topic.is_fenced = is_fenced);
             let Some(request) = self.requests.get_mut(&name) else { continue };
+            if request.is_fenced != is_fenced {
+                request.is_fenced = is_fenced;
+                request.earlier = None;
+            }
             match state {
                 Fencing::Standing => due.push(name),
-                Fencing::Pending => {
-                    request.earlier = None;
-                    self.delay(&name, SPREADING);
-                }
+                Fencing::Pending => self.delay(&name, SPREADING),
+                Fencing::Refused(_) if request.hold == Hold::Confirm => due.push(name),
                 Fencing::Refused(reason) => {
                     request.refusal = Some(format!("{reason}; without a fence, stop its producers and add --confirm"));
                 }
             }
         }
-        Ok(())
+        Ok(due)
     }
 
     /// Opens those topics that are copied completely.
@@ -141,9 +149,11 @@ impl CutOver<'_> {
             let (earlier, since) = request.earlier.take().unwrap_or_else(|| (ends.to_vec(), Instant::now()));
             request.earlier = Some((ends.to_vec(), if earlier == ends { since } else { Instant::now() }));
             let age = asked.saturating_duration_since(since);
-            let mut verdict = decide_request(request.hold, (earlier.as_slice(), age), ends, copied);
+            // A confirmation that lapsed behind a fence would leave producers with neither cluster.
+            let hold = if request.is_fenced { Hold::Fence } else { request.hold };
+            let mut verdict = decide_request(hold, (earlier.as_slice(), age), ends, copied);
             self.migration.change_topic(name, |topic| {
-                if request.hold == Hold::Confirm && topic.check_growth(ends) {
+                if hold == Hold::Confirm && topic.check_growth(ends) {
                     verdict = Verdict::Lapse;
                 }
             });
