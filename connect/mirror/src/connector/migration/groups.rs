@@ -77,6 +77,10 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
 impl HandOver<'_> {
     async fn refresh(&mut self) {
         let marked = Box::pin(self.hold()).await;
+        // The marks are unknown, as at the start. No group is handed over until they have been read again.
+        if marked.is_err() && self.held.is_empty() {
+            self.backdate_confirmations(&[None, Some(Confirmation::Given)]);
+        }
         self.migration.report("hold groups on the target", marked);
         let lifted = Box::pin(self.lift_fences()).await;
         self.migration.report("delete the fences of groups that stay on the source", lifted);

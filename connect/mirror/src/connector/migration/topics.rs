@@ -78,7 +78,10 @@ impl CutOver<'_> {
             .filter(|(_, topic)| topic.stage == Stage::Held)
             .map(|(name, _)| name.clone())
             .collect();
-        let found = self.clusters.topic_settings(&held, &[IMPORT, HOLD_KEY]).await?;
+        let found = self.clusters.topic_settings(&held, &[IMPORT, HOLD_KEY]).await.inspect_err(|_| {
+            // Any topic may be confirmed meanwhile. The next reading clears the others.
+            migration.state.lock().status.topics.values_mut().for_each(TopicStatus::backdate_confirmation);
+        })?;
         let mut known = std::mem::take(&mut self.requests);
         known.retain(|_, request| request.withdrawn.is_none_or(|since| since.elapsed() < METADATA_DELAY_MAX));
         for (name, settings) in found {
