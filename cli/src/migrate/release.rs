@@ -49,11 +49,12 @@ pub(crate) struct Arguments {
     /// All topics and groups.
     #[arg(long, group = "subject", conflicts_with_all = ["topic", "group"])]
     all: bool,
-    /// Confirm that the old producers and consumers have stopped for good, so that no fence is needed. Also accepts
-    /// the warnings about share groups, and those of --finish and --unfence.
+    /// Confirm that the old producers and consumers have stopped for good, so that topics and groups move even if they
+    /// cannot be fenced. Also accepts the warnings of --finish and --unfence.
     #[arg(long)]
     confirm: bool,
-    /// Open them at once, because the mirror or the old cluster is lost. Records that were not copied stay behind.
+    /// Open them at once, because the mirror or the old cluster is lost, or a share group cannot finish. Records that
+    /// were not copied stay behind, and groups may repeat records.
     #[arg(long)]
     force: bool,
     /// Remove the mirror's fences from the old cluster, to go back. Delete the mirror first.
@@ -108,19 +109,14 @@ async fn request(admin: &mut Admin, mut migration: Migration, arguments: &Argume
     let chosen = choose(&stages.keys().cloned().collect(), arguments)?;
     let mut held = marks::read(admin, &chosen).await?;
     held.retain(|item, mark| mark.is_some() && stages[item] == Stage::Held);
-    let requests = plan_requests(held, &migration.status, arguments.confirm)?;
-    for item in requests.keys().filter(|item| is_share(item, &migration.status)) {
-        print_error(&format!("share {item} repeats any records that it acknowledged beyond its start offsets"));
-    }
+    let requests = plan_requests(&held, &migration.status, arguments.confirm)?;
     marks::write(admin, &requests).await?;
-    await_moves(admin, requests.keys().cloned().collect(), arguments.timeout).await?;
+    await_moves(admin, held.into_keys().collect(), arguments.timeout).await?;
 
     let found = marks::read(admin, &chosen).await?;
     migration.catch_up(admin).await?;
-    let outcomes: BTreeMap<_, _> = chosen
-        .iter()
-        .map(|item| (item, decide_outcome(item, &found, stages[item], &migration.status, arguments.confirm)))
-        .collect();
+    let outcomes: BTreeMap<_, _> =
+        chosen.iter().map(|item| (item, decide_outcome(item, &found, stages[item], &migration.status))).collect();
     let rows = outcomes.iter().map(|(item, (result, detail))| json!([item.kind(), item.name(), result, detail]));
     arguments.output.table(&Table::new(COLUMNS, rows), "the migration has no topics or groups");
     let failures = outcomes.iter().filter_map(|(item, (_, detail))| Some(format!("{item}: {}", detail.as_ref()?)));
@@ -150,19 +146,19 @@ fn choose(known: &BTreeSet<Item>, arguments: &Arguments) -> Result<BTreeSet<Item
     Ok(chosen)
 }
 
-/// Returns the new marks of held items. A share group without a confirmation gets none.
-fn plan_requests(held: Marks, status: &Status, is_confirmed: bool) -> Result<Marks> {
+/// Returns the new marks of held items. A plain release leaves a pending confirmation alone.
+fn plan_requests(held: &Marks, status: &Status, is_confirmed: bool) -> Result<Marks> {
     let mut requests = Marks::new();
-    for item in held.into_keys() {
+    for (item, mark) in held {
         if is_confirmed {
-            requests.insert(item, Some(Hold::Confirm));
-        } else if !is_share(&item, status) {
+            requests.insert(item.clone(), Some(Hold::Confirm));
+        } else if *mark != Some(Hold::Confirm) {
             ensure!(
                 status.summary.may_fence,
                 "the mirror may not fence the old cluster, so a forgotten client could go on using {item} there\n\
                  hint: set {FENCE}=true, or stop the old clients for good and add --confirm"
             );
-            requests.insert(item, Some(Hold::Fence));
+            requests.insert(item.clone(), Some(Hold::Fence));
         }
     }
     Ok(requests)
@@ -194,21 +190,12 @@ async fn await_moves(admin: &mut Admin, mut pending: BTreeSet<Item>, timeout: Du
 }
 
 /// Returns the result for an item, and the reason unless it has moved.
-fn decide_outcome(
-    item: &Item,
-    found: &Marks,
-    stage: Stage,
-    status: &Status,
-    is_confirmed: bool,
-) -> (&'static str, Option<String>) {
-    const SHARE: &str = "a share group repeats the records that it acknowledged beyond its start offsets; \
-        let it read to the end on the old cluster, and add --confirm";
+fn decide_outcome(item: &Item, found: &Marks, stage: Stage, status: &Status) -> (&'static str, Option<String>) {
     const LAPSED: &str = "it had a member or a commit on the old cluster just before or after the confirmation; \
         stop its old instances, wait until `ottla migrate status` shows no members, and confirm again";
-    let of_group = if is_confirmed { Some(LAPSED) } else { is_share(item, status).then_some(SHARE) };
     let reasons = match item {
         Item::Topic(name) => status.topics.get(name).map(|topic| (topic.delay.as_deref(), topic.refusal.as_deref())),
-        Item::Group(id) => status.groups.get(id).map(|group| (group.delay.as_deref(), of_group)),
+        Item::Group(id) => status.groups.get(id).map(|group| (group.delay.as_deref(), Some(LAPSED))),
     };
     let (delay, refusal) = reasons.unwrap_or_default();
     let unknown = "`ottla migrate status` says why";
@@ -264,6 +251,9 @@ async fn force(
         print_error(
             "records that were not copied stay on the old cluster, and groups resume at their last copied offsets",
         );
+    }
+    for item in chosen.iter().filter(|item| is_share(item, status)) {
+        print_error(&format!("share {item} repeats any records that it acknowledged beyond its start offsets"));
     }
     marks::write(admin, &chosen.into_iter().map(|item| (item, None)).collect()).await?;
     arguments.output.table(&table, "none of them is held");

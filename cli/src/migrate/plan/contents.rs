@@ -32,7 +32,11 @@ pub(super) fn inspect(settings: &Settings, survey: &Survey, findings: &mut Findi
     let detail = "seem to be Kafka Connect's, so release them when its workers move";
     findings.note_all("topics", detail, old.topics.keys().filter(is_of_connect));
     let shared = old.groups.iter().filter(|(_, group)| group.kind == "share").map(|(id, _)| id);
-    findings.note_all("share groups", "must be drained first, because only their start offsets move", shared);
+    findings.note_all(
+        "share groups",
+        "must be drained first, because only their start offsets move; a forced release repeats records",
+        shared,
+    );
     findings.note("clients", "producers with acks=0 do not retry, so release their topics as soon as they move");
     inspect_settings(settings, old, findings);
     inspect_space(survey, findings);
