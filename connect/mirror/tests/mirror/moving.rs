@@ -17,6 +17,9 @@ use crate::pair::{Cluster, Connector, Pair, Running, until};
 use crate::sharing::{IDENTITY, at};
 use crate::{FOREVER, records};
 
+const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+                          allow.everyone.if.no.acl.found=true";
+
 /// Returns clusters whose source has five records in `orders`, of which the group `readers` has read three.
 async fn prepare(source: Cluster, settings: &str) -> Pair {
     let mut pair = Pair::of(source, Cluster::ottla().await, &format!("ottla.migration=true\n{settings}"));
@@ -28,10 +31,8 @@ async fn prepare(source: Cluster, settings: &str) -> Pair {
 
 /// Like [`prepare`], with a source whose ACLs cover the topic and the group. A super user would pass the fence.
 async fn prepare_fence() -> Pair {
-    let lines = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-                 allow.everyone.if.no.acl.found=true";
     let settings = "ottla.migration.fence=true\nsync.topic.acls.enabled=false";
-    let mut pair = prepare(Cluster::with_property(lines).await, settings).await;
+    let mut pair = prepare(Cluster::with_property(AUTHORIZER).await, settings).await;
     let rules = [fence(ResourceType::Topic, "orders"), fence(ResourceType::Group, "readers")];
     let rules = rules.map(|[_, rule]| Rule { operation: Operation::All, permission: Permission::Allow, ..rule });
     pair.source.admin.create_acls(&rules).await.unwrap();
@@ -272,6 +273,24 @@ async fn a_commit_ends_a_confirmation_that_the_mirror_has_missed() {
     let _mirror = start(&pair).await;
     has_mark(&mut pair.target, "readers", Hold::Wait).await;
     release_group(&mut pair, "readers").await;
+}
+
+#[tokio::test]
+async fn confirmations_are_backdated_while_the_marks_are_unreadable() {
+    let settings = "ottla.migration=true\nsync.topic.acls.enabled=false";
+    let mut pair = Pair::of(Cluster::ottla().await, Cluster::with_property(AUTHORIZER).await, settings);
+    pair.source.create("orders", 1, &[]).await;
+    pair.source.admin.set_group_offsets("readers", &at("orders", 0)).await.unwrap();
+    let _mirror = start(&pair).await;
+    let rules = [fence(ResourceType::Topic, "orders"), fence(ResourceType::Group, "readers")];
+    let rules = rules.map(|[_, rule]| Rule { operation: Operation::DescribeConfigs, ..rule });
+    let are_backdated =
+        |status: &Status| [status.topics["orders"].confirmed_total.is_some(), status.groups["readers"].is_confirmed()];
+    pair.target.admin.create_acls(&rules).await.unwrap();
+    shows(&pair, "the totals", |status| are_backdated(status) == [true; 2]).await;
+    pair.target.admin.delete_acls(&Vec::from_iter(rules.iter().map(acls::exactly))).await.unwrap();
+    let status = shows(&pair, "no totals", |status| are_backdated(status) == [false; 2]).await;
+    assert_eq!(status.groups["readers"].stage, Stage::Held);
 }
 
 #[tokio::test]
