@@ -57,10 +57,7 @@ pub enum Delay {
     #[error("waiting until the copy of partition {1} of topic {0} has reached offset {2}")]
     Behind(String, i32, Offset),
     /// A share group may have acknowledged records after its start offset, which Kafka does not tell.
-    #[error(
-        "the share group has not finished partition {1} of topic {0} from offset {2} on; let it finish on the source, \
-         or accept repeated records with `ottla migrate release --confirm`"
-    )]
+    #[error("the share group has not finished partition {1} of topic {0} from offset {2} on")]
     Unfinished(String, i32, Offset),
 }
 
@@ -107,15 +104,15 @@ pub fn decide_hold(known: Option<Stage>, is_marked: bool, runs_on_target: bool) 
     }
 }
 
-/// Returns the command that confirms this group alone. Clients choose ids, so the pattern is escaped for shells too.
-pub fn confirm_command(id: &str) -> String {
+/// Returns the command that releases this group alone. Clients choose ids, so the pattern is escaped for shells too.
+pub fn release_command(id: &str, flag: &str) -> String {
     let escape = |(index, character): (usize, char)| match character {
         'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => character.to_string(),
         '-' if 0 < index => character.to_string(),
         '.' => r"\.".to_owned(),
         _ => format!(r"\x{{{:x}}}", u32::from(character)),
     };
-    format!("ottla migrate release --group '{}' --confirm", String::from_iter(id.char_indices().map(escape)))
+    format!("ottla migrate release --group '{}' {flag}", String::from_iter(id.char_indices().map(escape)))
 }
 
 /// Returns whether a topic is named like one that Kafka Streams creates for a group. The last two endings are those of

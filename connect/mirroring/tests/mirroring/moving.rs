@@ -7,7 +7,7 @@ use ottla_authorization::{PatternType, ResourceType};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::filter::Patterns;
 use ottla_mirroring::migration::groups::{
-    Commits, Confirmation, Delay, Limit, Occasion, Span, confirm_command, decide_hand_over, decide_hold, plan_commits,
+    Commits, Confirmation, Delay, Limit, Occasion, Span, decide_hand_over, decide_hold, plan_commits, release_command,
 };
 use ottla_mirroring::migration::topics::{Verdict, decide_request, decide_status};
 use ottla_mirroring::migration::{
@@ -162,7 +162,7 @@ fn a_commit_on_the_source_ends_a_groups_confirmation_for_good() {
 #[test]
 fn the_suggested_command_confirms_only_its_group() {
     for id in ["a.b", "a-b,c", "-it's $(a) é", ".*"] {
-        let command = confirm_command(id);
+        let command = release_command(id, "--confirm");
         let patterns = Patterns::parse(command.split('\'').nth(1).unwrap()).unwrap();
         assert!(patterns.matches(id) && !patterns.matches("a-b"), "{command}");
     }

@@ -7,7 +7,7 @@ use ottla_mirroring::PartitionName;
 use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::migration::Stage;
 use ottla_mirroring::migration::groups::{
-    Commits, Delay, Limit, Occasion, Span, confirm_command, decide_hand_over, plan_commits,
+    Commits, Delay, Limit, Occasion, Span, decide_hand_over, plan_commits, release_command,
 };
 use tokio::time::Instant;
 
@@ -189,12 +189,13 @@ pub(super) async fn read_limits(
 
 /// Returns the text of a group's delay, with the command that overrides it for a share group.
 fn explain(id: &str, delay: &Delay) -> String {
-    let Delay::Unfinished(topic, number, offset) = delay else { return delay.to_string() };
-    format!(
-        "the share group has not finished partition {number} of topic {topic} from offset {offset} on; let it finish \
-         on the source, or accept repeated records with `{} --force`",
-        confirm_command(id).trim_end_matches(" --confirm")
-    )
+    let force = release_command(id, "--force");
+    match delay {
+        Delay::Unfinished(..) => {
+            format!("{delay}; let it finish on the source, or accept repeated records with `{force}`")
+        }
+        Delay::Behind(..) => delay.to_string(),
+    }
 }
 
 /// Returns a group's commits, or a share group's start offsets.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use ottla_authorization::ResourceType;
 use ottla_client::ClientError;
 use ottla_config::catalogue::HOLD_KEY;
-use ottla_mirroring::migration::groups::{Confirmation, Occasion, confirm_command, decide_hold};
+use ottla_mirroring::migration::groups::{Confirmation, Occasion, decide_hold, release_command};
 use ottla_mirroring::migration::{GroupStatus, Hold, Stage};
 use tokio::time::Instant;
 
@@ -226,7 +226,7 @@ impl HandOver<'_> {
                 }
                 (Ok(_), Fencing::Refused(reason)) if !self.migration.is_confirmed(&id) => Some(format!(
                     "it has no fence: {reason}; once its old instances have stopped for good, run `{}`",
-                    confirm_command(&id)
+                    release_command(&id, "--confirm")
                 )),
                 (Ok(_), Fencing::Refused(reason)) if !is_quiet => {
                     Some(format!("waiting until it has had no members for {} s: {reason}", EMPTY_MIN.as_secs()))
