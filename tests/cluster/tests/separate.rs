@@ -41,6 +41,8 @@ async fn the_metrics_show_a_follower_that_falls_behind_and_catches_up() -> Resul
     let settings = [LONG_SESSIONS, "replica.lag.time.max.ms=3000", "replica.fetch.max.bytes=1", "log.retention.ms=-1"]
         .map(str::to_owned);
     let mut cluster = Cluster::start_with(Shape::Separate { controllers: 1, brokers: 2 }, |_| settings.to_vec())?;
+    // A broker that is still fenced would start outside the ISR, and count as an expansion without a shrink.
+    expect(&cluster, 1, "kafka_controller_kafkacontroller_activebrokercount", || Ok(2.0))?;
     cluster.create(TOPIC, 1, 2, 1)?;
     let of_controller = http::get(cluster.metrics_address(1), "/metrics")?;
     for part in ["_replicamanager_", "_brokerstate", "_brokertopicmetrics_", "_coordinator_", "kafka_log_"] {
