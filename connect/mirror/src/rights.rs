@@ -41,7 +41,7 @@ pub struct Rights {
     pub authorizer: Option<String>,
     /// The quotas, or why they cannot be read.
     pub quotas: Result<BTreeMap<QuotaEntity, BTreeMap<String, f64>>, String>,
-    /// Whether a resource without rules is open to everyone; `None` if the brokers do not tell.
+    /// The value of `allow.everyone.if.no.acl.found`; `None` if the brokers hide it.
     pub allows_everyone: Option<bool>,
     /// The principals that pass all rules; `None` if the brokers do not tell.
     pub super_users: Option<BTreeSet<String>>,

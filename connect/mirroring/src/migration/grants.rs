@@ -11,7 +11,7 @@ use super::fencing::covers;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Grant {
-    /// Whether the mirror has created it, and so may delete it.
+    /// True if the mirror created this ACL, and therefore may delete it.
     pub is_copied: bool,
     /// `None` while the source has it. It is decided once, so that a later move does not excuse a revocation.
     pub fate: Option<Fate>,

@@ -38,7 +38,7 @@ pub struct Summary {
     pub source_seen_ms: i64,
     /// Whether the rights have arrived, and every selected topic and group is held or has moved.
     pub is_ready: bool,
-    /// Whether the mirror may create fences on the source.
+    /// The value of `ottla.migration.fence`.
     pub may_fence: bool,
     /// The connector's values for [`crate::settings::PUBLISHED`].
     pub config: BTreeMap<String, String>,
@@ -62,7 +62,7 @@ pub struct TopicStatus {
     pub late: i64,
     /// When the source was last seen to grow.
     pub written_ms: Option<i64>,
-    /// Whether the source denies writes.
+    /// True if a fence blocks writes on the source.
     pub is_fenced: bool,
     /// The sum of the source's ends for which the owner's confirmation is valid.
     pub confirmed_total: Option<i64>,
@@ -84,9 +84,9 @@ pub struct GroupStatus {
     pub members: Vec<String>,
     /// When its commits on the source were last seen to change.
     pub committed_ms: Option<i64>,
-    /// Whether a member waits on the target.
+    /// True while a member is trying to join on the target.
     pub is_waiting: bool,
-    /// Whether the source denies joins.
+    /// True if a fence blocks joins on the source.
     pub is_fenced: bool,
     /// The offsets that the mirror last gave the held group, by topic and partition; -1 for none.
     pub written: BTreeMap<String, Vec<i64>>,

@@ -32,7 +32,7 @@ struct CutOver<'a> {
 /// The progress of a topic whose mark is not `wait`.
 struct Request {
     hold: Hold,
-    /// Whether its fence stood in the last round.
+    /// True if every source broker had the fence at the last check.
     is_fenced: bool,
     /// The source's ends, and when they were first read.
     earlier: Option<(Vec<Offset>, Instant)>,

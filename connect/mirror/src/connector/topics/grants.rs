@@ -53,7 +53,7 @@ impl Grants {
         target: &Rights,
     ) -> Result<Vec<(Rule, Grant)>, ClientError> {
         let mut grants = self.load().await?;
-        // Whoever creates a vanished rule again is its author. A KafkaUser can be applied late, so its records stay.
+        // Forget deleted ACLs, since someone else may recreate them. Keep KafkaUsers', which can be applied late.
         let existing = BTreeSet::from_iter(source.rules().union(target.rules()).map(ToString::to_string));
         grants.retain(|key, grant| !grant.is_copied || existing.contains(key));
         for rule in source.rules().iter().filter(|rule| rule.permission == Permission::Allow) {
