@@ -276,6 +276,25 @@ async fn a_commit_ends_a_confirmation_that_the_mirror_has_missed() {
 }
 
 #[tokio::test]
+async fn a_member_without_commits_ends_a_confirmation_while_the_rights_are_pending() {
+    let mut pair = Pair::of(Cluster::with_property(AUTHORIZER).await, Cluster::ottla().await, "ottla.migration=true");
+    pair.source.create("orders", 1, &[]).await;
+    // The target has no authorizer, so this denial never arrives.
+    let [_, denial] = fence(ResourceType::Topic, "secret");
+    pair.source.admin.create_acls(&[denial]).await.unwrap();
+    until("the rule", async || pair.source.admin.acls(&acls::ALL).await.ok()?.pop()).await;
+    let _old = join(&pair.source, "readers");
+    let connector = pair.connector(Kind::Source);
+    connector.running.wait_for_problem("has no authorizer").await;
+    shows(&pair, "the member", |status| status.groups.get("readers").is_some_and(|one| !one.members.is_empty())).await;
+    drop(connector);
+    request_group(&mut pair, "readers", Hold::Confirm).await;
+    has_mark(&mut pair.target, "readers", Hold::Confirm).await;
+    let _connector = pair.connector(Kind::Source);
+    has_mark(&mut pair.target, "readers", Hold::Wait).await;
+}
+
+#[tokio::test]
 async fn confirmations_are_backdated_while_the_marks_are_unreadable() {
     let settings = "ottla.migration=true\nsync.topic.acls.enabled=false";
     let mut pair = Pair::of(Cluster::ottla().await, Cluster::with_property(AUTHORIZER).await, settings);

@@ -75,6 +75,14 @@ impl GroupStatus {
         }
     }
 
+    /// Records the source's members. Any member ends a confirmation.
+    pub fn note_members(&mut self, members: Vec<String>) {
+        if !members.is_empty() && self.confirmation.is_some() {
+            self.confirmation = Some(Confirmation::Lapsed);
+        }
+        self.members = members;
+    }
+
     /// Records the result of [`plan_commits`], once the target has it.
     pub fn note_written(&mut self, commits: &Commits) {
         for ((topic, number), (offset, _)) in commits {

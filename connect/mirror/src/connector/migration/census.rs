@@ -65,7 +65,7 @@ async fn round(migration: &Migration<'_>, source: &mut LazyAdmin, names_all: boo
                 Ok(members) => migration.change_group(&id, |group| {
                     // An answer from before the hand-over would raise a false alarm.
                     if group.stage == before.stage {
-                        group.members = members;
+                        group.note_members(members);
                     }
                 }),
                 Err(error) if error.is_retriable() => return Err(error),

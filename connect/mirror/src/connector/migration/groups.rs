@@ -265,26 +265,22 @@ impl HandOver<'_> {
             let is_confirmed = migration.is_confirmed(id);
             let delay = if !is_waiting && !held.is_requested {
                 None
-            } else if !migration.has_rights() {
+            } else if !migration.has_rights() && !is_confirmed {
                 Some(RIGHTS_DELAY.to_owned())
             } else if is_live && !is_waiting && !is_confirmed {
                 Some(HAS_MEMBERS.to_owned())
             } else {
                 let members = read_members(&mut self.clusters.source, id).await;
                 if let Ok(members) = &members {
-                    migration.change_group(id, |group| group.members.clone_from(members));
+                    migration.change_group(id, |group| group.note_members(members.clone()));
                 }
                 match members {
-                    Ok(members) if members.is_empty() => {
+                    Ok(members) if !members.is_empty() => Some(HAS_MEMBERS.to_owned()),
+                    Ok(_) if !migration.has_rights() => Some(RIGHTS_DELAY.to_owned()),
+                    Ok(_) => {
                         held.empty_since = is_confirmed.then(|| held.empty_since.unwrap_or_else(Instant::now));
                         empty.push(id.clone());
                         continue;
-                    }
-                    Ok(_) => {
-                        if is_confirmed {
-                            migration.change_group(id, |group| group.confirmation = Some(Confirmation::Lapsed));
-                        }
-                        Some(HAS_MEMBERS.to_owned())
                     }
                     Err(error) => Some(format!("cannot read its members on the source: {error}")),
                 }
