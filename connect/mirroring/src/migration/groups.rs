@@ -135,7 +135,8 @@ pub fn is_internal_topic(group: &str, topic: &str) -> bool {
 /// Returns the commits with which a group continues. `spans` has all partitions of the group's mirrored topics.
 ///
 /// # Errors
-/// If the group would read records again.
+/// If the group would read records again. [`Delay::Behind`] takes precedence, because the remedy for an unfinished share
+/// group is safe only once its start offsets can be copied.
 pub fn decide_hand_over(
     source: &Commits,
     spans: &BTreeMap<PartitionName, Span>,
@@ -143,20 +144,21 @@ pub fn decide_hand_over(
     must_be_finished: bool,
 ) -> Result<Commits, Delay> {
     let mut commits = Commits::new();
+    let mut unfinished = None;
     for (name, span) in spans {
         // Without a commit, a member that starts at the latest offset would skip the first records on the target.
         let at_end = (span.start == span.end).then(|| (span.end, String::new()));
         let Some((offset, metadata)) = source.get(name).cloned().or(at_end) else { continue };
         let offset = offset.min(span.end);
         if must_be_finished && offset.max(span.start) < span.end {
-            return Err(Delay::Unfinished(name.0.clone(), name.1, offset));
+            unfinished.get_or_insert_with(|| Delay::Unfinished(name.0.clone(), name.1, offset));
         }
         if !limits.get(name).is_some_and(|limit| limit.admits(offset)) {
             return Err(Delay::Behind(name.0.clone(), name.1, offset));
         }
         commits.insert(name.clone(), (offset, metadata));
     }
-    Ok(commits)
+    unfinished.map_or(Ok(commits), Err)
 }
 
 /// Returns the commits that the mirror sets on the target, including those that it already has.

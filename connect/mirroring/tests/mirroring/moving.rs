@@ -202,6 +202,10 @@ fn an_empty_partition_gets_its_end_and_a_share_group_must_have_finished() {
     assert_eq!(decide(Commits::new(), 0), Ok(Commits::new()));
     assert_eq!(decide(at(12), 0), Ok(at(9)));
     assert_eq!(decide(at(4), 0), Err(Delay::Unfinished("orders".to_owned(), 0, Offset(4))));
+    assert_eq!(
+        decide_hand_over(&at(4), &only(Span { start: Offset(0), end: Offset(9) }), &BTreeMap::new(), true),
+        Err(Delay::Behind("orders".to_owned(), 0, Offset(4)))
+    );
 }
 
 #[test]

@@ -92,10 +92,7 @@ impl<'a> Committer<'a> {
             })?;
             let spans =
                 spans(&commits, &starts, &ends).ok_or("waiting until its partitions have leaders on the source")?;
-            // The copy is checked first, so that force is only suggested once the start offsets can be copied.
-            decide_hand_over(&commits, &spans, &limits, false)
-                .and_then(|_| decide_hand_over(&commits, &spans, &limits, self.is_share(id)))
-                .map_err(|delay| explain(id, &delay))
+            decide_hand_over(&commits, &spans, &limits, self.is_share(id)).map_err(|delay| explain(id, &delay))
         };
         let finals: Finals = answers.into_iter().map(|(id, answer)| (id.clone(), decide(&id, answer))).collect();
         Ok((finals, limits))
