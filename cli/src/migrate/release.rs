@@ -14,7 +14,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args};
 use ottla_client::{Admin, Edge, NewRecord, OffsetQuery, Producer, ProducerSettings};
 use ottla_mirroring::filter::Patterns;
-use ottla_mirroring::migration::{Hold, Stage, Status, status_topic};
+use ottla_mirroring::migration::{Hold, METADATA_DELAY_MAX, Stage, Status, status_topic};
 use ottla_mirroring::settings::FENCE;
 use ottla_observer::migration::Migration;
 use ottla_observer::now;
@@ -31,8 +31,6 @@ use crate::values;
 
 /// The pause between two readings of the marks.
 const POLL: Duration = Duration::from_millis(100);
-/// How long a broker may still show the mark from before a request.
-const METADATA_DELAY_MAX: Duration = Duration::from_secs(5);
 const COLUMNS: &str = "kind name result detail";
 
 /// Options of `ottla migrate release`.

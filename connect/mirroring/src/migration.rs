@@ -9,11 +9,15 @@ pub mod groups;
 mod status;
 pub mod topics;
 
+use std::time::Duration;
+
 pub use fencing::{banner, can_fence, fence, fences, is_banner, without_fences};
 pub use status::{GroupStatus, Stage, Status, Summary, TopicStatus, alias_of, status_topic};
 
 /// The subject of the problem that the target may allow what the source denies. Nothing moves while it lasts.
 pub const RIGHTS: &str = "rights";
+/// How long a broker may go on reporting a mark as it was before a change.
+pub const METADATA_DELAY_MAX: Duration = Duration::from_secs(5);
 
 /// The mark of a topic or group whose clients must wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -37,8 +37,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 /// How often an unchanged summary is written, to show that the mirror runs.
 const SUMMARY_INTERVAL_MS: u64 = 5000;
-/// How long a broker may go on reporting a mark as it was before a change.
-const METADATA_DELAY_MAX: Duration = Duration::from_secs(5);
 /// The timeout in loops for which clients wait. A broker that is down would otherwise stop them for half a minute.
 const URGENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most topics or groups in one request, well below a controller's limit of records in one change.

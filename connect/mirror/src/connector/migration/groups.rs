@@ -10,17 +10,14 @@ use ottla_authorization::ResourceType;
 use ottla_client::ClientError;
 use ottla_config::catalogue::HOLD_KEY;
 use ottla_mirroring::migration::groups::{Confirmation, Occasion, decide_hold, release_command};
-use ottla_mirroring::migration::{GroupStatus, Hold, Stage};
+use ottla_mirroring::migration::{GroupStatus, Hold, METADATA_DELAY_MAX, Stage};
 use tokio::time::Instant;
 
 use super::census::{may_be_live, read_members};
 use super::commits::Committer;
 use super::fence::{Fencer, Fencing, SPREADING};
 use super::stores::{Stores, delay_incomplete};
-use super::{
-    CHUNK_ITEMS_MAX, Clusters, METADATA_DELAY_MAX, Migration, POLL_INTERVAL, REFRESH_INTERVAL, RIGHTS_DELAY, borrowed,
-    marking,
-};
+use super::{CHUNK_ITEMS_MAX, Clusters, Migration, POLL_INTERVAL, REFRESH_INTERVAL, RIGHTS_DELAY, borrowed, marking};
 
 /// How long a group without a fence must have no members after its confirmation, so that a mistaken one can show.
 const EMPTY_MIN: Duration = Duration::from_secs(5);

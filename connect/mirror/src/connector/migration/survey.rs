@@ -8,10 +8,10 @@ use ottla_config::catalogue::{HOLD_KEY, IMPORT_SOURCE_KEY};
 use ottla_mirroring::Config;
 use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::migration::topics::decide_status;
-use ottla_mirroring::migration::{Hold, Stage, TopicStatus};
+use ottla_mirroring::migration::{Hold, METADATA_DELAY_MAX, Stage, TopicStatus};
 use tokio::time::Instant;
 
-use super::{Clusters, Ends, METADATA_DELAY_MAX, Migration, REFRESH_INTERVAL, ends_of, marking, read_ends};
+use super::{Clusters, Ends, Migration, REFRESH_INTERVAL, ends_of, marking, read_ends};
 use crate::report::{MeterId, Unit, now};
 
 /// The time between two surveys, once all topics are held.

@@ -8,12 +8,12 @@ use ottla_client::{ClientError, ConfigChange, Edge, Isolation, Offset, OffsetQue
 use ottla_config::catalogue::HOLD_KEY;
 use ottla_mirroring::identical::{Delay, IMPORT};
 use ottla_mirroring::migration::topics::{FENCED_QUIET_MIN, Verdict, decide_request, decide_status};
-use ottla_mirroring::migration::{Hold, Stage, TopicStatus};
+use ottla_mirroring::migration::{Hold, METADATA_DELAY_MAX, Stage, TopicStatus};
 use tokio::time::Instant;
 
 use super::fence::{Fencer, Fencing, SPREADING};
 use super::survey::{is_copy, mark_of};
-use super::{Clusters, METADATA_DELAY_MAX, Migration, POLL_INTERVAL, RIGHTS_DELAY, ends_of, marking, read_ends};
+use super::{Clusters, Migration, POLL_INTERVAL, RIGHTS_DELAY, ends_of, marking, read_ends};
 
 /// How long a copy may be behind an idle source before an open transaction is looked for.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
