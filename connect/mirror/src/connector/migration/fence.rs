@@ -1,6 +1,7 @@
 //! Creates and deletes fences, a migration's only writes to the source.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use ottla_authorization::rule::EVERYONE;
 use ottla_authorization::{Filter, Permission, ResourceType, Rule};
@@ -13,6 +14,9 @@ use super::CHUNK_ITEMS_MAX;
 use crate::endpoint::LazyAdmin;
 use crate::report::Failure;
 
+/// The pauses before the brokers are asked again for a new fence. It usually spreads sooner than the next round begins.
+const SPREADING_PAUSES: [Duration; 3] =
+    [Duration::from_millis(10), Duration::from_millis(20), Duration::from_millis(40)];
 pub(super) const SPREADING: &str = "waiting until every broker of the source has the fence";
 const UNCOVERED: &str = "no ACL of the source covers it, so a fence would lock out its readers or have no effect";
 
@@ -54,12 +58,19 @@ impl Fencer {
             Err(error) if !error.is_retriable() => return Ok(refuse_all(names, &refusal(&error))),
             created => created?,
         };
-        let lists = Box::pin(self.list_on_brokers(source)).await?;
-        for name in names {
-            let [_, denial] = fence(self.kind, name);
-            let stands = !lists.is_empty() && lists.iter().all(|list| list.contains(&denial));
-            states.entry(name.clone()).or_insert(if stands { Fencing::Standing } else { Fencing::Pending });
+        let mut spreading = Vec::from_iter(names.iter().filter(|&name| !states.contains_key(name)));
+        let mut pauses = SPREADING_PAUSES.into_iter();
+        while !spreading.is_empty() {
+            let lists = Box::pin(self.list_on_brokers(source)).await?;
+            let stands = |name: &mut &String| {
+                let [_, denial] = fence(self.kind, name);
+                !lists.is_empty() && lists.iter().all(|list| list.contains(&denial))
+            };
+            states.extend(spreading.extract_if(.., stands).map(|name| (name.clone(), Fencing::Standing)));
+            let Some(pause) = pauses.next().filter(|_| !spreading.is_empty()) else { break };
+            tokio::time::sleep(pause).await;
         }
+        states.extend(spreading.into_iter().map(|name| (name.clone(), Fencing::Pending)));
         Ok(states)
     }
 
