@@ -52,7 +52,7 @@ impl Clusters {
 
     fn prepare(&self) -> Result<()> {
         std::fs::write(self.new.state().join("old.properties"), self.old.client_properties())?;
-        retry(|| self.ottla(Old, "topics create orders counts --partitions 3 --if-not-exists"))?;
+        self.create_old("orders counts", "--partitions 3")?;
         for user in ["app", "eve"] {
             for kind in ["topic", "group", "transactional-id"] {
                 self.ottla(Old, &format!("acls add --allow-principal User:{user} --operation All --{kind} *"))?;
@@ -65,6 +65,13 @@ impl Clusters {
             self.ottla(Old, &format!("users create {user} --password {PASSWORD}"))?;
         }
         retry(|| self.ottla(New, "migrate plan --from old.properties")).map(drop)
+    }
+
+    /// Creates topics in the old cluster, and waits until every partition answers. If a new leader of Apache Kafka refuses
+    /// a producer's first batch and accepts its second, the first stays out of sequence for good.
+    pub(crate) fn create_old(&self, names: &str, options: &str) -> Result<()> {
+        retry(|| self.ottla(Old, &format!("topics create {names} {options} --if-not-exists")))?;
+        retry(|| self.ottla(Old, &format!("consume {names} --end"))).map(drop)
     }
 
     /// Runs a command that must succeed, and returns its output.

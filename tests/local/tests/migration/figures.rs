@@ -1,42 +1,53 @@
 //! The times of a cut-over and of a plan. They depend on the machine, so each is printed beside its aim.
 
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
 use ottla_test_clients::{Client, Record, client};
 
-use crate::clusters::Side::{New, Old};
+use crate::clusters::Side::{self, New, Old};
 use crate::clusters::{Clusters, ROUND, retry};
 
 /// The time in which a waiting producer starts, and reaches its longest backoff.
 const HEAD_START: Duration = Duration::from_secs(15);
 
-/// Measures from the exit of the last old producer until a waiting one has written all its records and has exited.
+/// Measures from the exit of the last old producer until the new cluster has appended the records of a waiting one.
 pub(crate) fn pause(both: &Clusters) -> Result<()> {
-    let records = Vec::from_iter((0..ROUND).map(|key| Record { key: Some(key.to_string()), ..Record::default() }));
-    let write = |side| {
+    let write = |side: Side| {
+        let record =
+            |key: usize| Record { key: Some(key.to_string()), value: Some(format!("{side:?}")), ..Record::default() };
         let command = both.login(side, "app", Client::Java.command()?);
-        client::produce(command, both.address(side), "wide", "none", &records).map(|()| Instant::now())
+        client::produce(command, both.address(side), "wide", "none", &Vec::from_iter((0..ROUND).map(record)))
     };
-    retry(|| both.ottla(Old, "topics create wide --partitions 1000 --if-not-exists"))?;
+    both.create_old("wide", "--partitions 1000 --config message.timestamp.type=LogAppendTime")?;
     write(Old)?;
     both.begin("--fence")?;
     both.await_status("/topics/wide/lag", |lag| lag.as_i64() == Some(0))?;
-    std::thread::scope(|scope| {
+    let (stopped, released) = std::thread::scope(|scope| {
         let early = scope.spawn(|| write(New));
         std::thread::sleep(HEAD_START);
-        let stopped = write(Old)?;
+        write(Old)?;
+        let stopped = SystemTime::now();
         ensure!(!early.is_finished(), "the producer did not wait: {:?}", early.join());
         both.ottla(New, "migrate release --topic wide")?;
-        let released = stopped.elapsed();
-        let pause = early.join().unwrap()? - stopped;
-        println!(
-            "migration: one topic of 1000 partitions was released after {released:.1?}, \
-             and Java's producer with a backoff of up to 1 s was done after {pause:.1?} (aim: 2 s)"
-        );
-        anyhow::Ok(())
+        let released = stopped.elapsed()?;
+        early.join().unwrap()?;
+        anyhow::Ok((stopped, released))
     })?;
-    ensure!(both.read_all(New, "wide", 3)?.len() == 3 * ROUND, "records were repeated");
+    let records = both.read_all(New, "wide", 3)?;
+    ensure!(records.len() == 3 * ROUND, "records were repeated");
+    let mut pauses = BTreeSet::new();
+    for record in records.iter().filter(|record| record.value.as_deref() == Some("New")) {
+        let appended = UNIX_EPOCH + Duration::from_millis(record.timestamp.try_into()?);
+        pauses.insert(appended.duration_since(stopped)?);
+    }
+    println!(
+        "migration: one topic of 1000 partitions was released after {released:.1?}, and the records of Java's producer, \
+         which backs off for up to 1 s, were appended after {:.1?} to {:.1?} (aim: 2 s)",
+        pauses.first().unwrap(),
+        pauses.last().unwrap()
+    );
     Ok(())
 }
 
