@@ -18,6 +18,19 @@ const SUPER_USERS: &str = "super.users";
 /// Brokers hide the values of both keys. Ottla's show them under these names to a principal with Alter on the cluster.
 const SHOWN_ALLOW_EVERYONE: &str = "ottla.authorizer.allow.everyone.if.no.acl.found";
 const SHOWN_SUPER_USERS: &str = "ottla.authorizer.super.users";
+/// The settings that turn a login into a principal, with the values that change no name.
+const NAMING_KEYS: [(&str, &[&str]); 4] = [
+    ("ssl.principal.mapping.rules", &["DEFAULT"]),
+    ("sasl.kerberos.principal.to.local.rules", &["DEFAULT"]),
+    ("sasl.oauthbearer.sub.claim.name", &["sub"]),
+    (
+        "principal.builder.class",
+        &[
+            "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
+            "io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder",
+        ],
+    ),
+];
 
 /// The ACLs of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +58,8 @@ pub struct Rights {
     pub allows_everyone: Option<bool>,
     /// The principals that pass all rules; `None` if the brokers do not tell.
     pub super_users: Option<BTreeSet<String>>,
+    /// The settings by which any listener changes the names of principals, as `key=value`.
+    pub naming: BTreeSet<String>,
 }
 
 impl Rights {
@@ -81,7 +96,15 @@ pub async fn read(admin: &mut Admin) -> Result<Rights, ClientError> {
     let listed = broker.get(SHOWN_SUPER_USERS).or(broker.get(SUPER_USERS)).and_then(Option::as_ref);
     let super_users =
         listed.map(|list| list.split(';').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect());
-    Ok(Rights { acls, foreign, authorizer: broker.get(CLASS).cloned().flatten(), quotas, allows_everyone, super_users })
+    let authorizer = broker.get(CLASS).cloned().flatten();
+    let naming = broker.iter().filter_map(|(key, value)| renaming(key, value.as_deref()?.trim())).collect();
+    Ok(Rights { acls, foreign, authorizer, quotas, allows_everyone, super_users, naming })
+}
+
+/// Returns a setting by which the same login may get another name on the target, and the cluster that has it.
+pub fn naming_difference(source: &Rights, target: &Rights) -> Option<String> {
+    let setting = source.naming.symmetric_difference(&target.naming).next()?;
+    Some(format!("only the {} has {setting}", if source.naming.contains(setting) { "source" } else { "target" }))
 }
 
 /// Returns the reasons why the target might allow what the source's rules deny, even once it has those rules.
@@ -111,6 +134,17 @@ pub fn openness(source: &Rights, target: &Rights) -> Vec<String> {
              that cluster"
         )),
     });
+    let is_public = |rule: &&Rule| rule.permission == Permission::Allow && rule.principal == EVERYONE;
+    if let Some(principal) = denied.iter().find(|principal| principal.as_str() != EVERYONE)
+        && let Some(permission) = source.rules().iter().find(is_public)
+        && let Some(difference) = naming_difference(source, target)
+    {
+        findings.push(format!(
+            "{difference}, so {principal} may get another name, escape its denial, and use \"{}\"; give both clusters \
+             that setting, or replace the permissions of {EVERYONE} with some for each user",
+            describe(permission)
+        ));
+    }
     for principal in denied {
         let is_super = |side: &Rights| side.super_users.as_ref().is_some_and(|users| users.contains(principal));
         if is_super(target) && !is_super(source) {
@@ -184,15 +218,27 @@ pub(crate) fn settled<T>(result: Result<T, ClientError>) -> Result<Result<T, Cli
     }
 }
 
-/// Returns the authorizer's settings on the first broker that responds.
+/// Returns the settings of the first broker that responds.
 async fn broker_config(admin: &mut Admin) -> Result<BTreeMap<String, Option<String>>, ClientError> {
-    const KEYS: [&str; 5] = [CLASS, ALLOW_EVERYONE, SUPER_USERS, SHOWN_ALLOW_EVERYONE, SHOWN_SUPER_USERS];
     let mut result = Ok(BTreeMap::new());
     for id in admin.cluster().await?.brokers {
-        result = async { admin.at_broker(id).await?.broker_config(id, KEYS).await }.await;
+        result = async {
+            let listed = admin.config(configs::ResourceType::Broker, &id.to_string()).await?;
+            // Brokers show these two only when they are asked for by name.
+            let shown = admin.at_broker(id).await?.broker_config(id, [SHOWN_ALLOW_EVERYONE, SHOWN_SUPER_USERS]).await?;
+            let shown = shown.into_iter().map(|(key, setting)| (key, setting.value));
+            Ok(listed.into_iter().map(|(key, setting)| (key, setting.value)).chain(shown).collect())
+        }
+        .await;
         if !result.as_ref().is_err_and(ClientError::is_retriable) {
             break;
         }
     }
-    Ok(result?.into_iter().map(|(key, setting)| (key, setting.value)).collect())
+    result
+}
+
+/// Returns a broker's setting without its listener's prefix, if it changes the names of principals.
+fn renaming(key: &str, value: &str) -> Option<String> {
+    let (name, defaults) = NAMING_KEYS.iter().find(|(name, _)| key.ends_with(name))?;
+    (!value.is_empty() && !defaults.contains(&value)).then(|| format!("{name}={value}"))
 }

@@ -3,7 +3,7 @@
 use ottla_client::authorization::host::ALL_HOSTS;
 use ottla_client::authorization::rule::{ALL_NAMES, EVERYONE};
 use ottla_client::authorization::{Operation, PatternType, Permission, ResourceType, Rule};
-use ottla_mirror::rights::{Acls, describe, extra_permissions, openness};
+use ottla_mirror::rights::{Acls, describe, extra_permissions, naming_difference, openness};
 use ottla_mirroring::arrival::can_be_kafka_user;
 use ottla_mirroring::migration::{can_fence, status_topic};
 
@@ -103,6 +103,9 @@ fn inspect_rules(arguments: &Arguments, survey: &Survey, mirror: Option<&String>
         None => findings.note("super users", "do not move, and pass the fence; the old brokers do not name them"),
     }
     inspect_super_users(survey, mirror, findings);
+    if let Some(difference) = naming_difference(&old.rights, &new.rights) {
+        findings.note("rights", format!("{difference}, so clients may get other names than those in their rules"));
+    }
     let foreign = old.rights.foreign.iter().map(|rule| &rule.principal);
     findings.note_all("rights", "these principals' rules on a vendor's own resources do not move", foreign);
     let with_hosts = rules(old).filter(|rule| rule.host != ALL_HOSTS).map(|rule| &rule.principal);

@@ -27,6 +27,7 @@ fn both(old_login: &str) -> Survey {
         quotas: Ok(BTreeMap::new()),
         allows_everyone: Some(false),
         super_users: Some(BTreeSet::new()),
+        naming: BTreeSet::new(),
     };
     let old = OldCluster {
         properties: Properties::parse(&format!("bootstrap.servers=old:9092\n{old_login}")).unwrap(),
@@ -150,6 +151,16 @@ fn a_more_permissive_target_is_an_obstacle() {
         survey.new.rights.acls = target;
         check(&survey, "", words);
     }
+}
+
+#[test]
+fn a_mapping_of_names_that_stays_behind_is_named() {
+    let mut survey = both("");
+    let mapping = "ssl.principal.mapping.rules=RULE:^CN=([^,]+).*$/$1/";
+    survey.old.rights.acls = acls(Permission::Deny, Operation::Read, "ada");
+    survey.old.rights.naming.insert(mapping.to_owned());
+    check(&survey, "", "");
+    assert!(text(&planned(&survey, "").1, Kind::Note).contains(&format!("only the source has {mapping}")));
 }
 
 #[test]

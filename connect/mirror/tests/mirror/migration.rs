@@ -277,6 +277,23 @@ async fn no_topic_migrates_to_a_target_that_is_more_open() {
 }
 
 #[tokio::test]
+async fn no_topic_migrates_to_a_target_on_which_a_denied_user_has_another_name() {
+    let mapping = "ssl.principal.mapping.rules=RULE:^CN=([^,]+).*$/$1/";
+    let mut source = Cluster::with_property(&format!("{SECURED}\nlistener.name.plaintext.{mapping}")).await;
+    source.create("pay", 1, &[]).await;
+    let rules = [reader("pay", "*"), rule(PatternType::Literal, "pay", "User:ann", Permission::Deny)];
+    source.admin.create_acls(&rules).await.unwrap();
+    has_rules(&mut source, &rules).await;
+    let mut pair = Pair::of(source.share().await, Cluster::with_property(SECURED).await, "");
+    migrate(&mut pair).running.wait_for_problem(&format!("only the source has {mapping}, so User:ann")).await;
+    assert_eq!(pair.target.admin.topic("pay").await.unwrap(), None);
+
+    let mut pair = Pair::of(source.share().await, Cluster::with_property(&format!("{SECURED}\n{mapping}")).await, "");
+    let _connector = migrate(&mut pair);
+    has_settings(&mut pair.target, "pay", &[("ottla.hold", "wait")]).await;
+}
+
+#[tokio::test]
 async fn a_migration_carries_effective_settings_and_leaves_the_targets_own_topics_alone() {
     let source = Cluster::with_property("log.message.timestamp.type=LogAppendTime").await;
     let mut pair = Pair::of(source, Cluster::ottla().await, "sync.topic.configs.interval.seconds=1");
@@ -307,6 +324,7 @@ fn rights_that_go_beyond_the_source_are_found() {
         quotas: Ok(BTreeMap::new()),
         allows_everyone: Some(false),
         super_users: Some([super_user.to_owned()].into()),
+        naming: BTreeSet::new(),
     };
     let denying = |principal| side(&[rule(PatternType::Literal, "hr", principal, Permission::Deny)], "User:root");
     let extra = ["*", "ann", "mirror"].map(|user| reader("pay", user));
