@@ -304,7 +304,7 @@ async fn a_migration_carries_effective_settings_and_leaves_the_targets_own_topic
         pair.source.create(topic, 2, &[]).await;
     }
     pair.target.create("own", 1, &[]).await;
-    let _connector = migrate(&mut pair);
+    let connector = migrate(&mut pair);
     let held = [("ottla.import", "true"), ("ottla.hold", "wait"), ("message.timestamp.type", "LogAppendTime")];
     has_settings(&mut pair.target, "orders", &held).await;
     pair.source.admin.alter_topic_config("orders", &set("segment.ms", "700000")).await.unwrap();
@@ -313,6 +313,16 @@ async fn a_migration_carries_effective_settings_and_leaves_the_targets_own_topic
     assert_eq!(pair.target.admin.topic("own").await.unwrap().unwrap().partitions.len(), 1);
     let group = until("the group", async || group_configs(&mut pair.target.admin).await.ok()?.remove("jobs")).await;
     assert_eq!(group["share.auto.offset.reset"], "earliest");
+
+    // A restarted mirror cannot tell which cluster's value has changed.
+    drop(connector);
+    let reset = set("share.auto.offset.reset", "latest");
+    pair.source.admin.alter_config((configs::ResourceType::Group, "jobs"), &reset, Effect::Apply).await.unwrap();
+    until("the change", async || group_configs(&mut pair.source.admin).await.ok().filter(|all| all["jobs"] != group))
+        .await;
+    let _connector = migrate(&mut pair);
+    shows(&pair, "the note", |status| status.summary.notes.concat().contains("group jobs has another share.auto"))
+        .await;
 }
 
 #[test]

@@ -221,28 +221,33 @@ impl<'a> RightsSync<'a> {
         self.groups.retain(|id, _| ids.contains(id));
         let mut notes = Vec::new();
         for id in ids {
-            if let Err(error) = settled(self.configure_group(&id).await)? {
-                notes.push(format!("not all settings of group {id} are copied: {error}"));
+            match settled(self.configure_group(&id).await)? {
+                Ok(keys) => notes.extend(keys.iter().map(|key| format!("group {id} has another {key} on the target"))),
+                Err(error) => notes.push(format!("not all settings of group {id} are copied: {error}")),
             }
         }
         self.note("settings of groups", notes);
         Ok(())
     }
 
-    /// Copies a group's settings one by one, because the target's bounds may refuse some of them.
-    async fn configure_group(&mut self, id: &str) -> Result<(), ClientError> {
+    /// Copies a group's settings one by one, because the target's bounds may refuse some of them. Returns the keys
+    /// whose values the target keeps, because its owner may have changed them.
+    async fn configure_group(&mut self, id: &str) -> Result<Vec<String>, ClientError> {
         let values = group_config(self.source.get().await?, id).await?;
         let target = self.target.get().await?;
         let present = group_config(target, id).await?;
+        let due = plan_values(&values, self.groups.get(id), Some(&present));
+        let is_kept = |key: &&String| !due.contains_key(*key) && present.get(*key) != values.get(*key);
+        let kept = values.keys().filter(is_kept).cloned().collect();
         let mut result = Ok(());
-        for (key, value) in plan_values(&values, self.groups.get(id), Some(&present)) {
+        for (key, value) in due {
             let change = BTreeMap::from([(key, ConfigChange::Set(value))]);
             let altered = target.alter_config((configs::ResourceType::Group, id), &change, Effect::Apply).await;
             result = result.and(altered);
         }
         result?;
         self.groups.insert(id.to_owned(), values);
-        Ok(())
+        Ok(kept)
     }
 
     fn note(&self, subject: &'static str, mut lines: Vec<String>) {
