@@ -109,6 +109,10 @@ fn verify_fails_on_a_planted_difference_of_each_kind() {
             .on_both(&format!("ottla topics create {topic} -p 1 -c retention.ms=-1 && {}", produce(topic, "a:1 b:1")));
     }
     clusters.on_both("ottla topics create keys -p 1 -c cleanup.policy=compact && ottla topics create wide -p 1");
+    clusters.on_both(&format!(
+        "ottla topics create sized -p 1 -c retention.bytes=9999999 -c retention.ms=-1 && {}",
+        produce("sized", "a:1")
+    ));
     clusters.on_both(&["ahead", "behind", "moved"].map(|group| commit(group, 1)).join(" && "));
     clusters.on_both("ottla acls add --allow-principal User:ada --operation Read --topic same");
     clusters.verify("", &[]);
@@ -123,6 +127,7 @@ fn verify_fails_on_a_planted_difference_of_each_kind() {
 
     old.run("ottla topics create missing && ottla topics alter wide -p 2");
     new.run("ottla topics delete-records cut --partition 0 --before 1");
+    new.run("ottla topics delete-records sized --partition 0 --before 1");
     old.run(&produce("changed", "c:1"));
     new.run(&produce("changed", "c:2"));
     old.run(&produce("late", "old:1"));
@@ -158,6 +163,7 @@ fn verify_fails_on_a_planted_difference_of_each_kind() {
         "Differs topic wide",
         "Note acl User:mirror",
         "Note lag lagging",
+        "Note topic sized",
     ];
     clusters.verify("", &expected);
     new.fails("ottla migrate verify --from old.properties --topic typo", "no topic to compare");

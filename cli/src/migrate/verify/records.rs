@@ -33,6 +33,8 @@ struct Outcome {
     /// The kind and the detail of each difference.
     differences: Vec<(&'static str, String)>,
     lag: i64,
+    /// The offsets before the copy's start that the old cluster has, and that retention may have deleted at any time.
+    missing: i64,
 }
 
 /// Compares the records of all partitions, and notes each topic's lag.
@@ -46,6 +48,7 @@ pub(super) async fn compare(comparison: &mut Comparison, pairs: &[Pair], status:
             continue;
         }
         let mut lag = 0;
+        let mut missing = 0;
         for number in pair.numbers() {
             let mut leaders = Leaders {
                 name: (topic.clone(), number),
@@ -60,10 +63,15 @@ pub(super) async fn compare(comparison: &mut Comparison, pairs: &[Pair], status:
                 findings.differs(kind, &name, detail);
             }
             lag += outcome.lag;
+            missing += outcome.missing;
             bar.inc(1);
         }
         if 0 < lag {
             findings.note("lag", topic, format!("the copy is {} behind", count(lag as usize, "offset")));
+        }
+        if 0 < missing {
+            let offsets = count(missing as usize, "offset");
+            findings.note("topic", topic, format!("the copy starts {offsets} later, which its retention may explain"));
         }
     }
 }
@@ -123,6 +131,9 @@ impl Leaders<'_> {
                     format!("the copy starts only at offset {}, although retention keeps offset {kept}", new.start);
                 outcome.differences.push(("topic", detail));
             }
+        }
+        if pair.cleanup.kept_for.is_none() && !is_purged {
+            outcome.missing = (new.start.min(old.high_watermark).0 - old.start.0).max(0);
         }
         let range = old.start.max(new.start)..copied.min(old.last_stable).min(new.last_stable);
         let scanned = Box::pin(scan(self, range, pair.cleanup.law, KEYS_MAX)).await;
