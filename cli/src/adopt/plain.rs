@@ -75,7 +75,7 @@ fn inspect_file(properties: &Properties) -> (Option<BrokerConfig>, Vec<Finding>)
     let is_migrating =
         properties.get("zookeeper.metadata.migration.enable").is_some_and(|is| is.trim().eq_ignore_ascii_case("true"));
     if is_migrating || (properties.contains("zookeeper.connect") && !properties.contains("process.roles")) {
-        let detail = "Ottla has no ZooKeeper mode; finish the migration to KRaft first, or mirror the cluster";
+        let detail = "Ottla has no ZooKeeper mode; finish the migration to KRaft first, or use `ottla migrate`";
         return (None, vec![Kind::Obstacle.of("zookeeper.connect", detail)]);
     }
     let (config, mut findings) = inspect_settings(BrokerConfig::load(properties));

@@ -91,7 +91,7 @@ async fn check_partition(store: &dyn ObjectStore, folder: String) -> Result<usiz
     // Retention goes on meanwhile, so the oldest segments may lack objects, and a listed manifest may be gone.
     for segment in plugin::parse_listing(&store.list(&folder).await?).iter().skip_while(|one| !one.is_complete) {
         let key = format!("{folder}/{}{MANIFEST}", segment.name);
-        let unreadable = |why| anyhow!("{key} cannot be taken over: {why}; let it expire, or mirror the cluster");
+        let unreadable = |why| anyhow!("{key} cannot be taken over: {why}; let it expire, or use `ottla migrate`");
         let Some(bytes) = store.get(&key).await? else { continue };
         Manifest::parse(&bytes).map_err(unreadable)?;
         if !segment.is_complete {

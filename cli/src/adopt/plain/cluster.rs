@@ -26,7 +26,7 @@ const VOTER_LAG_MAX: i64 = 10_000;
 pub(super) async fn inspect(admin: &mut Admin, config: Option<&BrokerConfig>) -> Result<Vec<Finding>> {
     let features = admin.features().await.context("cannot read the features")?;
     if features.get(METADATA_VERSION).is_none_or(|version| version.level == 0) {
-        let detail = "is not set, so the cluster uses ZooKeeper; migrate to KRaft first, or mirror the cluster";
+        let detail = "is not set, so the cluster uses ZooKeeper; migrate to KRaft first, or use `ottla migrate`";
         return Ok(vec![Kind::Obstacle.of(METADATA_VERSION, detail)]);
     }
     let mut findings: Vec<Finding> = features.iter().filter_map(|(name, one)| inspect_feature(name, one)).collect();
@@ -46,9 +46,9 @@ fn inspect_feature(name: &str, found: &Feature) -> Option<Finding> {
     let (min, max) = feature(name).map_or((0, 0), |known| (known.min, known.served));
     let (level, newest) = (found.level, MetadataVersion(*found.supported.end()));
     let detail = if !(min..=max).contains(&level) {
-        format!("Ottla supports the levels {min} to {max} (got {level}); change the level, or mirror the cluster")
+        format!("Ottla supports the levels {min} to {max} (got {level}); change the level, or use `ottla migrate`")
     } else if name == METADATA_VERSION && Some(newest) < MetadataVersion::named(OLDEST_RELEASE) {
-        format!("brokers must run Kafka {OLDEST_RELEASE} or later (got {newest}); upgrade them, or mirror the cluster")
+        format!("brokers must run Kafka {OLDEST_RELEASE} or later (got {newest}); upgrade them, or use `ottla migrate`")
     } else if name == METADATA_VERSION && Some(newest) < MetadataVersion::named("4.0") {
         let detail = "Ottla behaves like Kafka 4: it needs clients of Kafka 2.1 or later, and by default rejects timestamps more than an hour ahead";
         return Some(Kind::Change.of("clients", detail));
@@ -96,13 +96,14 @@ fn inspect_topic(topic: &Topic, settings: &BTreeMap<String, String>) -> Option<F
     let subject = format!("topic {}", topic.name);
     if settings.get(TIERED).is_some_and(|is_tiered| is_tiered == "true") {
         let detail = format!(
-            "Kafka and Ottla cannot share a tiered topic ({TIERED}=true); replace all brokers at once, or mirror the cluster"
+            "Kafka and Ottla cannot share a tiered topic ({TIERED}=true); replace all brokers at once, or use `ottla migrate`"
         );
         return Some(Kind::Obstacle.of(subject, detail));
     }
     // KIP-1150 keeps the only copy of such a topic in an object store, in a format that Ottla does not read.
     if settings.get(DISKLESS_KEY).is_some_and(|is_diskless| is_diskless == "true") {
-        let detail = format!("Kafka and Ottla cannot share a diskless topic ({DISKLESS_KEY}=true); mirror the cluster");
+        let detail =
+            format!("Kafka and Ottla cannot share a diskless topic ({DISKLESS_KEY}=true); use `ottla migrate`");
         return Some(Kind::Obstacle.of(subject, detail));
     }
     let minimum: usize = settings.get(MIN_ISR).and_then(|text| text.parse().ok()).unwrap_or(1);

@@ -28,7 +28,7 @@ const RELEASES: [&str; 6] = ["3.9.", "4.0.", "4.1.", "4.2.", "4.3.", "4.4."];
 /// The settings that must not change. Ottla's values may have more items than Strimzi's.
 const COMPARED: [&str; 5] =
     ["process.roles", "log.dirs", "metadata.log.dir", "listener.security.protocol.map", "advertised.listeners"];
-pub(super) const MIRROR: &str = "move to a new cluster with a mirror that keeps offsets";
+pub(super) const MIRROR: &str = "move to a new cluster with `ottla migrate`";
 
 pub(super) const NO_POD_SETS: &str = "the StrimziPodSets are gone; set ottla.io/adopt to confirm to start Ottla on the \
     volumes, or remove strimzi.io/pause-reconciliation to have Strimzi create them again";
