@@ -7,7 +7,7 @@ use clap::Args;
 use ottla_client::Admin;
 use ottla_config::Properties;
 use ottla_mirror::schemas::Registry;
-use ottla_mirroring::Config;
+use ottla_mirroring::{Config, Settings};
 
 use crate::clusters::Target;
 use crate::{login, services};
@@ -100,4 +100,9 @@ impl RegistryAccess {
         Registry::new(&self.url, self.user_info.as_deref(), self.certificates.as_deref())
             .map_err(|why| anyhow!("schema registry: {why}"))
     }
+}
+
+/// Returns whether a topic is a registry's log, and the owner has not narrowed the migration to other topics.
+pub(super) fn selects_schemas(settings: &Settings, topic: &str) -> bool {
+    topic == "_schemas" && settings.topics.include.matches(topic)
 }

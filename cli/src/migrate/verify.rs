@@ -15,6 +15,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ottla_client::{Admin, Answers, ClientError, Offset, Topic};
 use ottla_config::catalogue::IMPORT_KEY;
+use ottla_mirror::schemas::subjects_of;
 use ottla_mirroring::arrival::carry_config;
 use ottla_mirroring::filter::Patterns;
 use ottla_mirroring::migration::{Stage, Status};
@@ -153,11 +154,10 @@ async fn compare(state: &Path, arguments: &Arguments) -> Result<(Findings, usize
     let result = Box::pin(rights::compare(&mut comparison)).await;
     comparison.findings.checked("acl", "", result);
     let url = config.get(REGISTRY_URL).map(String::as_str).filter(|url| !url.is_empty());
-    if url.is_some()
-        || properties.contains_key("schema.registry.url")
-        || skipped.iter().any(|topic| topic.name == "_schemas")
-    {
-        let result = Box::pin(compare_schemas(&properties, url, arguments, &mut comparison.findings)).await;
+    let has_schemas = skipped.iter().any(|topic| source::selects_schemas(&comparison.settings, &topic.name));
+    if url.is_some() || properties.contains_key("schema.registry.url") || has_schemas {
+        let subjects = subjects_of(topics.iter().map(|topic| &topic.name));
+        let result = Box::pin(compare_schemas(&properties, url, &subjects, arguments, &mut comparison.findings)).await;
         comparison.findings.checked("schema", "", result);
     }
     Box::pin(records::compare(&mut comparison, &pairs, &status)).await;
@@ -276,13 +276,14 @@ fn take<T>(answers: &mut Answers<T>, name: &str) -> Result<T> {
 async fn compare_schemas(
     properties: &Config,
     url: Option<&str>,
+    subjects: &[String],
     arguments: &Arguments,
     findings: &mut Findings,
 ) -> Result<()> {
     let old = source::registry(properties)?.context("the file of --from must have the old schema.registry.url")?;
     let new = arguments.registry.open(&arguments.target, url)?.context("--registry must name the new registry")?;
-    let old = old.read().await.map_err(anyhow::Error::msg).context("cannot read the old registry")?;
-    let new = new.read().await.map_err(anyhow::Error::msg).context("cannot read the new registry")?;
+    let old = old.read(subjects).await.map_err(anyhow::Error::msg).context("cannot read the old registry")?;
+    let new = new.read(&old.configured()).await.map_err(anyhow::Error::msg).context("cannot read the new registry")?;
     let differences = old.compare(&new);
     for sentence in differences.conflicts.iter().chain(&differences.missing) {
         findings.differs("schema", "", sentence);

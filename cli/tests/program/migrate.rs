@@ -184,6 +184,9 @@ fn schemas_are_verified_and_finishing_opens_the_registry() {
         process
     });
     clusters.on_both("ottla topics create orders");
+    // A migration of single topics leaves the schemas out.
+    publish(new, "summary", &json!({"config": {"topics": "orders"}}));
+    clusters.verify("", &[]);
     publish(
         new,
         "summary",

@@ -8,8 +8,12 @@ mod registry;
 
 use std::time::Duration;
 
+use ottla_client::ClientError;
+use ottla_mirroring::client::Role;
+
 pub use self::catalogue::{Catalogue, Differences};
 pub use self::registry::Registry;
+use crate::endpoint::LazyAdmin;
 use crate::report::Failure;
 use crate::{Config, Context, Report, SettingError};
 
@@ -34,11 +38,15 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
         return Err(SettingError::new("ottla.migration.target.registry.url", message));
     }
     context.report.note(SCHEMAS, vec![PENDING.to_owned()]);
+    let mut cluster = LazyAdmin::new(context.endpoint(Role::SourceAdmin)?);
     loop {
         let mut known = Catalogue::default();
         let mut is_copied = false;
         for _ in 0..ROUNDS_MAX {
-            let copied = Box::pin(copy(&source, &target, &mut known, is_copied)).await;
+            let copied = match Box::pin(find_unlisted(context, &mut cluster, &known)).await {
+                Ok(unlisted) => Box::pin(copy((&source, &target), &unlisted, &mut known, is_copied)).await,
+                Err(error) => Err(Failure::of("list the topics whose subjects may be aliases", &error)),
+            };
             is_copied = context.report.outcome(SCHEMAS, copied).is_some();
             if is_copied {
                 let note = format!(
@@ -53,6 +61,11 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
     }
 }
 
+/// Returns the subjects that serializers look up for these topics by default.
+pub fn subjects_of<'a>(topics: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+    topics.into_iter().flat_map(|topic| [format!("{topic}-key"), format!("{topic}-value")]).collect()
+}
+
 /// Returns whether a moved application could miss a schema, or get the wrong one.
 pub(crate) fn are_pending(report: &Report) -> bool {
     report.is_problem(SCHEMAS) || report.notes().iter().any(|note| note == PENDING)
@@ -65,15 +78,35 @@ fn configured(config: &Config, side: &str) -> Result<Option<Registry>, SettingEr
     registry.transpose().map_err(|why| SettingError::new(key("url"), why))
 }
 
+/// Returns the subjects that may have only a configuration. Only a complete reading asks for those of all topics.
+async fn find_unlisted(
+    context: &Context,
+    source: &mut LazyAdmin,
+    known: &Catalogue,
+) -> Result<Vec<String>, ClientError> {
+    if *known != Catalogue::default() {
+        return Ok(known.configured());
+    }
+    let topics = source.get().await?.topics().await?;
+    Ok(subjects_of(
+        topics.iter().map(|topic| &topic.name).filter(|name| context.settings.mirrored_name(name).is_some()),
+    ))
+}
+
 /// Runs one round. `known` is the last reading of the source, and `is_copied` whether the target had all of it.
-async fn copy(source: &Registry, target: &Registry, known: &mut Catalogue, is_copied: bool) -> Result<(), Failure> {
+async fn copy(
+    (source, target): (&Registry, &Registry),
+    unlisted: &[String],
+    known: &mut Catalogue,
+    is_copied: bool,
+) -> Result<(), Failure> {
     target.set_mode("READONLY").await.map_err(Failure::transient)?;
-    let current = source.read_after(known).await.map_err(Failure::transient)?;
+    let current = source.read_after(known, unlisted).await.map_err(Failure::transient)?;
     if is_copied && current == *known {
         return Ok(());
     }
     *known = current;
-    let plan = known.plan(&target.read().await.map_err(Failure::transient)?);
+    let plan = known.plan(&target.read(&known.configured()).await.map_err(Failure::transient)?);
     let mut refusal = None;
     if !plan.steps.is_empty() {
         target.set_mode("IMPORT").await.map_err(Failure::transient)?;

@@ -84,7 +84,7 @@ pub(super) async fn observe(
     let has_begun = Box::pin(find_taken(&mut target, &topics, settings, findings)).await.context(NEW)?;
     let old = Box::pin(observe_old(&mut source, &topics, settings, findings)).await.context(OLD)?;
     let new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
-    let has_schemas = old.skipped_topics.contains("_schemas") && settings.topics.include.matches("_schemas");
+    let has_schemas = old.skipped_topics.iter().any(|name| source::selects_schemas(settings, name));
     let new_registry = arguments.registry.access(&arguments.target, None)?;
     let registries = match (RegistryAccess::read(&old.properties)?, new_registry) {
         (Some(from), Some(to)) => {
@@ -254,12 +254,13 @@ pub(super) fn listener_properties(kafka: &str, spec: &Value) -> Result<Propertie
 async fn compare_schemas(from: &RegistryAccess, to: &RegistryAccess, findings: &mut Findings) -> Result<()> {
     // The mirror makes the new registry read-only.
     ensure!(from.url != to.url, "the old and the new registry have the same URL; name the new one with --registry");
-    let old = Box::pin(from.open()?.read()).await.map_err(anyhow::Error::msg).context("read the old registry")?;
-    let new = Box::pin(to.open()?.read()).await.map_err(anyhow::Error::msg).context("read the new registry")?;
+    let old = Box::pin(from.open()?.read(&[])).await.map_err(anyhow::Error::msg).context("read the old registry")?;
+    let new = Box::pin(to.open()?.read(&[])).await.map_err(anyhow::Error::msg).context("read the new registry")?;
     for conflict in old.compare(&new).conflicts {
         findings.obstacle("schemas", conflict);
     }
     let detail = "the new registry is read-only until `ottla migrate release --finish`, so register in the old one";
+    findings.note("schemas", "aliases cannot be listed, so only those named TOPIC-key or TOPIC-value move");
     findings.note("schemas", format!("{} will move; {detail}", count(old.versions(), "version")));
     Ok(())
 }

@@ -77,6 +77,11 @@ impl Catalogue {
         self.versions.len()
     }
 
+    /// Returns the subjects that have a configuration.
+    pub fn configured(&self) -> Vec<String> {
+        self.configs.keys().filter(|scope| !subject::split(scope).1.is_empty()).cloned().collect()
+    }
+
     /// Compares this source with a target, which may have subjects of its own.
     pub fn compare(&self, target: &Catalogue) -> Differences {
         let Plan { steps, conflicts } = self.plan(target);

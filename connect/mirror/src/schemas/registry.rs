@@ -70,10 +70,12 @@ impl Registry {
 
     /// Reads the subjects of all contexts, with their configurations. It changes nothing.
     ///
+    /// No registry lists a subject without versions, such as an alias, so `unlisted` names those that may exist.
+    ///
     /// # Errors
     /// If a request fails.
-    pub async fn read(&self) -> Result<Catalogue, String> {
-        self.read_after(&Catalogue::default()).await
+    pub async fn read(&self, unlisted: &[String]) -> Result<Catalogue, String> {
+        self.read_after(&Catalogue::default(), unlisted).await
     }
 
     /// Lets the target of a migration accept new schemas.
@@ -93,7 +95,7 @@ impl Registry {
     }
 
     /// Reads the registry, except for the schemas of the versions that an earlier reading has.
-    pub(super) async fn read_after(&self, known: &Catalogue) -> Result<Catalogue, String> {
+    pub(super) async fn read_after(&self, known: &Catalogue, unlisted: &[String]) -> Result<Catalogue, String> {
         let subjects = self.subjects().await?;
         let mut all = Catalogue::default();
         let mut contexts = BTreeSet::from([String::new()]);
@@ -108,6 +110,12 @@ impl Registry {
                 all.versions.extend(part.versions);
                 all.configs.extend(part.configs);
             }
+        }
+        let unlisted = Vec::from_iter(unlisted.iter().filter(|name| subjects.binary_search(name).is_err()));
+        for names in unlisted.chunks(READS_MAX) {
+            let paths = Vec::from_iter(names.iter().map(|name| scoped("config", name)));
+            let configs = try_join_all(Vec::from_iter(paths.iter().map(|path| self.config(path)))).await?;
+            all.configs.extend(names.iter().zip(configs).filter_map(|(&name, config)| Some((name.clone(), config?))));
         }
         Ok(all)
     }

@@ -1,5 +1,6 @@
 //! The connector of a migration copies the schemas of one registry to another.
 
+use ottla_client::{Admin, NewTopic};
 use ottla_mirror::{Config, Kind, Report, run_connector, schemas};
 use serde_json::{Value, json};
 
@@ -28,7 +29,7 @@ impl Side {
 
 /// Runs the connector until the target is read-only and lacks nothing. Returns the conflicts.
 async fn migrate(old: &Side, new: &Side) -> Vec<String> {
-    let entries = [("ottla.migration", "true"), ("topics", "none"), ("groups", "none")];
+    let entries = [("ottla.migration", "true"), ("topics", "sales"), ("groups", "none")];
     let mut config = Config::from(entries.map(|(key, value)| (key.to_owned(), value.to_owned())));
     for (name, side) in [("source", old), ("target", new)] {
         config.insert(format!("{name}.cluster.alias"), name.to_owned());
@@ -37,8 +38,8 @@ async fn migrate(old: &Side, new: &Side) -> Vec<String> {
     }
     let worker = Config::from([("bootstrap.servers".to_owned(), new.rig.broker.bootstrap().to_owned())]);
     let copied = async {
-        let source = old.api.read().await.unwrap();
-        let compare = async || source.compare(&new.api.read().await.unwrap());
+        let source = old.api.read(&["sales-value".to_owned()]).await.unwrap();
+        let compare = async || source.compare(&new.api.read(&source.configured()).await.unwrap());
         let found = eventually(compare, |found| found.missing.is_empty()).await;
         eventually(async || new.registry.client.get("/mode").await.1, |found| found["mode"] == "READONLY").await;
         found.conflicts
@@ -70,6 +71,11 @@ async fn schemas_arrive_under_their_ids_and_overwrite_nothing() {
     old.change("DELETE /subjects/orders/versions/1", Value::Null).await;
     old.change("PUT /config", json!({"compatibility": "FULL"})).await;
     old.change("PUT /config/orders", json!({"compatibility": "NONE"})).await;
+    // An alias has no versions, so only the name of its topic leads to it.
+    let mut admin = Admin::connect(&old.rig.bootstrap(), Default::default()).await.unwrap();
+    admin.create_topic(&NewTopic { name: "sales".to_owned(), ..NewTopic::default() }).await.unwrap();
+    eventually(async || admin.topic("sales").await.unwrap(), Option::is_some).await;
+    old.change("PUT /config/sales-value", json!({"alias": "orders"})).await;
     let written = old.rig.records().await.0.len();
 
     assert_eq!(migrate(&old, &new).await, Vec::<String>::new());
@@ -78,6 +84,7 @@ async fn schemas_arrive_under_their_ids_and_overwrite_nothing() {
     }
     assert_eq!(old.rig.records().await.0.len(), written);
     assert_eq!(client.id("orders", 2).await, 7);
+    assert_eq!(client.id("sales-value", 2).await, 7);
     for subject in ["orders", ":.team:other", ":.later:other"] {
         assert_eq!(client.register(subject, 3).await.0, 422, "{subject}");
     }
