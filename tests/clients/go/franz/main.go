@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	krb5 "github.com/jcmturner/gokrb5/v8/client"
@@ -116,12 +117,12 @@ func produce(bootstrap, topic, codec string) (int, error) {
 }
 
 // isRejoining reports whether an error only says that the member has to join again, which franz-go then does. This happens
-// when the coordinator moves before the generation is replicated, and when a group is held for longer than a request is retried.
-// The other clients do not report it to the application.
+// when the coordinator moves before the generation is replicated, when a group is held for longer than a request is retried,
+// and when the coordinator dies between two attempts to join. The other clients do not report it to the application.
 func isRejoining(err error) bool {
 	var session *kgo.ErrGroupSession
 	return errors.As(err, &session) && (errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) ||
-		errors.Is(err, kerr.CoordinatorLoadInProgress))
+		errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET))
 }
 
 func consume(bootstrap, topic, group string, count int) (int, error) {

@@ -29,7 +29,9 @@ pub(crate) fn library(both: &Clusters, who: Client) -> Result<()> {
         both.write(Old, who, 1, 1..2)?;
         seen.extend(old_member.join().unwrap()?);
         both.write(Old, who, 1, 2..3)?;
-        both.await_status("/groups/shop/stage", |stage| stage == "moved")?;
+        let moved = both.await_status("/groups/shop/stage", |stage| stage == "moved");
+        ensure!(!new_member.is_finished(), "a consumer did not wait: {:?}", new_member.join());
+        moved?;
         ensure!(!early.is_finished(), "a producer did not wait: {:?}", early.join());
         let last = scope.spawn(|| both.write(New, who, 1, 3..4));
         both.release_with_kills()?;
