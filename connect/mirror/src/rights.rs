@@ -223,11 +223,11 @@ async fn broker_config(admin: &mut Admin) -> Result<BTreeMap<String, Option<Stri
     let mut result = Ok(BTreeMap::new());
     for id in admin.cluster().await?.brokers {
         result = async {
-            let listed = admin.config(configs::ResourceType::Broker, &id.to_string()).await?;
+            let mut broker = admin.at_broker(id).await?;
+            let listed = broker.whole_broker_config(id).await?;
             // Brokers show these two only when they are asked for by name.
-            let shown = admin.at_broker(id).await?.broker_config(id, [SHOWN_ALLOW_EVERYONE, SHOWN_SUPER_USERS]).await?;
-            let shown = shown.into_iter().map(|(key, setting)| (key, setting.value));
-            Ok(listed.into_iter().map(|(key, setting)| (key, setting.value)).chain(shown).collect())
+            let shown = broker.broker_config(id, [SHOWN_ALLOW_EVERYONE, SHOWN_SUPER_USERS]).await?;
+            Ok(listed.into_iter().chain(shown).map(|(key, setting)| (key, setting.value)).collect())
         }
         .await;
         if !result.as_ref().is_err_and(ClientError::is_retriable) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::NodeId;
 use ottla_wire::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
-use ottla_wire::{DescribeConfigsResponse, ErrorCode};
+use ottla_wire::{Array, DescribeConfigsResponse, ErrorCode};
 
 use super::configs::ResourceType;
 use super::{Admin, ConfigChange, Effect, check};
@@ -32,6 +32,25 @@ impl Admin {
         broker: NodeId,
         keys: impl IntoIterator<Item = &str>,
     ) -> Result<BTreeMap<String, BrokerSetting>, ClientError> {
+        self.describe_broker(broker, Some(keys.into_iter().map(Cow::from).collect())).await
+    }
+
+    /// Returns all settings that a broker lists, without their documentation. The connection must be to that broker.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn whole_broker_config(
+        &mut self,
+        broker: NodeId,
+    ) -> Result<BTreeMap<String, BrokerSetting>, ClientError> {
+        self.describe_broker(broker, None).await
+    }
+
+    async fn describe_broker(
+        &mut self,
+        broker: NodeId,
+        configuration_keys: Option<Array<'_, Cow<'_, str>>>,
+    ) -> Result<BTreeMap<String, BrokerSetting>, ClientError> {
         /// Kafka's config source for dynamic per-broker values.
         const PER_BROKER: i8 = 2;
         /// Kafka's config source for dynamic cluster-wide values.
@@ -39,7 +58,7 @@ impl Admin {
         let resource = DescribeConfigsResource {
             resource_type: ResourceType::Broker as i8,
             resource_name: broker.to_string().into(),
-            configuration_keys: Some(keys.into_iter().map(Cow::from).collect()),
+            configuration_keys,
         };
         let request = DescribeConfigsRequest { resources: vec![resource].into(), ..Default::default() };
         let answer = self.connection.call(&request).await?;

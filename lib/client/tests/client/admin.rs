@@ -69,6 +69,8 @@ async fn brokers_take_up_settings_while_they_run() {
         (before.len(), before[keys[0]].value.as_deref(), before[keys[1]].value.as_deref()),
         (2, None, Some("3"))
     );
+    let whole = admin.whole_broker_config(id).await.unwrap();
+    assert_eq!((&whole[keys[1]], whole.contains_key("num.partitions")), (&before[keys[1]], true));
 
     let set = |key: &str, value: &str| BTreeMap::from([(key.to_owned(), ConfigChange::Set(value.to_owned()))]);
     admin.alter_broker_config(None, &set(keys[0], "5000")).await.unwrap();
