@@ -14,9 +14,8 @@ use super::CHUNK_ITEMS_MAX;
 use crate::endpoint::LazyAdmin;
 use crate::report::Failure;
 
-/// The pauses before the brokers are asked again for a new fence. It usually spreads sooner than the next round begins.
-const SPREADING_PAUSES: [Duration; 3] =
-    [Duration::from_millis(10), Duration::from_millis(20), Duration::from_millis(40)];
+/// The pause before each look for a new fence on the brokers. It usually spreads sooner than the next round begins.
+const SPREADING_PAUSES_MS: [u64; 4] = [0, 10, 20, 40];
 pub(super) const SPREADING: &str = "waiting until every broker of the source has the fence";
 const UNCOVERED: &str = "no ACL of the source covers it, so a fence would lock out its readers or have no effect";
 
@@ -59,16 +58,17 @@ impl Fencer {
             created => created?,
         };
         let mut spreading = Vec::from_iter(names.iter().filter(|&name| !states.contains_key(name)));
-        let mut pauses = SPREADING_PAUSES.into_iter();
-        while !spreading.is_empty() {
+        for pause in SPREADING_PAUSES_MS {
+            if spreading.is_empty() {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(pause)).await;
             let lists = Box::pin(self.list_on_brokers(source)).await?;
             let stands = |name: &mut &String| {
                 let [_, denial] = fence(self.kind, name);
                 !lists.is_empty() && lists.iter().all(|list| list.contains(&denial))
             };
             states.extend(spreading.extract_if(.., stands).map(|name| (name.clone(), Fencing::Standing)));
-            let Some(pause) = pauses.next().filter(|_| !spreading.is_empty()) else { break };
-            tokio::time::sleep(pause).await;
         }
         states.extend(spreading.into_iter().map(|name| (name.clone(), Fencing::Pending)));
         Ok(states)
