@@ -283,7 +283,7 @@ async fn compare_schemas(
     let old = source::registry(properties)?.context("the file of --from must have the old schema.registry.url")?;
     let new = arguments.registry.open(&arguments.target, url)?.context("--registry must name the new registry")?;
     let old = old.read(subjects).await.map_err(anyhow::Error::msg).context("cannot read the old registry")?;
-    let new = new.read(&old.configured()).await.map_err(anyhow::Error::msg).context("cannot read the new registry")?;
+    let new = new.read(&old.subjects()).await.map_err(anyhow::Error::msg).context("cannot read the new registry")?;
     let differences = old.compare(&new);
     for sentence in differences.conflicts.iter().chain(&differences.missing) {
         findings.differs("schema", "", sentence);

@@ -44,7 +44,7 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
         let mut is_copied = false;
         for _ in 0..ROUNDS_MAX {
             let copied = match Box::pin(find_unlisted(context, &mut cluster, &known)).await {
-                Ok(unlisted) => Box::pin(copy((&source, &target), &unlisted, &mut known, is_copied)).await,
+                Ok(unlisted) => Box::pin(copy(&source, &target, &unlisted, &mut known, is_copied)).await,
                 Err(error) => Err(Failure::of("list the topics whose subjects may be aliases", &error)),
             };
             is_copied = context.report.outcome(SCHEMAS, copied).is_some();
@@ -95,7 +95,8 @@ async fn find_unlisted(
 
 /// Runs one round. `known` is the last reading of the source, and `is_copied` whether the target had all of it.
 async fn copy(
-    (source, target): (&Registry, &Registry),
+    source: &Registry,
+    target: &Registry,
     unlisted: &[String],
     known: &mut Catalogue,
     is_copied: bool,
@@ -106,7 +107,7 @@ async fn copy(
         return Ok(());
     }
     *known = current;
-    let plan = known.plan(&target.read(&known.configured()).await.map_err(Failure::transient)?);
+    let plan = known.plan(&target.read(&known.subjects()).await.map_err(Failure::transient)?);
     let mut refusal = None;
     if !plan.steps.is_empty() {
         target.set_mode("IMPORT").await.map_err(Failure::transient)?;

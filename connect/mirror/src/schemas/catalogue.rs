@@ -14,8 +14,8 @@ pub(super) const LEVEL: &str = "compatibilityLevel";
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Catalogue {
     pub(super) versions: BTreeMap<Name, Version>,
-    /// The configurations of subjects and contexts. The name of the default context is empty.
-    pub(super) configs: BTreeMap<String, Map<String, Value>>,
+    /// The subjects and contexts that were read, each with its configuration. The name of the default context is empty.
+    pub(super) configs: BTreeMap<String, Option<Map<String, Value>>>,
 }
 
 /// How a target differs from its source, in sentences.
@@ -77,9 +77,14 @@ impl Catalogue {
         self.versions.len()
     }
 
+    /// Returns the subjects that were read, even if they have neither a version nor a configuration.
+    pub fn subjects(&self) -> Vec<String> {
+        self.configs.keys().filter(|scope| is_subject(scope)).cloned().collect()
+    }
+
     /// Returns the subjects that have a configuration.
-    pub fn configured(&self) -> Vec<String> {
-        self.configs.keys().filter(|scope| !subject::split(scope).1.is_empty()).cloned().collect()
+    pub(super) fn configured(&self) -> Vec<String> {
+        self.subjects().into_iter().filter(|name| self.config(name).is_some()).collect()
     }
 
     /// Compares this source with a target, which may have subjects of its own.
@@ -124,10 +129,18 @@ impl Catalogue {
                 plan.reject(name, "does not exist in the old one");
             }
         }
-        plan.steps.extend(self.configs.iter().filter_map(|(scope, config)| plan_config(scope, config, target)));
-        let removed = target.configs.keys().filter(|one| subjects.contains(one) && !self.configs.contains_key(*one));
-        plan.steps.extend(removed.map(|scope| Step::Configure(scope.clone(), None)));
+        let own: BTreeSet<&String> = target.versions.keys().map(|name| &name.0).collect();
+        let own = &own - &subjects;
+        plan.steps.extend(self.configs.iter().filter_map(|(scope, config)| match config {
+            Some(config) => plan_config(scope, config, target),
+            None if own.contains(scope) || !is_subject(scope) => None,
+            None => target.config(scope).map(|_| Step::Configure(scope.clone(), None)),
+        }));
         plan
+    }
+
+    fn config(&self, scope: &str) -> Option<&Map<String, Value>> {
+        self.configs.get(scope)?.as_ref()
     }
 }
 
@@ -164,14 +177,18 @@ impl Plan {
 }
 
 fn plan_config(scope: &str, config: &Map<String, Value>, target: &Catalogue) -> Option<Step> {
-    let actual = target.configs.get(scope).cloned().unwrap_or_default();
+    let actual = target.config(scope).cloned().unwrap_or_default();
     // A context also shows the fields that it inherits, which cannot be removed there.
-    let is_subject = !subject::split(scope).1.is_empty();
-    let removable = actual.keys().filter(|key| is_subject && *key != LEVEL).map(|key| (key.clone(), Value::Null));
+    let removable =
+        actual.keys().filter(|key| is_subject(scope) && *key != LEVEL).map(|key| (key.clone(), Value::Null));
     let mut wanted: Map<String, Value> = removable.collect();
     wanted.extend(config.clone());
     let differs = wanted.iter().any(|(key, value)| actual.get(key) != Some(value));
     differs.then(|| Step::Configure(scope.to_owned(), Some(wanted)))
+}
+
+fn is_subject(scope: &str) -> bool {
+    !subject::split(scope).1.is_empty()
 }
 
 fn describe((subject, number): &Name) -> String {
@@ -221,5 +238,15 @@ mod tests {
             assert_eq!(steps.collect::<String>(), expected, "{source}");
             assert_eq!(plan.conflicts.len(), conflicts, "{source}");
         }
+    }
+
+    #[test]
+    fn a_configuration_that_the_source_lacks_stays_only_with_a_subject_of_the_target() {
+        let mut source = catalogue("both 1 1 x");
+        let mut target = catalogue("both 1 1 x, own 1 2 y");
+        source.configs.extend(["alias", "both", "own"].map(|name| (name.to_owned(), None)));
+        target.configs.extend(["alias", "both", "own", "unread"].map(|name| (name.to_owned(), Some(Map::new()))));
+        let expected = ["alias", "both"].map(|name| format!("the registries' configurations of {name:?} differ"));
+        assert_eq!(source.compare(&target).missing, expected);
     }
 }

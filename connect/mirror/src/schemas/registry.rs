@@ -20,7 +20,7 @@ use ottla_schema_log::{Config, subject};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::catalogue::{Catalogue, LEVEL, Schema, Step, Version};
+use super::catalogue::{Catalogue, LEVEL, Name, Schema, Step, Version};
 use crate::endpoint::escape;
 
 /// The time for one request, which may have to wait for an election.
@@ -94,28 +94,25 @@ impl Registry {
         Ok(())
     }
 
-    /// Reads the registry, except for the schemas of the versions that an earlier reading has.
+    /// Reads the registry. It takes known schemas, and the unlisted subjects that it is not given, from an earlier reading.
     pub(super) async fn read_after(&self, known: &Catalogue, unlisted: &[String]) -> Result<Catalogue, String> {
         let subjects = self.subjects().await?;
-        let mut all = Catalogue::default();
+        let mut all = Catalogue { configs: known.configs.clone(), ..Catalogue::default() };
         let mut contexts = BTreeSet::from([String::new()]);
         contexts.extend(subjects.iter().map(|name| subject::qualify(subject::context(name), "")));
         for context in contexts {
             let config = self.config(&format!("{}?defaultToGlobal=true", scoped("config", &context))).await?;
-            all.configs.extend(config.map(|config| (context, config)));
+            all.configs.insert(context, config);
         }
         for names in subjects.chunks(READS_MAX) {
-            let reads: Vec<_> = names.iter().map(|name| self.read_subject(name, known)).collect();
-            for part in try_join_all(reads).await? {
-                all.versions.extend(part.versions);
-                all.configs.extend(part.configs);
-            }
+            let reads: Vec<_> = names.iter().map(|name| self.versions(name, known)).collect();
+            all.versions.extend(try_join_all(reads).await?.into_iter().flatten());
         }
-        let unlisted = Vec::from_iter(unlisted.iter().filter(|name| subjects.binary_search(name).is_err()));
-        for names in unlisted.chunks(READS_MAX) {
+        let names: BTreeSet<&String> = subjects.iter().chain(unlisted).collect();
+        for names in Vec::from_iter(names).chunks(READS_MAX) {
             let paths = Vec::from_iter(names.iter().map(|name| scoped("config", name)));
             let configs = try_join_all(Vec::from_iter(paths.iter().map(|path| self.config(path)))).await?;
-            all.configs.extend(names.iter().zip(configs).filter_map(|(&name, config)| Some((name.clone(), config?))));
+            all.configs.extend(names.iter().map(|&name| name.clone()).zip(configs));
         }
         Ok(all)
     }
@@ -167,12 +164,12 @@ impl Registry {
         }
     }
 
-    async fn read_subject(&self, subject: &str, known: &Catalogue) -> Result<Catalogue, String> {
+    async fn versions(&self, subject: &str, known: &Catalogue) -> Result<Vec<(Name, Version)>, String> {
         let path = format!("/subjects/{}/versions", escape(subject));
         // In the other order, a version that is registered in between would seem deleted.
         let numbers: Vec<i32> = self.find(&format!("{path}?deleted=true")).await?.unwrap_or_default();
         let live: BTreeSet<i32> = self.find(&path).await?.unwrap_or_default();
-        let mut part = Catalogue::default();
+        let mut versions = Vec::new();
         for number in numbers {
             let name = (subject.to_owned(), number);
             let schema = match known.versions.get(&name) {
@@ -181,11 +178,9 @@ impl Registry {
                     Arc::new(self.get::<Schema>(&format!("{path}/{number}?deleted=true")).await?.without_defaults())
                 }
             };
-            part.versions.insert(name, Version { schema, is_deleted: !live.contains(&number) });
+            versions.push((name, Version { schema, is_deleted: !live.contains(&number) }));
         }
-        let config = self.config(&scoped("config", subject)).await?;
-        part.configs.extend(config.map(|config| (subject.to_owned(), config)));
-        Ok(part)
+        Ok(versions)
     }
 
     /// Reads the fields of a configuration that our registry knows.

@@ -38,8 +38,9 @@ async fn migrate(old: &Side, new: &Side) -> Vec<String> {
     }
     let worker = Config::from([("bootstrap.servers".to_owned(), new.rig.broker.bootstrap().to_owned())]);
     let copied = async {
-        let source = old.api.read(&["sales-value".to_owned()]).await.unwrap();
-        let compare = async || source.compare(&new.api.read(&source.configured()).await.unwrap());
+        let topics = ["sales-value".to_owned()];
+        let source = old.api.read(&topics).await.unwrap();
+        let compare = async || source.compare(&new.api.read(&topics).await.unwrap());
         let found = eventually(compare, |found| found.missing.is_empty()).await;
         eventually(async || new.registry.client.get("/mode").await.1, |found| found["mode"] == "READONLY").await;
         found.conflicts
@@ -96,10 +97,11 @@ async fn schemas_arrive_under_their_ids_and_overwrite_nothing() {
     old.change("POST /subjects/orders/versions", json!({"id": 31, "schema": schema(6)})).await;
     old.change("DELETE /subjects/list", Value::Null).await;
     old.change("DELETE /config/orders", Value::Null).await;
+    old.change("DELETE /config/sales-value", Value::Null).await;
     let conflicts = migrate(&old, &new).await;
     assert!(matches!(&conflicts[..], [one] if one.contains("id 30")), "{conflicts:?}");
     assert_eq!(client.get("/schemas/ids/30").await.1["schema"], schema(4));
-    for path in ["/subjects/list/versions", "/config/orders"] {
+    for path in ["/subjects/list/versions", "/config/orders", "/config/sales-value"] {
         assert_eq!(client.get(path).await.0, 404, "{path}");
     }
 
