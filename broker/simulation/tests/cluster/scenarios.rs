@@ -12,12 +12,14 @@ use std::sync::Arc;
 use ottla_metadata::image::Partition;
 use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_simulation::cluster::{Cluster, Death, Layout, Voting};
-use ottla_vocabulary::{Duration, NodeId, PartitionIndex, Timestamp};
+use ottla_vocabulary::{Duration, NodeId, PartitionIndex, ProducerEpoch, ProducerId, Sequence};
 use ottla_wire::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
+use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::{
-    AlterPartitionReassignmentsRequest, CreateTopicsRequest, ErrorCode, ProduceRequest, ProduceResponse, Records,
+    AlterPartitionReassignmentsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode,
+    ProduceRequest, ProduceResponse, Records,
 };
 
 const TOPIC: &str = "flights";
@@ -88,9 +90,15 @@ impl Stage {
         let words: Vec<&str> = command.split_whitespace().collect();
         match words[..] {
             ["create", replicas] => self.create(&nodes(replicas)),
-            ["produce", value] => self.produce(value, None, -1),
-            ["produce", value, "to", node] => self.produce(value, Some(place(node)), -1),
-            ["produce", value, "to", node, "acks=1"] => self.produce(value, Some(place(node)), 1),
+            ["produce", value] => self.produce(value, None, -1, BatchOptions::default()),
+            ["produce", value, "to", node] => self.produce(value, Some(place(node)), -1, BatchOptions::default()),
+            ["produce", value, "to", node, "acks=1"] => {
+                self.produce(value, Some(place(node)), 1, BatchOptions::default());
+            }
+            ["produce", value, "to", node, "idempotently"] => {
+                self.produce(value, Some(place(node)), -1, first_batch_of_producer(value));
+            }
+            ["delete", "records", "on", node] => self.delete_records(place(node)),
             ["reassign", replicas] => self.reassign(&nodes(replicas)),
             ["kill", "controller"] => {
                 let place = self.controller.expect("one leads the controllers").1;
@@ -162,15 +170,15 @@ impl Stage {
         self.wait(1000);
     }
 
-    fn produce(&mut self, value: &str, to: Option<usize>, acks: i16) {
+    fn produce(&mut self, value: &str, to: Option<usize>, acks: i16, options: BatchOptions) {
         let leader = self.partition.as_ref().and_then(|partition| partition.leader);
         let Some(place) = to.or(leader.map(|leader| leader.0 as usize - 1)) else {
             self.happened.push("nobody leads the partition".to_owned());
             return;
         };
         let topic = self.cluster.newest_image().and_then(|image| image.topics.by_text(TOPIC)).unwrap().id.0;
-        let mut builder = BatchBuilder::new(BatchOptions::default());
-        builder.push(Timestamp(1_700_000_000_000), None, Some(value.as_bytes()), &[]);
+        let mut builder = BatchBuilder::new(options);
+        builder.push(self.cluster.now().wall, None, Some(value.as_bytes()), &[]);
         let batch = builder.finish().unwrap();
         let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) };
         let topic = TopicProduceData { topic_id: topic, partition_data: vec![data].into(), ..Default::default() };
@@ -187,6 +195,18 @@ impl Stage {
             code => format!("node {} answers {}", place + 1, code.name()),
         });
         self.observe();
+    }
+
+    /// Deletes all committed records.
+    fn delete_records(&mut self, place: usize) {
+        let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: -1 }].into();
+        let topics = vec![DeleteRecordsTopic { name: TOPIC.into(), partitions }].into();
+        let request = DeleteRecordsRequest { topics, timeout_ms: 1500 };
+        let bytes = self.cluster.ask(place, &request, 2, 3000).unwrap().expect("the node answers");
+        let response: DeleteRecordsResponse<'_> = self.cluster.read(&bytes, 2).unwrap();
+        let reported = response.topics.iter().next().unwrap().partitions.iter().next().unwrap();
+        assert_eq!(reported.error_code, 0);
+        self.happened.push(format!("the log starts at offset {}", reported.low_watermark));
     }
 
     fn reassign(&mut self, replicas: &[i32]) {
@@ -238,6 +258,16 @@ impl Stage {
                 None => format!("node {} is down", place + 1),
             });
         }
+    }
+}
+
+/// Each value has a producer of its own, so that the same value is a retry.
+fn first_batch_of_producer(value: &str) -> BatchOptions {
+    BatchOptions {
+        producer_id: ProducerId(value.as_bytes()[0].into()),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(0),
+        ..BatchOptions::default()
     }
 }
 

@@ -259,11 +259,12 @@ impl Position {
     /// Returns the response for a partition that was not read in time.
     pub(super) fn unread(&self, is_of_follower: bool) -> Read {
         match &self.partition {
-            // This follower's log has not been checked for divergence. Given the real high watermark, it would treat
-            // its own records below it as committed.
+            // This follower's log has not been checked for divergence. Given the real high watermark or log start, it
+            // would treat its own records below them as committed.
             Some(Ok(partition)) if is_of_follower => {
                 let read = partition.unread();
-                Read { high_watermark: read.high_watermark.min(self.asked.log_start), ..read }
+                let start = self.asked.log_start;
+                Read { high_watermark: read.high_watermark.min(start), log_start: read.log_start.min(start), ..read }
             }
             Some(Ok(partition)) => partition.unread(),
             Some(Err(code)) => Read::failed(*code),

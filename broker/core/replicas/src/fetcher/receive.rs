@@ -51,11 +51,12 @@ impl Replicas {
         if partition.settings.load().throttled_from_leader.contains(partition.index()) {
             self.throttles.follower.on_copied(records.len() as u64, now.instant);
         }
+        let log_start = Offset(received.log_start_offset);
         let copied = Copied {
             high_watermark: Offset(received.high_watermark),
-            log_start: Offset(received.log_start_offset),
+            log_start,
             diverging: Some(diverging).filter(|(epoch, _)| LeaderEpoch(0) <= *epoch),
-            is_out_of_range,
+            is_out_of_range: is_out_of_range || partition.is_unverifiable(&asked, log_start),
             removals: Removals::reported(received.removed_before, received.removal_stamp),
             records,
         };

@@ -48,7 +48,9 @@ fn lacking(
 ) -> Result<Lacking<Span>, ReadError> {
     let log = &mut state.log;
     let restart = |log: &mut Log| log.producers_at_start().map(Lacking::Start);
-    if std::mem::take(&mut state.is_copy_stale) {
+    // The log no longer has the epochs that would show whether these records have diverged.
+    let is_deleted = epoch != LeaderEpoch::NONE && end == log.log_start();
+    if std::mem::take(&mut state.is_copy_stale) || is_deleted {
         return restart(log);
     }
     if epoch != LeaderEpoch::NONE {

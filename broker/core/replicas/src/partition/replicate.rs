@@ -37,7 +37,7 @@ pub(crate) struct Copied<'a> {
     pub(crate) log_start: Offset,
     /// The epoch and offset at which the logs diverge.
     pub(crate) diverging: Option<(LeaderEpoch, Offset)>,
-    /// The fetch offset is outside the leader's log.
+    /// The fetch offset is outside the leader's log, or the log [cannot be checked](Partition::is_unverifiable).
     pub(crate) is_out_of_range: bool,
     pub(crate) removals: Option<Removals>,
     pub(crate) records: &'a [u8],
@@ -68,6 +68,14 @@ impl Partition {
             log_start: status.log_start.min(Offset(self.durable_start.load(Ordering::Acquire))),
             probed_epoch: status.unfinished_copy.filter(|epoch| *epoch != role.epoch),
         })
+    }
+
+    /// Returns whether the leader has deleted the whole log, and so the epochs that would show a divergence. Unless its
+    /// end is stable, the log may then know batches that the leader never had, or lack the markers of transactions.
+    pub(crate) fn is_unverifiable(&self, asked: &Wanted, leader_start: Offset) -> bool {
+        asked.offset <= leader_start
+            && asked.last_epoch != asked.leader_epoch
+            && self.status().last_stable < asked.offset
     }
 
     /// Returns whether a disk thread is still working on the last response.

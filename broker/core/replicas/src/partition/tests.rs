@@ -57,6 +57,17 @@ fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
 }
 
 #[test]
+fn a_copy_in_another_directory_restarts_if_its_records_are_deleted() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    (0..2).for_each(|_| append_one(&runtime, &disks, &partition));
+    partition.with_log(|log| log.advance_log_start(Offset(1))).unwrap().unwrap();
+    let step = |epoch| partition.lacking((epoch, Offset(1)), 1000).unwrap();
+    assert!(matches!(step(LeaderEpoch(0)), Lacking::Start(_)));
+    assert!(matches!(step(LeaderEpoch::NONE), Lacking::Records(_)));
+}
+
+#[test]
 fn a_locked_log_is_flushed_and_does_not_hold_up_the_journal() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());
