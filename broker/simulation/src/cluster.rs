@@ -159,6 +159,11 @@ impl Cluster {
 
     /// Ends a process immediately.
     pub fn end(&mut self, place: usize, death: Death) {
+        // The end of a connection must not overtake a heartbeat that has arrived on it.
+        let holder = self.network.lock().holder_of_heartbeat(self.members[place].id);
+        if let Some(controller) = self.members.iter().find(|member| Some(member.id) == holder && !member.is_frozen) {
+            controller.runtime.run();
+        }
         let seed = self.random.number();
         self.members[place].end(death, seed);
         self.network.lock().forget(self.members[place].id);

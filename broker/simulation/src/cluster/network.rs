@@ -86,6 +86,7 @@ struct Packet {
 struct Asked {
     from: i32,
     to: i32,
+    api: ApiKey,
     answer: Outcome<Answer>,
     ballot: Option<Ballot>,
     /// Set for a fetch that accepts pointers or asks for removals, while a bug is planted.
@@ -142,6 +143,12 @@ impl SimulatedNetwork {
         self.listening.retain(|(open, _)| *open != node);
         self.packets.retain(|packet| packet.from != node && packet.to != node);
         self.asked.retain(|asked| asked.from != node && asked.to != node);
+    }
+
+    /// Returns the controller that has received a node's heartbeat, and not answered it yet.
+    pub(super) fn holder_of_heartbeat(&self, node: i32) -> Option<i32> {
+        let is_heartbeat = |asked: &&Asked| asked.from == node && asked.api == ApiKey::BrokerHeartbeat;
+        self.asked.iter().find(is_heartbeat).map(|asked| asked.to)
     }
 
     /// Forgets the votes of a node that got a new disk.
@@ -298,10 +305,11 @@ fn deliver(network: &mut SimulatedNetwork, members: &[Member], mut packet: Packe
         network.votes.asks(ballot)?;
     }
     let accepting = network.mutant.and_then(|_| pointers::accepting(&packet.frame));
+    let api = api_of(&packet.frame);
     let (peer, frame) = (peer(from, packet.port, packet.role), packet.frame);
     let now = Runtime::now(&member.runtime);
     let answer = member.runtime.start(async move { apis.handle(now, &peer, &frame[4..]).get().await });
-    network.asked.push(Asked { from, to, answer, ballot, accepting, reply: packet.reply });
+    network.asked.push(Asked { from, to, api, answer, ballot, accepting, reply: packet.reply });
     Ok(())
 }
 
