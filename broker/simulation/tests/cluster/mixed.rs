@@ -39,6 +39,7 @@ fn the_seeds_of_rare_cases_pass() {
     tally(117_885_768_501_412); // a commit reaches a deposed coordinator, which has completed the one before
     tally(117_885_768_502_827); // retention is lifted after a starting broker has caught up
     tally(117_886_246_132_187); // a replica moves to another directory between an offloaded transaction and its abort
+    tally(117_898_064_560_532); // a moved log is compacted by an uncommitted marker, and a follower reads it from the store
     tally(117_898_064_565_264); // a follower diverges before its leader's log start, and misses a marker there
 }
 

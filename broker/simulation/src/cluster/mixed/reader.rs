@@ -102,8 +102,9 @@ fn read(cluster: &mut Cluster, topic: usize, place: usize, partition_max_bytes: 
 pub(super) fn check(witness: &mut Witness, place: usize, reading: &Reading) -> Result<(), Difference> {
     let range = reading.view.range.clone();
     let mut model = View { range: range.clone(), ..witness.model_for(place).view(range.start) };
-    let journal = &mut witness.journal;
     // A replica that lags can lack a value that its leader has replaced by a later one.
+    model.records.extend(witness.shown_early(range.end));
+    let journal = &mut witness.journal;
     let copy = View { range: range.start..journal.end(), records: reading.view.records.clone() };
     model.range.start = witness.policies.end_of(|policy| policy.compacts).clamp(range.start, range.end);
     model.check(&copy, Law::Records)?;

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_agreement::History;
+use ottla_agreement::{History, NewRecord};
 use ottla_metadata::Image;
 use ottla_records::{BatchView, batches};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
@@ -120,6 +120,12 @@ impl Witness {
             model.on_ended(marker.header().producer_id, is_commit(&marker));
         }
         model
+    }
+
+    /// Returns the records from an offset on that any replica with an uncommitted tail may show, and so compact by.
+    pub(super) fn shown_early(&self, start: Offset) -> BTreeMap<Offset, NewRecord> {
+        let places = self.replicas.iter().filter(|(_, replica)| !replica.tail.is_empty()).map(|(place, _)| *place);
+        places.flat_map(|place| self.model_for(place).view(start).records.split_off(&start)).collect()
     }
 
     /// Returns `None` if the node has no open replica.
