@@ -259,13 +259,7 @@ impl Position {
     /// Returns the response for a partition that was not read in time.
     pub(super) fn unread(&self, is_of_follower: bool) -> Read {
         match &self.partition {
-            // This follower's log has not been checked for divergence. Given the real high watermark or log start, it
-            // would treat its own records below them as committed.
-            Some(Ok(partition)) if is_of_follower => {
-                let read = partition.unread();
-                let start = self.asked.log_start;
-                Read { high_watermark: read.high_watermark.min(start), log_start: read.log_start.min(start), ..read }
-            }
+            Some(Ok(partition)) if is_of_follower => partition.unread_by_follower(self.asked.log_start),
             Some(Ok(partition)) => partition.unread(),
             Some(Err(code)) => Read::failed(*code),
             None => Read::failed(ErrorCode::NotLeaderOrFollower),

@@ -31,10 +31,10 @@ impl Replicas {
         received: &PartitionData<'_>,
         now: Now,
     ) -> MaybeReady<bool> {
-        let is_out_of_range =
-            received.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= received.log_start_offset;
+        let log_start = Offset(received.log_start_offset);
+        let is_out_of_range = received.error_code == ErrorCode::OffsetOutOfRange.code() && Offset(0) <= log_start;
         if received.error_code == ErrorCode::OffsetMovedToTieredStorage.code() {
-            self.skip_offloaded(partition, asked, Offset(received.log_start_offset));
+            self.skip_offloaded(partition, asked, log_start);
         }
         if received.error_code != 0 && !is_out_of_range {
             let code = ErrorCode::from_code(received.error_code);
@@ -51,7 +51,6 @@ impl Replicas {
         if partition.settings.load().throttled_from_leader.contains(partition.index()) {
             self.throttles.follower.on_copied(records.len() as u64, now.instant);
         }
-        let log_start = Offset(received.log_start_offset);
         let copied = Copied {
             high_watermark: Offset(received.high_watermark),
             log_start,

@@ -57,6 +57,18 @@ fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
 }
 
 #[test]
+fn an_unchecked_follower_learns_no_offset_beyond_its_own_start() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    (0..2).for_each(|_| append_one(&runtime, &disks, &partition));
+    partition.with_log(|log| log.advance_log_start(Offset(2))).unwrap().unwrap();
+    append_one(&runtime, &disks, &partition);
+    let offsets = |read: Read| (read.log_start, read.high_watermark);
+    assert_eq!(offsets(partition.unread()), (Offset(2), Offset(3)));
+    assert_eq!(offsets(partition.unread_by_follower(Offset(1))), (Offset(1), Offset(1)));
+}
+
+#[test]
 fn a_copy_in_another_directory_restarts_if_its_records_are_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());

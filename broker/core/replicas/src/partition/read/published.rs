@@ -38,6 +38,13 @@ impl Partition {
         }
     }
 
+    /// Returns the same for a follower whose log begins at `start`, and has not been checked for divergence. Given the
+    /// real high watermark or log start, it would treat its own records below them as committed.
+    pub(crate) fn unread_by_follower(&self, start: Offset) -> Read {
+        let read = self.unread();
+        Read { high_watermark: read.high_watermark.min(start), log_start: read.log_start.min(start), ..read }
+    }
+
     /// Returns the position of an offset, if that is the log end.
     pub(crate) fn position_at_end(&self, offset: Offset) -> Option<SegmentPosition> {
         self.status.read(|status| (status.log_end == offset).then_some(status.end_position))
