@@ -16,15 +16,10 @@ impl Cluster {
 
     /// Ends a process immediately.
     pub fn end(&mut self, place: usize, death: Death) {
-        // The end of a connection must not overtake a heartbeat that has arrived on it.
-        let holder = self.network.lock().holder_of_heartbeat(self.members[place].id);
-        if let Some(controller) = self.members.iter().find(|member| Some(member.id) == holder && !member.is_frozen) {
-            controller.runtime.run();
-        }
         let seed = self.random.number();
         self.members[place].end(death, seed);
-        self.network.lock().forget(self.members[place].id);
         self.on_end(place, death);
+        self.network.lock().forget(self.members[place].id);
     }
 
     pub(super) fn on_end(&mut self, place: usize, death: Death) {
@@ -39,6 +34,11 @@ impl Cluster {
 
     /// Closes a node's connections to the controllers at both ends, as a proxy may.
     pub fn disconnect_from_controllers(&mut self, place: usize) {
+        // The end of a connection must not overtake a heartbeat that has arrived on it.
+        let holder = self.network.lock().holder_of_heartbeat(self.members[place].id);
+        if let Some(controller) = self.members.iter().find(|member| Some(member.id) == holder && !member.is_frozen) {
+            controller.runtime.run();
+        }
         let own = self.network.lock().to_controllers.take(|open| open.from == self.members[place].id);
         own.into_iter().for_each(|open| open.close(&self.members));
     }
