@@ -84,7 +84,7 @@ impl Catalogue {
 
     /// Returns the subjects that have a configuration.
     pub(super) fn configured(&self) -> Vec<String> {
-        self.subjects().into_iter().filter(|name| self.config(name).is_some()).collect()
+        self.configs.keys().filter(|scope| is_subject(scope) && self.config(scope).is_some()).cloned().collect()
     }
 
     /// Compares this source with a target, which may have subjects of its own.
@@ -129,8 +129,7 @@ impl Catalogue {
                 plan.reject(name, "does not exist in the old one");
             }
         }
-        let own: BTreeSet<&String> = target.versions.keys().map(|name| &name.0).collect();
-        let own = &own - &subjects;
+        let own = BTreeSet::from_iter(target.versions.keys().map(|name| &name.0).filter(|one| !subjects.contains(one)));
         plan.steps.extend(self.configs.iter().filter_map(|(scope, config)| match config {
             Some(config) => plan_config(scope, config, target),
             None if own.contains(scope) || !is_subject(scope) => None,
