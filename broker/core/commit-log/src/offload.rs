@@ -314,9 +314,7 @@ impl Log {
             self.offloaded = Some(Box::new(part));
             self.try_reset_to(end, now)?;
             self.reload_producers(now)?;
-            self.take_snapshot(end)?;
-            // If a crash brought an old segment back, recovery would drop everything after the gap.
-            self.files.sync_folder(&self.folder)
+            self.take_snapshot(end)
         });
         continued.inspect_err(|error| self.fail(error))
     }

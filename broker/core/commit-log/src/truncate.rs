@@ -87,7 +87,7 @@ impl Log {
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Now) -> Result<Offset, TruncateError> {
         self.check_writable()?;
         self.check_trusted(offset)?;
-        self.try_reset_to(offset, now).and_then(|()| self.forget_offloaded()).inspect_err(|error| self.fail(error))?;
+        self.reset_partition(offset, now).inspect_err(|error| self.fail(error))?;
         self.check();
         Ok(self.log_end)
     }
@@ -187,6 +187,15 @@ impl Log {
         self.reload_producers(now)
     }
 
+    /// Restarts the whole partition. Whenever a crash keeps its offloaded records, the local log continues them.
+    fn reset_partition(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
+        if self.log_start <= offset {
+            self.forget_offloaded()?;
+        }
+        self.try_reset_to(offset, now)?;
+        self.forget_offloaded()
+    }
+
     pub(crate) fn try_reset_to(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
         self.end_lease()?;
         self.lineage = Arc::default();
@@ -196,17 +205,19 @@ impl Log {
         for path in self.segments[0].paths(&self.folder) {
             self.files.remove(&path)?;
         }
+        self.forget_snapshots_after(Offset::NONE)?;
+        // If a crash brought an old file back, recovery would restore its producers, or drop everything after the gap.
+        self.files.sync_folder(&self.folder)?;
         let segment = Segment::create(self.place(), offset, now.wall)?;
         self.segments[0] = segment;
         self.log_start = offset;
         self.log_end = offset;
         self.high_watermark = offset;
         self.after_cut();
-        self.forget_snapshots_after(Offset::NONE)?;
         self.epochs.clear();
         self.write_epochs()?;
         self.producers = ProducerState::starting_at(offset);
-        Ok(())
+        self.files.sync_folder(&self.folder) // recovery takes a folder without segments for a loss
     }
 
     pub(crate) fn drop_segments_after(&mut self, keep: usize) -> Result<(), FileError> {

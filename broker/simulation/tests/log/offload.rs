@@ -113,6 +113,13 @@ fn truncating_into_offloaded_records_keeps_the_start() {
 }
 
 #[test]
+fn restarting_at_a_later_start_leaves_no_hole_after_the_offloaded_records() {
+    let restart =
+        |(directory, log): &mut Opened| directory.recovery_points().reset_to(&name(), log, Offset(20), Now::default());
+    check(restart, [20, 20, 20], |[.., end]| end <= 12);
+}
+
+#[test]
 fn a_full_disk_can_offload() {
     let disk = SimulatedDisk::new(0);
     let (_directory, mut log) = filled(&disk, 12);

@@ -8,7 +8,7 @@ use ottla_commit_log::{
     Origin,
 };
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
-use ottla_simulation::SimulatedDisk;
+use ottla_simulation::{Fault, SimulatedDisk};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TopicId, Uuid};
 
 use crate::check::contents;
@@ -186,6 +186,29 @@ fn a_producer_that_was_forgotten_for_its_memory_is_not_loaded_again() {
         let log = events.split(' ').fold(machine, |machine, event| apply(event, &mut disk, machine)).log;
         assert_eq!((log.log_end(), log.producers().producers().len()), (Offset(7), 0), "{events}");
     }
+}
+
+#[test]
+fn no_crash_brings_a_producer_back_into_a_log_that_has_restarted() {
+    let mut restarted = 0;
+    for (operation, seed) in (0..40).flat_map(|operation| (0..8).map(move |seed| (operation, seed))) {
+        let mut disk = SimulatedDisk::new(1);
+        let mut machine = Machine::start(&disk).unwrap();
+        (0..7).for_each(|sequence| _ = append(&mut machine.log, sequence).unwrap());
+        let mut machine =
+            ["roll", "checkpoint"].iter().fold(machine, |machine, event| apply(event, &mut disk, machine));
+        disk.plan(disk.operations() + operation, Fault::PowerLoss);
+        let points = machine.directory.recovery_points();
+        if points.reset_to(&partition(), &mut machine.log, Offset(7), now(0)).is_ok() {
+            machine.checkpoint();
+        }
+        let log = reopen(&disk.after_power_loss(seed), 0).log;
+        if log.log_start() == Offset(7) {
+            assert_eq!(log.producers().producers().len(), 0, "operation {operation}, seed {seed}");
+            restarted += 1;
+        }
+    }
+    assert!(0 < restarted);
 }
 
 #[test]
