@@ -6,6 +6,7 @@
 //! appends what arrives.
 
 mod lanes;
+mod offsets;
 mod pointers;
 mod receive;
 mod seat;
@@ -25,7 +26,7 @@ use ottla_peers::{PeerError, Peers, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, Lock, MaybeReady, before, wake_together};
 use ottla_wire::fetch_request::{LoadPartition, ReplicaState};
-use ottla_wire::{FetchRequest, FetchResponse, Records};
+use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
 pub(crate) use self::lanes::Fetchers;
 use self::lanes::{Lane, Mailbox, Traffic};
@@ -87,6 +88,8 @@ struct Fetcher {
     unsettled: BTreeMap<Key, Arc<Partition>>,
     /// The responses that disk threads are applying. Each results in whether its partition is healthy.
     taking: BTreeMap<Key, BoxFuture<bool>>,
+    /// The partitions that the last response found out of range, without naming the leader's log start.
+    out_of_range: Vec<Key>,
     /// The end and the length of each partition's recent pause after an error.
     pauses: BTreeMap<Key, (Instant, Duration)>,
     /// Where and when the next patrol starts.
@@ -112,6 +115,7 @@ impl Fetcher {
             wanted: BTreeMap::new(),
             unsettled: BTreeMap::new(),
             taking: BTreeMap::new(),
+            out_of_range: Vec::new(),
             pauses: BTreeMap::new(),
             patrol: (Bound::Unbounded, Instant::default()),
             loads: (BTreeSet::new(), Instant::default()),
@@ -257,7 +261,7 @@ impl Fetcher {
         if 0 < payload.bytes && matches!(self.lane.traffic, Traffic::InSync | Traffic::Synced) {
             self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held.unwrap_or(elapsed)));
         }
-        Ok(())
+        self.restart_out_of_range().await
     }
 
     /// Passes a response to its partitions. Returns those whose records a disk thread is appending.
@@ -281,6 +285,9 @@ impl Fetcher {
                 }
                 if 0 < length || downloaded.contains_key(&key) {
                     self.session.on_records(key);
+                }
+                if received.error_code == ErrorCode::OffsetOutOfRange.code() && received.log_start_offset < 0 {
+                    self.out_of_range.push(key);
                 }
                 match self.replicas.take(partition, *asked, &received, now) {
                     MaybeReady::Now(is_healthy) => self.pause_unless(is_healthy, key),

@@ -25,7 +25,7 @@ const SKIP_BYTES_MAX: u32 = 64 << 10;
 
 /// The protocol's values for the isolation level, and for the timestamps that mean a log's start and end.
 const READ_COMMITTED: i8 = 1;
-const EARLIEST: i64 = -2;
+pub(crate) const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 
 /// The leader of a partition.

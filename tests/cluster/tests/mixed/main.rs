@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 mod journal;
+mod log_start;
 mod tombstones;
 
 use ottla_test_cluster::leader::Leader;

@@ -89,12 +89,12 @@ fn check(shape: Shape, program: fn(i32, Command) -> Command) {
     }
 }
 
-fn keys(log: &[u8]) -> Vec<&'static str> {
+pub(crate) fn keys(log: &[u8]) -> Vec<&'static str> {
     let is_stored = |key: &&str| log.windows(key.len()).any(|bytes| bytes == key.as_bytes());
     ["retained", "deleted", "aborted"].into_iter().filter(is_stored).collect()
 }
 
-fn create(cluster: &mut Cluster, name: &str, brokers: Vec<i32>) {
+pub(crate) fn create(cluster: &mut Cluster, name: &str, brokers: Vec<i32>) {
     let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: brokers.into() }].into();
     let topic = CreatableTopic {
         name: name.into(),
@@ -113,7 +113,13 @@ fn create(cluster: &mut Cluster, name: &str, brokers: Vec<i32>) {
     cluster.wait_until_in_sync(name).unwrap();
 }
 
-fn produce(peer: &mut Peer, topic: &str, key: &str, value: Option<&str>, options: BatchOptions) -> Result<()> {
+pub(crate) fn produce(
+    peer: &mut Peer,
+    topic: &str,
+    key: &str,
+    value: Option<&str>,
+    options: BatchOptions,
+) -> Result<()> {
     let mut builder = BatchBuilder::new(options);
     builder.push(
         Timestamp(UNIX_EPOCH.elapsed()?.as_millis() as i64),

@@ -8,11 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::offload::Offloaded;
-use ottla_peers::PeerError;
 use ottla_tiering::{Lineage, Segment};
-use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
-use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
+use ottla_vocabulary::{LeaderEpoch, Offset};
 
 use super::{Failure, RETRY, Tiered};
 use crate::counts::RemoteCount;
@@ -59,32 +56,6 @@ impl Replicas {
         part.latest = part.latest.or(remote.catalog().latest(&Lineage { epochs: part.epochs.clone(), end: part.end }));
         remote.skipped_in.store(asked.leader_epoch.0, Ordering::Release);
         tiered.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.now())?)).await
-    }
-
-    async fn ask_leader(
-        &self,
-        partition: &Partition,
-        epoch: LeaderEpoch,
-        timestamp: i64,
-    ) -> Result<(Offset, LeaderEpoch), PeerError> {
-        let address = partition.status().role.leader.and_then(|leader| self.view.address_of(leader));
-        let address = address.ok_or(PeerError::Refused(ErrorCode::LeaderNotAvailable))?;
-        let asked =
-            ListOffsetsPartition { partition_index: partition.index().0, current_leader_epoch: epoch.0, timestamp };
-        let topic = ListOffsetsTopic { name: partition.name.topic.as_str().into(), partitions: vec![asked].into() };
-        let request = ListOffsetsRequest {
-            replica_id: NodeId::NONE.0,
-            topics: vec![topic].into(),
-            ..ListOffsetsRequest::default()
-        };
-        let timeout = self.view.config().replication.socket_timeout;
-        let answer = self.peers.send(&address, &request, timeout).await?;
-        let response: ListOffsetsResponse<'_> = answer.read()?;
-        match response.topics.iter().next().and_then(|topic| topic.partitions.iter().next()) {
-            Some(listed) if listed.error_code == 0 => Ok((Offset(listed.offset), LeaderEpoch(listed.leader_epoch))),
-            Some(listed) => Err(PeerError::Refused(ErrorCode::from_code(listed.error_code))),
-            None => Err(PeerError::Refused(ErrorCode::UnknownTopicOrPartition)),
-        }
     }
 }
 
