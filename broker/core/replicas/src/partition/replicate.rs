@@ -8,10 +8,11 @@ use std::sync::atomic::Ordering;
 use ottla_commit_log::compaction::{Removals, Replication};
 use ottla_commit_log::{AppendError, Log, RecoveryPoints};
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
+use ottla_records::stored_batches;
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
 use ottla_waiting::{BoxFuture, Disks, MaybeReady, Seen, Work};
 
-use super::{Follower, LogState, Partition, PartitionRequest, Phase, Read, Role};
+use super::{Follower, LogState, Partition, PartitionRequest, PartitionStatus, Phase, Read, Role};
 use crate::agenda::Chore;
 use crate::in_sync::LagLog;
 
@@ -48,6 +49,11 @@ impl Copied<'_> {
     pub(crate) fn is_cut(&self) -> bool {
         self.diverging.is_some() || self.is_out_of_range
     }
+
+    /// Returns whether the first batch begins before a log's end, as one that straddles the leader's log start can.
+    fn overlaps(&self, end: Offset) -> bool {
+        matches!(stored_batches(self.records).next(), Some(Ok(first)) if first.header().base_offset < end)
+    }
 }
 
 /// The follower's side.
@@ -73,9 +79,10 @@ impl Partition {
     /// Returns whether the leader has deleted the whole log, and so the epochs that would show a divergence. Unless its
     /// end is stable, the log may then know batches that the leader never had, or lack the markers of transactions.
     pub(crate) fn is_unverifiable(&self, asked: &Wanted, leader_start: Offset) -> bool {
-        asked.offset <= leader_start
-            && asked.last_epoch != asked.leader_epoch
-            && self.status().last_stable < asked.offset
+        // The last stable offset is never before the log start, even if an open transaction is.
+        let is_unstable =
+            |status: PartitionStatus| status.last_stable < asked.offset || status.oldest_transaction.is_some();
+        asked.offset <= leader_start && asked.last_epoch != asked.leader_epoch && is_unstable(self.status())
     }
 
     /// Returns whether a disk thread is still working on the last response.
@@ -153,7 +160,7 @@ impl Partition {
         let has_gaps = || settings.log.compaction.is_some() || self.status().unfinished_copy.is_some();
         let may_be_compacted = (asked.offset < copied.high_watermark && has_gaps())
             || copied.removals.is_some_and(|removals| asked.offset < removals.end);
-        !copied.is_cut() && (copied.records.is_empty() || !may_be_compacted)
+        !copied.is_cut() && !copied.overlaps(asked.offset) && (copied.records.is_empty() || !may_be_compacted)
     }
 
     /// Applies a fetch response: appends records, or truncates the log. If `flush.messages` requires it, records are
@@ -212,6 +219,9 @@ impl Partition {
         now: Now,
     ) -> Result<(), AppendError> {
         let log = &mut state.log;
+        if copied.overlaps(log.log_end()) {
+            log.advance_log_start(copied.log_start)?; // only an empty log can restart before its end
+        }
         if let Some(start) = log.start_for(copied.records) {
             recovery_points.reset_to(&self.name, log, start, now)?;
         }

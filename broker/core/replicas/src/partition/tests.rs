@@ -4,8 +4,9 @@ use std::path::Path;
 
 use ottla_commit_log::{LogDirectory, MetaProperties, NewBatch};
 use ottla_config::{BrokerConfig, Properties};
+use ottla_metadata::image::Partition as Described;
 use ottla_records::{BatchBuilder, BatchOptions, batches};
-use ottla_vocabulary::TopicName;
+use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, TopicName};
 use ottla_waiting::Runtime;
 use ottla_waiting::simulation::Simulated;
 
@@ -29,6 +30,50 @@ fn append_one(runtime: &Simulated, disks: &Disks, partition: &Arc<Partition>) {
     let batch = batches(&bytes).next().unwrap().unwrap();
     let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
     partition.append_own(disks, new, LeaderEpoch(0), Admission::Unchecked, runtime.now()).unwrap();
+}
+
+/// Makes the partition a follower in this epoch, and returns its next fetch.
+fn follow_in(disks: &Disks, partition: &Arc<Partition>, epoch: i32) -> Wanted {
+    let (leader, leader_epoch) = (Some(NodeId(2)), LeaderEpoch(epoch));
+    partition.describe(disks, &Described { leader, leader_epoch, ..Default::default() });
+    partition.wanted(NodeId(2)).unwrap()
+}
+
+/// Passes a follower a committed batch of two records, from a leader whose log starts at `log_start`.
+fn copy_two(runtime: &Simulated, disks: &Disks, partition: &Arc<Partition>, options: BatchOptions, log_start: Offset) {
+    let mut builder = BatchBuilder::new(options);
+    (0..2).for_each(|_| _ = builder.push(runtime.now().wall, Some(b"key"), None, &[]));
+    let records = &builder.finish().unwrap();
+    let high_watermark = Offset(options.base_offset.0 + 2);
+    let copied = Copied { high_watermark, log_start, diverging: None, is_out_of_range: false, removals: None, records };
+    let asked = follow_in(disks, partition, options.partition_leader_epoch.0);
+    assert!(partition.take_copies(disks, &asked, copied, runtime.now()));
+}
+
+#[test]
+fn a_follower_that_ends_at_its_leaders_start_accepts_a_batch_that_straddles_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    append_one(&runtime, &disks, &partition);
+    let options = BatchOptions { partition_leader_epoch: LeaderEpoch(1), ..BatchOptions::default() };
+    copy_two(&runtime, &disks, &partition, options, Offset(1));
+    assert_eq!(partition.status().log_start..partition.status().log_end, Offset(1)..Offset(2));
+}
+
+#[test]
+fn a_new_leader_cannot_check_an_emptied_log_with_an_open_transaction() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let options = BatchOptions {
+        partition_leader_epoch: LeaderEpoch(1),
+        producer_id: ProducerId(1),
+        producer_epoch: ProducerEpoch(0),
+        base_sequence: Sequence(0),
+        is_transactional: true,
+        ..BatchOptions::default()
+    };
+    copy_two(&runtime, &disks, &partition, options, Offset(2));
+    assert!(partition.is_unverifiable(&follow_in(&disks, &partition, 2), Offset(2)));
 }
 
 #[test]
@@ -181,7 +226,7 @@ fn no_offset_from_a_leader_makes_a_follower_panic() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());
     let leader = NodeId(2);
-    partition.describe(&disks, &ottla_metadata::image::Partition { leader: Some(leader), ..Default::default() });
+    partition.describe(&disks, &Described { leader: Some(leader), ..Default::default() });
     let mut builder = BatchBuilder::new(BatchOptions::default());
     (0..3).for_each(|_| _ = builder.push(runtime.now().wall, Some(b"key"), None, &[]));
     let mut batch = builder.finish().unwrap();
