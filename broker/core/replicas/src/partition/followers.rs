@@ -140,7 +140,7 @@ impl Followers {
             return;
         }
         // Sent before the broker was restarted, which may have lost records since (KIP-903).
-        if self.progress.get(&node).is_some_and(|known| follower.epoch < known.epoch) {
+        if follower.epoch.is_some() && self.progress.get(&node).is_some_and(|known| follower.epoch < known.epoch) {
             return;
         }
         let caught_up_at = match self.progress.get(&node) {

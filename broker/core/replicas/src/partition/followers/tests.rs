@@ -58,6 +58,14 @@ fn a_caught_up_replica_joins_and_counts_towards_the_high_watermark() {
 }
 
 #[test]
+fn a_broker_that_returns_to_a_kafka_without_broker_epochs_in_its_fetches_still_counts() {
+    let mut followers = leading();
+    fetch(&mut followers, node(2, 1), 20, 20, 1);
+    fetch(&mut followers, Follower { node: NodeId(2), epoch: None }, 30, 30, 2);
+    assert_eq!(followers.committed(Offset(30), 2), Some(Offset(30)));
+}
+
+#[test]
 fn a_replica_that_lagged_from_the_start_is_no_shrink_of_the_isr() {
     let mut followers = leading();
     let mut described = followers.described.clone();
