@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
-use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, Timestamp};
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{MaybeReady, before};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
@@ -19,8 +19,6 @@ use crate::call::{
 
 /// The first version whose responses include the leader epoch.
 const EPOCHS: i16 = 4;
-/// The replica id that asks for the log's end instead of the high watermark. It needs no further right, as in Kafka.
-const DEBUGGING_REPLICA: i32 = -2;
 /// The least time that a disk gets. Kafka applies the timeout only to tiered storage, so clients may send a tiny one.
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
@@ -69,11 +67,9 @@ pub(crate) fn handle<'a>(
             partitions,
         });
     }
-    let isolation = if request.replica_id == DEBUGGING_REPLICA {
-        Isolation::Replicate
-    } else {
-        Isolation::of(request.isolation_level)
-    };
+    // Kafka's followers need the log's end, and the high watermark may wait for them. As in Kafka, it takes no further right.
+    let is_consumer = NodeId(request.replica_id) == NodeId::NONE;
+    let isolation = if is_consumer { Isolation::of(request.isolation_level) } else { Isolation::Replicate };
     // Versions before 10 have no timeout.
     let timeout = u64::try_from(request.timeout_ms).ok().filter(|millis| 0 < *millis).map(Duration::from_millis);
     let deadline = timeout.map(|timeout| context.now.instant + timeout.max(TIMEOUT_MIN));
@@ -103,8 +99,7 @@ impl Referral for ListOffsetsRequest<'_> {
             name: topic.name,
             partitions: topic.partitions.into_iter().map(partition).collect(),
         });
-        let ListOffsetsRequest { isolation_level, timeout_ms, .. } = *self;
-        let replica_id = if self.replica_id == DEBUGGING_REPLICA { DEBUGGING_REPLICA } else { -1 };
+        let ListOffsetsRequest { replica_id, isolation_level, timeout_ms, .. } = *self;
         ListOffsetsRequest { replica_id, isolation_level, topics: topics.collect(), timeout_ms }
     }
 

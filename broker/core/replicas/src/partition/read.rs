@@ -289,9 +289,9 @@ impl Partition {
             return None;
         }
         let (offset, epoch) = match spec {
+            OffsetSpec::Latest if self.lists_log_end(isolation) => (status.log_end, role.epoch),
             OffsetSpec::Latest if !status.knows_end(status.found_end, high_watermark) => return None,
             OffsetSpec::Latest if isolation == Isolation::ReadCommitted => (status.last_stable, role.epoch),
-            OffsetSpec::Latest if self.lists_log_end(isolation) => (status.log_end, role.epoch),
             OffsetSpec::Latest => (high_watermark, role.epoch),
             OffsetSpec::EarliestLocal if status.log_start < status.local_start => return None,
             OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
@@ -351,8 +351,8 @@ impl Partition {
                 _ => Err(ErrorCode::OffsetNotAvailable),
             };
             match spec {
-                OffsetSpec::Latest if !knows_end => Err(ErrorCode::OffsetNotAvailable),
                 OffsetSpec::Latest if self.lists_log_end(isolation) => Ok(at(log.log_end(), role.epoch)),
+                OffsetSpec::Latest if !knows_end => Err(ErrorCode::OffsetNotAvailable),
                 OffsetSpec::Latest => Ok(at(end, role.epoch)),
                 OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
                     let start = if spec == OffsetSpec::Earliest { log.partition_start() } else { log.log_start() };

@@ -77,6 +77,24 @@ fn a_new_leader_cannot_check_an_emptied_log_with_an_open_transaction() {
 }
 
 #[test]
+fn a_new_leader_lists_its_end_for_a_replica_before_it_knows_the_high_watermark() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let lead_in = |epoch| {
+        let (replicas, leader_epoch) = (vec![NodeId(1), NodeId(2)], LeaderEpoch(epoch));
+        let described = Described { isr: replicas.clone(), replicas, leader_epoch, ..Default::default() };
+        partition.describe(&disks, &Described { leader: Some(NodeId(1)), ..described });
+        runtime.run();
+    };
+    lead_in(0);
+    append_one(&runtime, &disks, &partition);
+    lead_in(2);
+    let end = |isolation| partition.list_offset(isolation, LeaderEpoch(2), OffsetSpec::Latest).map(|end| end.offset);
+    assert_eq!(end(Isolation::ReadUncommitted), Err(ErrorCode::OffsetNotAvailable));
+    assert_eq!(end(Isolation::Replicate), Ok(Offset(1)));
+}
+
+#[test]
 fn settings_that_change_before_a_log_is_open_apply_to_it() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());
