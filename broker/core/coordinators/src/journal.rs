@@ -56,7 +56,7 @@ impl<'c, S: Hosted> Journal<'c, S> {
         let _nobody_waits = to.send(Answered { reply, until: self.end() });
     }
 
-    /// Returns the topic's current `max.message.bytes`.
+    /// Returns the size of the largest batch that the topic allows now.
     pub(crate) fn batch_bytes_max(&self) -> usize {
         self.coordinator.partition.batch_bytes_max()
     }

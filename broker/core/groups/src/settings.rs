@@ -19,8 +19,7 @@ pub struct Settings {
     pub initial_rebalance_delay: Duration,
     /// `group.max.size`: the maximum number of members of a classic group.
     pub size_max: usize,
-    /// `max.message.bytes` of `__consumer_offsets`: the size limit of one batch. A group's generation is a single
-    /// record.
+    /// The size limit of one batch of `__consumer_offsets`. A group's generation is a single record.
     pub record_bytes_max: usize,
     /// `offset.metadata.max.bytes`: the maximum length of the text stored with a committed offset.
     pub offset_metadata_bytes_max: usize,

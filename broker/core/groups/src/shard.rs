@@ -156,7 +156,7 @@ impl<To> Shard<To> {
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
     }
 
-    /// Updates `max.message.bytes` of `__consumer_offsets`, which can change at any time.
+    /// Updates the size limit of a batch of `__consumer_offsets`, which can change at any time.
     pub fn set_record_bytes_max(&mut self, bytes: usize) {
         self.settings.record_bytes_max = bytes;
     }

@@ -302,8 +302,13 @@ impl Partition {
     }
 
     /// Returns the topic's current `max.message.bytes`.
-    pub fn batch_bytes_max(&self) -> usize {
+    pub fn message_bytes_max(&self) -> usize {
         usize::try_from(self.settings.load().rules.max_message_bytes).unwrap_or(0)
+    }
+
+    /// Returns the size of the largest batch that the topic allows and a segment can hold.
+    pub fn batch_bytes_max(&self) -> usize {
+        self.message_bytes_max().min(self.settings.load().log.segment_bytes as usize)
     }
 }
 

@@ -142,7 +142,7 @@ impl StandIns {
         room: Room,
     ) -> Option<NotWritten> {
         let of_request = (self.view.config().network.request_bytes_max as usize).saturating_sub(fields.size_of(0));
-        let of_topic = self.replicas.get(place.0, place.1).map_or(usize::MAX, |one| one.batch_bytes_max());
+        let of_topic = self.replicas.get(place.0, place.1).map_or(usize::MAX, |one| one.message_bytes_max());
         let (limit, key) = (of_topic, "max.message.bytes").min((of_request, "socket.request.max.bytes"));
         if limit < bytes {
             let message = Some(format!("{key}: a batch may have {limit} bytes (got {bytes})"));

@@ -108,6 +108,16 @@ fn settings_that_change_before_a_log_is_open_apply_to_it() {
 }
 
 #[test]
+fn a_small_segment_limits_the_batches_of_coordinators() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_runtime, disks, partition) = open(folder.path());
+    let mut settings = TopicSettings::clone(&partition.settings.load());
+    Arc::make_mut(&mut settings.log).segment_bytes = 4096;
+    partition.set_settings(&disks, settings);
+    assert_eq!(partition.batch_bytes_max(), 4096);
+}
+
+#[test]
 fn an_append_is_committed_even_if_the_log_start_has_just_moved() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());

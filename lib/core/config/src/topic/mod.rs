@@ -150,12 +150,10 @@ impl TopicConfig {
         for (name, text) in overrides.iter() {
             match catalogue::topic_key(name).map(|key| key.parse(text)) {
                 Some(Ok(value)) => config.take(name, &value),
-                // Kafka 3 allowed smaller segments. The default of 1 GiB would keep far more than the retention asks for.
-                Some(Err(problem)) if name == "segment.bytes" && is_segment_size_of_kafka_3(text) => {
-                    config.segment_bytes = SEGMENT_BYTES_MIN;
-                    warnings.push(Warning::new(name, format!("raised to the minimum: {problem}")));
-                }
-                Some(Err(problem)) => warnings.push(Warning::new(name, format!("ignored: {problem}"))),
+                Some(Err(problem)) => match segment_bytes_of_kafka_3(name, text) {
+                    Some(bytes) => config.segment_bytes = bytes,
+                    None => warnings.push(Warning::new(name, format!("ignored: {problem}"))),
+                },
                 None => warnings.push(Warning::new(name, "ignored: no topic configuration has this name")),
             }
         }
@@ -328,8 +326,10 @@ fn normalize_retention(topic_key: &str, value: Value) -> Value {
     }
 }
 
-fn is_segment_size_of_kafka_3(text: &str) -> bool {
-    text.trim().parse().is_ok_and(|bytes| (14..SEGMENT_BYTES_MIN).contains(&bytes))
+/// Parses a `segment.bytes` that only Kafka 3 allowed. It must stay in effect, because a follower of that release stops
+/// replicating when one fetch returns more than `segment.bytes`.
+fn segment_bytes_of_kafka_3(name: &str, text: &str) -> Option<u32> {
+    text.trim().parse().ok().filter(|bytes| name == "segment.bytes" && (14..SEGMENT_BYTES_MIN).contains(bytes))
 }
 
 #[cfg(test)]
@@ -339,7 +339,7 @@ mod tests {
     #[test]
     fn overrides_from_kafka_3_stay_usable_but_cannot_be_set_anew() {
         let old: Properties = [("message.format.version", "3.0"), ("segment.bytes", "4096")].into_iter().collect();
-        assert_eq!(TopicConfig::table_defaults().with_overrides(&old).0.segment_bytes, SEGMENT_BYTES_MIN);
+        assert_eq!(TopicConfig::table_defaults().with_overrides(&old).0.segment_bytes, 4096);
         let is_accepted = |(key, value): (&str, &str)| {
             let mut new = old.clone();
             new.set(key, value);
