@@ -205,6 +205,9 @@ impl Controller {
 
     /// Makes this controller active. On an empty log it first appends the bootstrap records.
     fn activate(&mut self, config: &BrokerConfig, now: Now) -> Result<(), MetadataLogError> {
+        // It may remove itself from the voters, and Apache Kafka halts if it learns of a leader without an address.
+        let own = self.quorum.own_key().id;
+        self.reported_leader = self.address_of(own).map(|address| (own, address));
         let state = self.replay_until(self.log.end_offset())?;
         let in_transaction = state.open_transaction().is_some();
         let kraft_version = self.voters.latest().kraft_version;

@@ -112,7 +112,7 @@ pub struct Controller {
     /// Queued requests to other voters. Those of an earlier `round` are obsolete.
     outbox: Vec<VoterRequest>,
     round: u64,
-    /// The leader's address from a fetch response or its announcement. The voter set may be unknown or outdated.
+    /// The leader's address from a fetch response, its announcement or its activation. The voter set may be unknown or outdated.
     reported_leader: Option<(NodeId, Address)>,
     /// The last known leader.
     last_leader: Option<NodeId>,

@@ -58,7 +58,7 @@ impl Controller {
             address,
             cluster_id,
             from,
-            own_address: self.address_of(from.id),
+            own_address: self.leader_address(from.id),
             content,
         });
     }

@@ -159,7 +159,7 @@ impl Controller {
         let bytes_max = usize::try_from(bytes_max).unwrap_or(0).min(PIECE_BYTES_MAX);
         let piece = self.log.read_snapshot_piece(id, position, bytes_max).map_err(|error| {
             tracing::error!("read a snapshot of the metadata: {error}");
-            ErrorCode::KafkaStorageError
+            ErrorCode::SnapshotNotFound // Apache Kafka then starts over; a storage error would halt it
         })?;
         let (bytes, size) = piece.ok_or(ErrorCode::SnapshotNotFound)?;
         if size <= position { Err(ErrorCode::PositionOutOfRange) } else { Ok(SnapshotPiece { bytes, size }) }

@@ -62,7 +62,8 @@ impl Client {
     }
 
     fn peer(&self, port: u16) -> Peer {
-        let listener = Listener { name: self.listener.to_owned(), role: ListenerRole::Broker };
+        let role = if self.listener == "CONTROLLER" { ListenerRole::Controller } else { ListenerRole::Broker };
+        let listener = Listener { name: self.listener.to_owned(), role };
         Peer::new(self.principal.clone(), (self.address, port).into(), Arc::new(listener))
     }
 }
@@ -176,7 +177,8 @@ impl<T> Connection<T> {
 
     fn begin_requests(&mut self, cluster: &Cluster) {
         let member = &cluster.members[self.place];
-        self.is_closed |= !member.serves() || self.owed.front().is_some_and(|(_, sent, _)| sent.is_lost(cluster));
+        let listens = member.serves() || (self.peer.listener.role == ListenerRole::Controller && member.apis.is_some());
+        self.is_closed |= !listens || self.owed.front().is_some_and(|(_, sent, _)| sent.is_lost(cluster));
         let Some(apis) = member.apis.as_ref().filter(|_| !self.is_closed && !member.is_frozen) else { return };
         while let Some((label, frame)) = self.unread.pop_front_if(|(_, frame)| {
             let weight: usize = self.owed.iter().map(|(.., weight)| weight).sum();

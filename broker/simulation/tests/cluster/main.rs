@@ -16,6 +16,7 @@ mod history;
 mod holds;
 mod interruptions;
 mod journal;
+mod kafka_peers;
 mod lanes;
 mod lost_controllers;
 mod lost_disks;

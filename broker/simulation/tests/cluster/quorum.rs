@@ -104,7 +104,7 @@ fn describe(cluster: &mut Cluster, asked: usize) -> Vec<u8> {
 }
 
 /// Removes a controller from the voters through a broker. Retries while the previous change is uncommitted.
-fn remove_voter(cluster: &mut Cluster, asked: usize, place: usize) -> ErrorCode {
+pub(crate) fn remove_voter(cluster: &mut Cluster, asked: usize, place: usize) -> ErrorCode {
     let bytes = describe(cluster, asked);
     let described: DescribeQuorumResponse<'_> = cluster.read(&bytes, 2).unwrap();
     let partition = described.topics.iter().next().unwrap().partitions.iter().next().unwrap();

@@ -10,7 +10,7 @@ pub(crate) mod vote;
 use ottla_controller::Controller;
 use ottla_peers::network::Address;
 use ottla_quorum::{EpochState, Refusal};
-use ottla_vocabulary::{NodeId, Uuid};
+use ottla_vocabulary::{NodeId, Offset, Uuid};
 use ottla_wire::ErrorCode;
 
 use crate::call::{Context, Operation, Resource};
@@ -41,7 +41,9 @@ pub(crate) fn refusal(context: &Context<'_>, sender: Sender, cluster_id: Option<
         Sender::Administrator => context.allows(Operation::Alter, Resource::Cluster),
     };
     if !is_allowed {
-        return Some(ErrorCode::ClusterAuthorizationFailed);
+        // A denial halts a node of Apache Kafka. Like Kafka's controllers, we deny nothing for good before the ACLs load.
+        let is_early = context.view.image.end == Offset::ZERO;
+        return Some(if is_early { ErrorCode::UnknownServerError } else { ErrorCode::ClusterAuthorizationFailed });
     }
     let is_foreign = cluster_id.is_some_and(|id| id != context.view.cluster_id);
     is_foreign.then_some(ErrorCode::InconsistentClusterId)
