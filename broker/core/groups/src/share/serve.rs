@@ -12,6 +12,7 @@ use super::group::{Notes, Stored};
 use super::request::{Answer, Heartbeat, Request};
 use crate::consumer::request::{JOIN, Refusal};
 use crate::events::{Cause, Events};
+use crate::record::Record;
 use crate::request::Reply;
 use crate::shard::{Action, Continuation, Purpose, Shard};
 use crate::timers::Timer;
@@ -139,7 +140,11 @@ impl<To> Shard<To> {
     ) {
         let mut draft = self.draft_share_group(now, id);
         let reply = decide(&mut draft);
-        let Draft { records, notes, events, .. } = draft;
+        let Draft { mut records, notes, events, .. } = draft;
+        if !records.is_empty() && !self.has_group(id) {
+            // Apache Kafka replays a deleted offset of this id as a classic group, which no other type can replace.
+            records.insert(0, Record::Group { group: id.clone(), generation: None });
+        }
         let pending = Pending { group: id.clone(), notes, events, reply };
         if records.is_empty() {
             self.conclude_share(now, pending, Ok(()));

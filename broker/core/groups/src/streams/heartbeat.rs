@@ -31,7 +31,8 @@ impl<To> Shard<To> {
             self.events.on_refused(now, &id, &member, refusal);
             return self.out(now).reply(to, Reply::StreamsHeartbeat(answer));
         }
-        if self.groups.contains_key(&id) {
+        if !self.streams.contains_key(&id) {
+            // Apache Kafka 4.2.0 replays a mere offset of this id as a classic group, which no other type can replace.
             records.insert(0, Record::Group { group: id, generation: None });
         }
         let reply = Reply::StreamsHeartbeat(answer);
