@@ -20,9 +20,7 @@ use crate::{Controller, Leading, MetadataLogError, context_of, voters_record};
 impl Controller {
     /// Does the periodic work that is due.
     pub(crate) fn tick(&mut self, config: &BrokerConfig, now: Now) {
-        if self.quorum.next_timeout().is_some_and(|at| at <= now.instant) {
-            self.on_event(config, Event::Time, now);
-        }
+        self.run_quorum_timer(config, now);
         if self.leading.as_mut().and_then(|leading| leading.resign_at.take_if(|at| *at <= now.instant)).is_some() {
             tracing::warn!("giving way to another controller, because the metadata log accepts no records");
             self.on_event(config, Event::Resign, now);
@@ -32,6 +30,13 @@ impl Controller {
         self.balance_leaders(config, now);
         self.elect_unclean(config, now);
         self.sweep_tokens(config, now);
+    }
+
+    /// Lets the quorum act on its next timeout, if that is due.
+    pub(crate) fn run_quorum_timer(&mut self, config: &BrokerConfig, now: Now) {
+        if self.quorum.next_timeout().is_some_and(|at| at <= now.instant) {
+            self.on_event(config, Event::Time, now);
+        }
     }
 
     /// Returns the id of the delegation token with this HMAC. Returns `None` unless this node is the leader.

@@ -262,10 +262,13 @@ impl ControllerThread {
         let (config, now) = (self.view.config(), self.disks.runtime().now());
         let (done, wants_flush, outbox, woken) = self.controller.with(|controller| {
             let controller = controller.as_mut()?;
+            // A leader whose timer is overdue may have a successor. Fetches that waited as long must not restart it.
+            if controller.quorum().is_leader() {
+                controller.run_quorum_timer(&config, now);
+            }
             let done = act(controller, &config, now);
             if let Some(end) = controller.quorum().reported_high_watermark().filter(|_| controller.is_active()) {
-                // A leader whose timers are overdue may have a successor.
-                let led_at = controller.quorum().next_timeout().map(|due| due.min(now.instant));
+                let led_at = controller.quorum().next_timeout().map(|_| now.instant);
                 self.view.on_committed(end, led_at, now.instant);
             }
             Some((done, controller.wants_flush(), controller.take_outbox(), self.show(controller)))

@@ -56,3 +56,23 @@ fn removals_wait_for_the_controllers_only_while_the_disk_has_room() {
         }
     }
 }
+
+#[test]
+fn a_controller_that_was_paused_does_not_take_waiting_fetches_for_a_majority() {
+    for seed in 0..10 {
+        let cluster = &mut crate::quorum::started(THREE, seed);
+        let paused = cluster.active()[0];
+        let other = (paused + 1) % 3;
+        cluster.freeze(paused, true);
+        cluster.pass(20_000).unwrap();
+        assert_eq!(configs::set(cluster, other, &[(configs::BROKER, "", "log.retention.ms", "-1")]), [ErrorCode::None]);
+        let end = cluster.newest_image().unwrap().end;
+        cluster.freeze(paused, false);
+        let has_caught_up = |cluster: &Cluster| {
+            let view = cluster.node(paused).unwrap().view();
+            assert!(end <= view.image().end || !view.is_current(cluster.now().instant), "seed {seed}");
+            end <= view.image().end
+        };
+        assert!(cluster.until(20_000, has_caught_up).unwrap());
+    }
+}
