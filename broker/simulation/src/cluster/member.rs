@@ -61,6 +61,8 @@ pub(super) struct Member {
     settling: Option<Outcome<()>>,
     is_serving: bool,
     pub(super) is_frozen: bool,
+    /// Its disk has been short of space.
+    pub(super) was_filled: bool,
     /// The node starts as if it had seen a consumer with a rack, so its replicas learn of commits at once.
     pub(super) has_rack_consumers: bool,
     mutant: Option<Mutant>,
@@ -154,6 +156,7 @@ pub(super) fn all(
                 settling: None,
                 is_serving: false,
                 is_frozen: false,
+                was_filled: false,
                 has_rack_consumers: true,
                 mutant: None,
                 old_votes: (Instant::default(), None),

@@ -366,6 +366,7 @@ impl Run {
             }
             Trouble::ReplacedDisk => {}
             Trouble::FullDisk => {
+                self.cluster.members[place].was_filled = true;
                 let disk = self.cluster.disk(place);
                 disk.set_capacity(Some(disk.used() + self.random.below(4000)));
             }

@@ -41,6 +41,8 @@ fn the_seeds_of_rare_cases_pass() {
     tally(117_886_246_132_187); // a replica moves to another directory between an offloaded transaction and its abort
     tally(117_898_064_560_532); // a moved log is compacted by an uncommitted marker, and a follower reads it from the store
     tally(117_898_064_565_264); // a follower diverges before its leader's log start, and misses a marker there
+    tally(117_898_064_565_549); // a paused controller wakes up with outdated retention settings
+    tally(117_898_064_565_750); // a replica offloads on a full disk, and later leads while the store is away
 }
 
 #[test]

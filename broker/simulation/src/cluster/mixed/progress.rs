@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use ottla_vocabulary::{Duration, Offset};
+use ottla_vocabulary::{Duration, Offset, PartitionIndex};
 
 use super::changes::configure;
 use super::policy::Policy;
@@ -116,11 +116,25 @@ impl Mixed {
         }
         let fault = if is_away { "is away" } else { "lacks an index" };
         self.await_replicas(cluster, |_, cluster, other, place, end| {
-            let backlog =
-                (other == topic && expires(cluster, topic)).then(|| retention_backlog(cluster, topic, place, end));
+            let is_excused =
+                is_away && policy(cluster, topic).retention_bytes.is_none() && has_lost_age(cluster, topic);
+            let is_due = other == topic && expires(cluster, topic) && !is_excused;
+            let backlog = is_due.then(|| retention_backlog(cluster, topic, place, end));
             Ok(backlog.flatten().map(|backlog| format!("{backlog} while the store {fault}")))
         })
     }
+}
+
+/// Returns whether the leader has offloaded records whose age it could not note, because its disk was full.
+fn has_lost_age(cluster: &Cluster, topic: usize) -> bool {
+    let Some(id) = cluster.newest_image().and_then(|image| image.topics.by_text(TOPICS[topic])).map(|one| one.id)
+    else {
+        return false;
+    };
+    let filled = (0..cluster.len()).filter(|place| cluster.members[*place].was_filled);
+    let replicas = filled.filter_map(|place| cluster.node(place)?.replicas.get(id, PartitionIndex(0)).ok());
+    let mut leaders = replicas.filter(|replica| replica.is_leader());
+    leaders.any(|leader| leader.with_log(|log| log.has_offloaded() && log.offloaded_latest().is_none()) == Some(true))
 }
 
 /// Returns the offsets with which the name of an index begins.
