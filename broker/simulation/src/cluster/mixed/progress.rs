@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use ottla_vocabulary::{Duration, Offset, PartitionIndex};
+use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
 
 use super::changes::configure;
 use super::policy::Policy;
@@ -93,7 +93,7 @@ impl Mixed {
         if is_away {
             store.bucket().cut_off.extend(1..=cluster.len() as i32);
         } else {
-            let id = cluster.newest_image().and_then(|image| image.topics.by_text(TOPICS[topic])).map(|one| one.id);
+            let id = topic_id(cluster, topic);
             let folder = format!("{}/0/segments/0", id.unwrap_or_default());
             let objects = &mut store.bucket().objects;
             let indexes: Vec<String> = objects.keys().filter(|key| key.contains(&folder)).cloned().collect();
@@ -127,10 +127,7 @@ impl Mixed {
 
 /// Returns whether the leader has offloaded records whose age it could not note, because its disk was full.
 fn has_lost_age(cluster: &Cluster, topic: usize) -> bool {
-    let Some(id) = cluster.newest_image().and_then(|image| image.topics.by_text(TOPICS[topic])).map(|one| one.id)
-    else {
-        return false;
-    };
+    let Some(id) = topic_id(cluster, topic) else { return false };
     let filled = (0..cluster.len()).filter(|place| cluster.members[*place].was_filled);
     let replicas = filled.filter_map(|place| cluster.node(place)?.replicas.get(id, PartitionIndex(0)).ok());
     let mut leaders = replicas.filter(|replica| replica.is_leader());
@@ -142,6 +139,10 @@ fn offsets_of(key: &str) -> Range<Offset> {
     let name = key.rsplit('/').next().unwrap_or(key);
     let numbers: Vec<i64> = name.split('_').map_while(|number| number.parse().ok()).collect();
     Offset(numbers[0])..Offset(numbers[1])
+}
+
+fn topic_id(cluster: &Cluster, topic: usize) -> Option<TopicId> {
+    Some(cluster.newest_image()?.topics.by_text(TOPICS[topic])?.id)
 }
 
 fn is_replica(cluster: &Cluster, topic: usize, place: usize) -> bool {
