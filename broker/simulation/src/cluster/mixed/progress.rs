@@ -70,7 +70,7 @@ impl Mixed {
     }
 
     fn backlog(&mut self, cluster: &mut Cluster, topic: usize, place: usize, end: Offset) -> Kept<Backlog> {
-        if let Some(backlog) = retention_backlog(cluster, topic, place, end) {
+        if let Some(backlog) = retention_backlog(cluster, topic, place, end, expires(cluster, topic)) {
             return Ok(Some(backlog));
         }
         let view = match self.compare(cluster, topic, place)? {
@@ -116,10 +116,10 @@ impl Mixed {
         }
         let fault = if is_away { "is away" } else { "lacks an index" };
         self.await_replicas(cluster, |_, cluster, other, place, end| {
-            let is_excused =
+            let is_due = other == topic && expires(cluster, topic);
+            let may_expire_late =
                 is_away && policy(cluster, topic).retention_bytes.is_none() && has_lost_age(cluster, topic);
-            let is_due = other == topic && expires(cluster, topic) && !is_excused;
-            let backlog = is_due.then(|| retention_backlog(cluster, topic, place, end));
+            let backlog = is_due.then(|| retention_backlog(cluster, topic, place, end, !may_expire_late));
             Ok(backlog.flatten().map(|backlog| format!("{backlog} while the store {fault}")))
         })
     }
@@ -168,13 +168,12 @@ fn expires(cluster: &Cluster, topic: usize) -> bool {
 }
 
 /// Returns the backlog that shows in a replica's offsets.
-fn retention_backlog(cluster: &Cluster, topic: usize, place: usize, end: Offset) -> Backlog {
+fn retention_backlog(cluster: &Cluster, topic: usize, place: usize, end: Offset, expires: bool) -> Backlog {
     let witness = &cluster.agreement.witnesses[topic];
     let Some(replica) = witness.replicas.get(&place) else { return Some("is not open".to_owned()) };
     if replica.last_stable <= end || witness.journal.has_open_transaction() {
         return Some(format!("stays at the last stable offset {} of {}", replica.last_stable, witness.journal.end()));
     }
-    let expires = expires(cluster, topic);
     let start = if expires { end } else { witness.deletion_acknowledged };
     if replica.start < start {
         return Some(format!(
