@@ -167,8 +167,9 @@ impl RecoveryPoints {
         offset: Offset,
         now: Now,
     ) -> Result<(), FileError> {
-        if log.has_offloaded() && offset < log.log_start {
-            // The producer state at that offset is unknown, and restarting there would give up the records before it.
+        if offset < log.log_start {
+            // The producer state at an offloaded offset is unknown, and restarting there would give up the records
+            // before it.
             return self.reset_to(partition, log, offset.min(log.partition_start()), now);
         }
         log.lower_recovery_point(offset)?;
@@ -187,6 +188,29 @@ impl RecoveryPoints {
         offset: Offset,
         now: Now,
     ) -> Result<(), FileError> {
+        // After a crash, a later start would hide the new records.
+        self.0.correct_log_start(partition, |start| start.map(|start| start.min(offset)))?;
+        self.restart(partition, log, offset, now)
+    }
+
+    /// Restarts an empty log at the first of these batches, if that one [straddles its start](Log::start_for). The start
+    /// is checkpointed first, because the segment's name no longer implies it.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn restart_for(
+        &self,
+        partition: &TopicPartition,
+        log: &mut Log,
+        batches: &[u8],
+        now: Now,
+    ) -> Result<(), FileError> {
+        let Some(offset) = log.start_for(batches) else { return Ok(()) };
+        self.0.correct_log_start(partition, |_| Some(log.partition_start()))?;
+        self.restart(partition, log, offset, now)
+    }
+
+    fn restart(&self, partition: &TopicPartition, log: &mut Log, offset: Offset, now: Now) -> Result<(), FileError> {
         log.recovery_point = log.recovery_point.min(offset);
         log.cleaned = log.cleaned.min(offset);
         self.lower(partition, log)?;
@@ -381,6 +405,19 @@ impl Checkpoints {
             return Ok(());
         }
         self.replace(&mut written.recovery_points, recovery_points)
+    }
+
+    /// Replaces the log start of a partition, unless `correct` returns `None`.
+    fn correct_log_start(
+        &self,
+        partition: &TopicPartition,
+        correct: impl FnOnce(Option<Offset>) -> Option<Offset>,
+    ) -> Result<(), FileError> {
+        let mut written = self.written.lock();
+        written.number = self.next_number();
+        let mut starts = written.log_starts.offsets.clone();
+        starts.extend(correct(starts.get(partition).copied()).map(|start| (partition.clone(), start)));
+        self.replace(&mut written.log_starts, starts)
     }
 
     fn next_number(&self) -> u64 {

@@ -19,6 +19,7 @@ mod legacy;
 mod model;
 mod offload;
 mod producers;
+mod restart;
 mod resume;
 mod retention;
 mod script;

@@ -222,9 +222,7 @@ impl Partition {
         if copied.overlaps(log.log_end()) {
             log.advance_log_start(copied.log_start)?; // only an empty log can restart before its end
         }
-        if let Some(start) = log.start_for(copied.records) {
-            recovery_points.reset_to(&self.name, log, start, now)?;
-        }
+        recovery_points.restart_for(&self.name, log, copied.records, now)?;
         let replication = Replication {
             removals: copied.removals,
             high_watermark: copied.high_watermark,
