@@ -193,8 +193,8 @@ impl RecoveryPoints {
         self.restart(partition, log, offset, now)
     }
 
-    /// Restarts an empty log at the first of these batches, if that one [straddles its start](Log::start_for). The start
-    /// is checkpointed first, because the segment's name no longer implies it.
+    /// Restarts an empty log at the first of a leader's batches, if that one [straddles its end](Log::start_for). The
+    /// leader's start is checkpointed first, because the segment's name no longer implies it.
     ///
     /// # Errors
     /// On an I/O error.
@@ -202,12 +202,20 @@ impl RecoveryPoints {
         &self,
         partition: &TopicPartition,
         log: &mut Log,
-        batches: &[u8],
+        (leader_start, batches): (Offset, &[u8]),
         now: Now,
     ) -> Result<(), FileError> {
         let Some(offset) = log.start_for(batches) else { return Ok(()) };
-        self.0.correct_log_start(partition, |_| Some(log.partition_start()))?;
+        self.0.correct_log_start(partition, |_| Some(leader_start.clamp(offset, log.log_end)))?;
         self.restart(partition, log, offset, now)
+    }
+
+    /// Checkpoints the start of one log. Unlike [`CheckpointWork::run`], this is never skipped.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn store_start(&self, partition: &TopicPartition, log: &Log) -> Result<(), FileError> {
+        self.0.correct_log_start(partition, |_| Some(log.partition_start()))
     }
 
     fn restart(&self, partition: &TopicPartition, log: &mut Log, offset: Offset, now: Now) -> Result<(), FileError> {

@@ -12,8 +12,8 @@ use crate::partition::Partition;
 use crate::produce::OWN_WORK_MIN;
 use crate::replicas::Replicas;
 
-/// How often a checkpoint is attempted. One is skipped when another log of the directory is truncated or created at that moment.
-const CHECKPOINT_ATTEMPTS: usize = 3;
+/// How often a shared checkpoint is attempted. One is skipped when another log of the directory is truncated or created at that moment.
+const CHECKPOINT_ATTEMPTS: usize = 2;
 
 impl Replicas {
     /// Advances a partition's log start offset to `up_to`, or to the high watermark for −1. Completes with the new
@@ -54,7 +54,10 @@ impl Replicas {
             let partition = Arc::clone(partition);
             self.disks.queue(partition.disk(), Work::Upkeep, move || {
                 if this.checkpoint_start(&partition, start).is_ok() {
-                    partition.durable_start.store(start.0, Ordering::Release);
+                    // The log may have restarted at an earlier offset meanwhile.
+                    partition.with_log(|log| {
+                        partition.durable_start.store(start.min(log.partition_start()).0, Ordering::Release);
+                    });
                 }
                 partition.is_storing_start.store(false, Ordering::Release);
             });
@@ -72,8 +75,15 @@ impl Replicas {
             }
             self.checkpoint(directory.place, Checkpoint::LogStarts);
         }
+        let directory = partition.directory();
+        let points = directory.recovery_points.as_ref().filter(|_| directory.health.failure().is_none());
+        let points = points.ok_or(ErrorCode::KafkaStorageError)?;
+        let stored = partition.with_log(|log| points.store_start(&partition.name, log));
+        if let Err(error) = stored.ok_or(ErrorCode::NotLeaderOrFollower)? {
+            directory.health.on_refusal(&error);
+        }
         // A full disk cannot take a checkpoint, and deleting records is the way to free space. The periodic checkpoint
         // catches up later, as in Kafka.
-        partition.directory().health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
+        directory.health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
     }
 }

@@ -44,7 +44,7 @@ fn no_crash_shows_the_deleted_records_of_a_batch_that_straddles_the_start() {
         let points = directory.recovery_points();
         points.reset_to(&partition(), &mut log, Offset(15), now(0)).unwrap();
         disk.plan(disk.operations() + operation, Fault::PowerLoss);
-        if points.restart_for(&partition(), &mut log, &batch_at(10), now(0)).is_ok() {
+        if points.restart_for(&partition(), &mut log, (Offset(15), &batch_at(10)), now(0)).is_ok() {
             let _ = log.append_replicated(&batch_at(10), now(0));
             let _ = log.flush();
         }
@@ -53,4 +53,15 @@ fn no_crash_shows_the_deleted_records_of_a_batch_that_straddles_the_start() {
         copied += usize::from(log.log_end() == Offset(20));
     }
     assert!(0 < copied);
+}
+
+#[test]
+fn a_log_takes_the_earlier_start_of_a_leader_whose_batch_straddles_its_own() {
+    let disk = SimulatedDisk::new(1);
+    let Machine { directory, mut log, .. } = Machine::start(&disk).unwrap();
+    let points = directory.recovery_points();
+    points.reset_to(&partition(), &mut log, Offset(15), now(0)).unwrap();
+    points.restart_for(&partition(), &mut log, (Offset::ZERO, &batch_at(10)), now(0)).unwrap();
+    log.append_replicated(&batch_at(10), now(0)).unwrap();
+    assert_eq!(Machine::start(&disk.after_kill(1)).unwrap().log.log_start(), Offset(10));
 }

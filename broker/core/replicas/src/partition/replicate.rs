@@ -222,7 +222,7 @@ impl Partition {
         if copied.overlaps(log.log_end()) {
             log.advance_log_start(copied.log_start)?; // only an empty log can restart before its end
         }
-        recovery_points.restart_for(&self.name, log, copied.records, now)?;
+        recovery_points.restart_for(&self.name, log, (copied.log_start, copied.records), now)?;
         let replication = Replication {
             removals: copied.removals,
             high_watermark: copied.high_watermark,
