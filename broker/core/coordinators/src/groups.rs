@@ -218,27 +218,10 @@ impl Coordinator<HostedShard> {
     /// Submits a request to the shard, and completes when the reply is committed.
     async fn ask(self: Arc<Self>, request: Request, client: Option<Principal>) -> Result<Reply, ErrorCode> {
         // An exactly-once application that resumed at an outdated offset would write its output twice.
-        if matches!(request, Request::OffsetFetch { require_stable: true, .. }) && !self.is_only_replica() {
+        if matches!(request, Request::OffsetFetch { require_stable: true, .. }) {
             self.confirm_leadership().await?;
         }
         self.submit(|hosted, journal, to| hosted.handle(journal, request, client, to)).await?
-    }
-
-    /// Returns whether no other broker can have taken over the partition.
-    fn is_only_replica(&self) -> bool {
-        let image = self.context.view.image();
-        let described = image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| topic.partition(self.partition.index()));
-        described.is_some_and(|described| described.replicas.len() == 1)
-    }
-
-    /// Waits until a batch that was appended after this call is committed. It first lets the earlier batches commit, so
-    /// that concurrent calls share one barrier, and a coordinator that cannot commit writes only one.
-    async fn confirm_leadership(self: &Arc<Self>) -> Result<(), ErrorCode> {
-        let end = Arc::clone(self).submit(|_, journal, to| journal.reply(to, journal.end())).await?;
-        let confirmed = Arc::clone(self).submit(move |_, journal, to| {
-            journal.reply(to, if end < journal.end() { Ok(()) } else { journal.append_barrier() });
-        });
-        confirmed.await?
     }
 }
 

@@ -269,6 +269,19 @@ impl<S: Hosted> Coordinator<S> {
         Ok(reply)
     }
 
+    /// Proves that no other broker has taken over, by committing a batch that was appended after this call. It first lets the
+    /// earlier batches commit, so that concurrent calls share one barrier, and a coordinator that cannot commit writes only one.
+    pub(crate) async fn confirm_leadership(self: &Arc<Self>) -> Result<(), ErrorCode> {
+        if self.partition.is_only_replica() {
+            return Ok(());
+        }
+        let end = Arc::clone(self).submit(|_, journal, to| journal.reply(to, journal.end())).await?;
+        let confirmed = Arc::clone(self).submit(move |_, journal, to| {
+            journal.reply(to, if end < journal.end() { Ok(()) } else { journal.append_barrier() });
+        });
+        confirmed.await?
+    }
+
     /// Waits briefly for the shard to be loaded.
     async fn wait_until_loaded(&self) -> Result<(), ErrorCode> {
         if self.load_state() == LoadState::Complete {

@@ -281,6 +281,11 @@ impl Partition {
         self.status().role.is_leader
     }
 
+    /// Returns whether no other broker has a replica that could take over.
+    pub fn is_only_replica(&self) -> bool {
+        self.status().role.replicas == 1
+    }
+
     /// Returns the leader epoch since which this node has led without interruption.
     pub fn led_since(&self) -> LeaderEpoch {
         self.status().role.led_since

@@ -213,6 +213,42 @@ fn a_deposed_coordinator_adds_no_partition_for_a_producer_on_any_listener() {
     }
 }
 
+/// Each of these refusals would end a producer whose epoch the successor has issued.
+#[test]
+fn a_deposed_coordinator_refuses_no_producer() {
+    let cluster = &mut started();
+    let (id, producer_id, producer_epoch) = init(cluster, "copier");
+    let end = EndTxnRequest { transactional_id: id.into(), producer_id, producer_epoch, committed: true };
+    let code_of_end = |cluster: &Cluster, bytes: &[u8]| cluster.read::<EndTxnResponse>(bytes, 3).unwrap().error_code;
+    let (deposed, code, _) = ask(cluster, &end, 3, code_of_end);
+    assert_eq!(code, ErrorCode::InvalidTxnState);
+    depose(cluster, deposed);
+    let unavailable = ErrorCode::CoordinatorNotAvailable.code();
+    for (producer_id, producer_epoch) in
+        [(producer_id, producer_epoch), (producer_id, producer_epoch + 1), (producer_id + 1, 0)]
+    {
+        let end = EndTxnRequest { producer_id, producer_epoch, ..end.clone() };
+        let bytes = cluster.ask(deposed, &end, 3, 10_000).unwrap().unwrap();
+        assert_eq!(code_of_end(cluster, &bytes), unavailable, "{producer_id}, {producer_epoch}");
+    }
+}
+
+#[test]
+fn a_deposed_coordinator_fails_no_verification() {
+    let cluster = &mut started();
+    let (id, producer_id, producer_epoch) = init(cluster, "copier");
+    let topics = vec![AddPartitionsToTxnTopic { name: TOPIC.into(), partitions: vec![0].into() }].into();
+    let transactional_id = id.into();
+    let transaction =
+        AddPartitionsToTxnTransaction { transactional_id, producer_id, producer_epoch, verify_only: true, topics };
+    let verify = AddPartitionsToTxnRequest { transactions: vec![transaction].into(), ..Default::default() };
+    let (deposed, code, _) = ask(cluster, &verify, 5, code_of_added);
+    assert_eq!(code, ErrorCode::TransactionAbortable);
+    depose(cluster, deposed);
+    let bytes = cluster.ask(deposed, &verify, 5, 10_000).unwrap().unwrap();
+    assert_eq!(code_of_added(cluster, &bytes), ErrorCode::CoordinatorNotAvailable.code());
+}
+
 fn code_of_added(cluster: &Cluster, bytes: &[u8]) -> i16 {
     let response: AddPartitionsToTxnResponse<'_> = cluster.read(bytes, 5).unwrap();
     let transaction = response.results_by_transaction.iter().next().unwrap();

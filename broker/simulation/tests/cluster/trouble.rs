@@ -80,6 +80,12 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
 }
 
 #[test]
+fn the_seeds_of_rare_cases_pass() {
+    run(117_902_105_119_601, None).unwrap(); // an abort reaches a deposed coordinator that has never seen its producer
+    run(117_902_105_119_651, None).unwrap(); // the same, with AddPartitionsToTxn
+}
+
+#[test]
 fn a_seed_is_deterministic() {
     assert_eq!(run(3, None).unwrap(), run(3, None).unwrap());
 }

@@ -2,6 +2,7 @@
 //!
 //! For a producer of the original protocol, which adds partitions itself, the coordinator only verifies. For others it adds them.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_peers::{PeerAnswer, PeerError, accepted};
@@ -12,7 +13,7 @@ use ottla_wire::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPart
 use ottla_wire::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, ErrorCode};
 
 use super::batching::{Batched, Codes};
-use super::{Transactions, locate, look};
+use super::{Transactions, is_fatal, locate, look};
 
 /// Partitions that a producer is about to write to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,12 +41,17 @@ impl Transactions {
                 self.handle(&id, Request::Add { producer, partitions, version }, None).await?;
                 return Ok(vec![ErrorCode::None; count]);
             }
-            let verified = look(self.coordinator(&id)?, move |table| {
-                let transaction = table.get(&id).ok_or(ErrorCode::InvalidProducerIdMapping)?;
-                let code = |partition| transaction.verify(producer, partition).err().unwrap_or(ErrorCode::None);
-                Ok(partitions.iter().map(code).collect())
+            let coordinator = self.coordinator(&id)?;
+            let verified = look(Arc::clone(&coordinator), move |table| {
+                let transaction = table.get(&id).ok_or(ErrorCode::InvalidProducerIdMapping);
+                let verify = |partition| transaction?.verify(producer, partition);
+                Vec::from_iter(partitions.iter().map(|partition| verify(partition).err().unwrap_or(ErrorCode::None)))
             });
-            verified.await?
+            let codes = verified.await?;
+            if codes.iter().copied().any(is_fatal) {
+                coordinator.confirm_leadership().await?;
+            }
+            Ok(codes)
         };
         codes.await.unwrap_or_else(|code| vec![code; count])
     }

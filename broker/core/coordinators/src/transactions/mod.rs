@@ -154,14 +154,18 @@ impl Transactions {
             })
         };
         let again = (!matches!(request, Request::Add { .. })).then(|| request.clone());
-        match (submit(request).await?, again) {
+        let reply = match (submit(request).await?, again) {
             // The shard needed a producer id, and the broker's block was exhausted.
             (Err(ErrorCode::CoordinatorLoadInProgress), Some(request)) => {
                 self.shared.producer_ids.wait_for_producer_ids().await?;
                 submit(request).await?
             }
             (reply, _) => reply,
+        };
+        if reply.is_err_and(is_fatal) {
+            coordinator.confirm_leadership().await?;
         }
+        reply
     }
 
     /// Returns the state of each id.
@@ -225,6 +229,13 @@ impl Transactions {
         let found = locate(&self.shared.view.image(), id);
         found.and_then(|(index, _)| self.shared.coordinators.at(index)).ok_or(ErrorCode::NotCoordinator)
     }
+}
+
+/// Returns whether a refusal can end a producer. A deposed coordinator must not send one, because it does not know the
+/// producers and transactions of its successor.
+fn is_fatal(code: ErrorCode) -> bool {
+    use ErrorCode::{InvalidProducerIdMapping, InvalidTxnState, ProducerFenced, TransactionAbortable};
+    matches!(code, InvalidProducerIdMapping | InvalidTxnState | ProducerFenced | TransactionAbortable)
 }
 
 /// Reads a coordinator's table, and returns the result once the state that it saw is committed.
