@@ -272,7 +272,7 @@ impl<S: Hosted> Coordinator<S> {
     /// Proves that no other broker has taken over, by committing a batch that was appended after this call. It first lets the
     /// earlier batches commit, so that concurrent calls share one barrier, and a coordinator that cannot commit writes only one.
     pub(crate) async fn confirm_leadership(self: &Arc<Self>) -> Result<(), ErrorCode> {
-        if self.partition.is_only_replica() {
+        if self.partition.leads_alone(self.led_since) {
             return Ok(());
         }
         let end = Arc::clone(self).submit(|_, journal, to| journal.reply(to, journal.end())).await?;

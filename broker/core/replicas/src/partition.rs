@@ -12,6 +12,7 @@ mod compact;
 mod discard;
 mod diskless;
 mod followers;
+mod hosting;
 mod import;
 mod moving;
 mod offloaded;
@@ -65,7 +66,6 @@ use crate::fetcher::Seat;
 use crate::load::LoadMeter;
 use crate::settings::TopicSettings;
 use crate::tiered::Remote;
-use crate::trash::Trash;
 
 /// A partition of which this node keeps a replica.
 #[derive(Debug)]
@@ -271,49 +271,6 @@ impl Partition {
     pub async fn opened(&self) {
         let is_decided = |status: &mut PartitionStatus, _| (status.phase != Phase::Opening).then_some(());
         self.status.until(Offset::NONE, is_decided).await;
-    }
-}
-
-/// What coordinators need to know about a partition. None of this waits for a disk.
-impl Partition {
-    /// Returns whether this node leads the partition.
-    pub fn is_leader(&self) -> bool {
-        self.status().role.is_leader
-    }
-
-    /// Returns whether no other broker has a replica that could take over.
-    pub fn is_only_replica(&self) -> bool {
-        self.status().role.replicas == 1
-    }
-
-    /// Returns the leader epoch since which this node has led without interruption.
-    pub fn led_since(&self) -> LeaderEpoch {
-        self.status().role.led_since
-    }
-
-    /// Returns whether the partition was deleted, or the broker is stopping.
-    pub fn is_closed(&self) -> bool {
-        self.status().phase == Phase::Closed
-    }
-
-    /// Returns the trash of its log directory.
-    pub fn trash(&self) -> Option<Arc<Trash>> {
-        self.directory().usable_trash().cloned()
-    }
-
-    /// Returns the log end offset.
-    pub fn log_end(&self) -> Offset {
-        self.status().log_end
-    }
-
-    /// Returns the topic's current `max.message.bytes`.
-    pub fn message_bytes_max(&self) -> usize {
-        usize::try_from(self.settings.load().rules.max_message_bytes).unwrap_or(0)
-    }
-
-    /// Returns the size of the largest batch that the topic allows and a segment can hold.
-    pub fn batch_bytes_max(&self) -> usize {
-        self.message_bytes_max().min(self.settings.load().log.segment_bytes as usize)
     }
 }
 
