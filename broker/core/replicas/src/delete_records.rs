@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::Checkpoint;
+use ottla_commit_log::{Checkpoint, FileFault};
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
 use ottla_waiting::{MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
@@ -53,10 +53,10 @@ impl Replicas {
             let this = Arc::clone(self);
             let partition = Arc::clone(partition);
             self.disks.queue(partition.disk(), Work::Upkeep, move || {
-                if this.checkpoint_start(&partition, start).is_ok() {
+                if let Ok(stored) = this.checkpoint_start(&partition, start) {
                     // The log may have restarted at an earlier offset meanwhile.
                     partition.with_log(|log| {
-                        partition.durable_start.store(start.min(log.partition_start()).0, Ordering::Release);
+                        partition.durable_start.store(stored.min(log.partition_start()).0, Ordering::Release);
                     });
                 }
                 partition.is_storing_start.store(false, Ordering::Release);
@@ -65,25 +65,30 @@ impl Replicas {
         reported < start
     }
 
-    /// Makes a log start offset durable. One write covers all waiting partitions of the directory.
-    fn checkpoint_start(&self, partition: &Partition, start: Offset) -> Result<(), ErrorCode> {
+    /// Makes a log start offset durable, and returns it, or the earlier one at which the log has restarted since. One
+    /// write covers all waiting partitions of the directory.
+    fn checkpoint_start(&self, partition: &Partition, start: Offset) -> Result<Offset, ErrorCode> {
         for _ in 0..CHECKPOINT_ATTEMPTS {
             let positions = partition.with_log(|log| log.positions()).ok_or(ErrorCode::NotLeaderOrFollower)?;
             let directory = partition.directory();
             if positions.is_start_on_disk || start <= directory.checkpointed(&partition.name).log_start {
-                return Ok(());
+                return Ok(start.min(positions.log_start));
             }
             self.checkpoint(directory.place, Checkpoint::LogStarts);
         }
         let directory = partition.directory();
         let points = directory.recovery_points.as_ref().filter(|_| directory.health.failure().is_none());
         let points = points.ok_or(ErrorCode::KafkaStorageError)?;
-        let stored = partition.with_log(|log| points.store_start(&partition.name, log));
-        if let Err(error) = stored.ok_or(ErrorCode::NotLeaderOrFollower)? {
+        let stored = partition.with_log(|log| (log.partition_start(), points.store_start(&partition.name, log)));
+        let (log_start, written) = stored.ok_or(ErrorCode::NotLeaderOrFollower)?;
+        if let Err(error) = written {
             directory.health.on_refusal(&error);
+            // A full disk cannot take a checkpoint, and deleting records is the way to free space. The periodic checkpoint
+            // catches up later, as in Kafka.
+            if error.fault != FileFault::Full || directory.health.failure().is_some() {
+                return Err(ErrorCode::KafkaStorageError);
+            }
         }
-        // A full disk cannot take a checkpoint, and deleting records is the way to free space. The periodic checkpoint
-        // catches up later, as in Kafka.
-        directory.health.failure().map_or(Ok(()), |_| Err(ErrorCode::KafkaStorageError))
+        Ok(start.min(log_start))
     }
 }

@@ -258,7 +258,9 @@ impl Replicas {
         let positions =
             positions.filter_map(|partition| Some((&partition.name, partition.with_log(|log| log.positions())?)));
         if let Err(error) = work.run(positions) {
-            tracing::error!("checkpoint the logs: {error}");
+            directory.health.refusals.write(self.disks.runtime().now().instant, |omitted_before| {
+                tracing::error!(omitted_before, "checkpoint the logs: {error}");
+            });
             directory.health.on_refusal(&error);
         }
     }

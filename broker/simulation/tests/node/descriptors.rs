@@ -3,8 +3,9 @@
 use ottla_api::Answer;
 use ottla_simulation::SimulatedDisk;
 use ottla_waiting::{Disk, Work};
+use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
-use ottla_wire::{CreateTopicsResponse, ErrorCode, FetchRequest};
+use ottla_wire::{CreateTopicsResponse, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode, FetchRequest};
 
 use crate::world::{World, batch, produced, read};
 
@@ -81,4 +82,26 @@ fn a_batch_in_the_log_is_acknowledged_even_if_the_log_cannot_be_written_back_yet
     let disk = world.disk.after_power_loss(1);
     drop(world);
     assert_eq!(World::open(disk).log_end("flights"), 70, "the next checkpoint syncs it");
+}
+
+#[test]
+fn a_deletion_of_records_is_acknowledged_only_when_it_can_be_checkpointed() {
+    let world = World::open(SimulatedDisk::new(1));
+    world.create("flights", FLUSHED).take().expect("it is made at once");
+    for sequence in 0..3 {
+        assert_eq!(produced(&world.produce("flights", &batch(sequence, b"x"))), ErrorCode::None);
+    }
+    let delete = || {
+        let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: 2 }].into();
+        let topics = vec![DeleteRecordsTopic { name: "flights".into(), partitions }].into();
+        let answer = world.send(&DeleteRecordsRequest { topics, timeout_ms: 1000 }, 2).take().unwrap();
+        let topic = read::<DeleteRecordsResponse<'_>>(&answer, 2).topics.iter().next().unwrap();
+        ErrorCode::from_code(topic.partitions.iter().next().unwrap().error_code)
+    };
+    world.disk.set_unopenable(Some("log-start-offset-checkpoint.tmp"));
+    assert_eq!(delete(), ErrorCode::KafkaStorageError);
+    world.disk.set_unopenable(None);
+    assert_eq!(delete(), ErrorCode::None);
+    let after = World::open(world.disk.after_power_loss(1));
+    assert_eq!(after.apis.node().metrics().partitions[0].log_start.0, 2);
 }

@@ -33,6 +33,7 @@ impl Partition {
         }
         log.check();
         let start = log.partition_start();
+        self.durable_start.fetch_min(start.0, Ordering::AcqRel); // a log can restart at an earlier offset
         self.show_offloaded(&before, log);
         let start_in_sync = self.followers.with(|followers| followers.start_in_sync(start));
         let mut replicas = 0;
@@ -81,7 +82,6 @@ impl Partition {
     /// other records, so the mark that producers wait on moves back.
     pub(super) fn show_cut(&self, state: &mut LogState) -> (bool, Woken) {
         state.found_end = state.found_end.min(state.log.log_end());
-        self.durable_start.fetch_min(state.log.partition_start().0, Ordering::AcqRel);
         let last_stable = state.log.last_stable_offset();
         let ((), reset) =
             self.status.reset_and_wake(state.log.high_watermark(), |status| status.last_stable = last_stable);

@@ -61,6 +61,37 @@ fn a_follower_that_ends_at_its_leaders_start_accepts_a_batch_that_straddles_it()
 }
 
 #[test]
+fn a_follower_that_took_an_earlier_start_reports_a_later_one_only_after_storing_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let (runtime, disks, partition) = open(folder.path());
+    let options = |base| BatchOptions { base_offset: Offset(base), ..BatchOptions::default() };
+    append_one(&runtime, &disks, &partition);
+    partition.delete_records(Offset(1)).unwrap();
+    partition.durable_start.store(1, Ordering::Release);
+    copy_two(&runtime, &disks, &partition, options(0), Offset::ZERO);
+    assert_eq!(partition.status().log_start, Offset::ZERO);
+    copy_two(&runtime, &disks, &partition, options(2), Offset(1));
+    assert_eq!(partition.wanted(NodeId(2)).unwrap().log_start, Offset::ZERO);
+}
+
+#[test]
+fn a_replica_that_was_replaced_is_not_the_only_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_runtime, disks, partition) = open(folder.path());
+    let describe = |node, epoch| {
+        let (leader, replicas, leader_epoch) = (Some(NodeId(node)), vec![NodeId(node)], LeaderEpoch(epoch));
+        let described = Described { leader, isr: replicas.clone(), replicas, leader_epoch, ..Default::default() };
+        partition.describe(&disks, &described);
+    };
+    describe(1, 0);
+    assert!(partition.leads_alone(LeaderEpoch(0)));
+    describe(2, 1);
+    assert!(!partition.leads_alone(LeaderEpoch(0)));
+    describe(1, 2);
+    assert!(!partition.leads_alone(LeaderEpoch(0)));
+}
+
+#[test]
 fn a_new_leader_cannot_check_an_emptied_log_with_an_open_transaction() {
     let folder = tempfile::tempdir().unwrap();
     let (runtime, disks, partition) = open(folder.path());
