@@ -4,6 +4,7 @@
 //! protocol logic is in the crate `groups`.
 
 mod ledger;
+mod refusals;
 mod transactional;
 mod trash;
 
@@ -27,6 +28,7 @@ use ottla_waiting::{BoxFuture, Disks, Entropy, WallClock, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use self::ledger::{Claim, Ledger};
+use self::refusals::{administers_share_group, ends_member};
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Hosted, Limits};
 use crate::journal::{Encoded, Journal, NewRecord, To};
@@ -221,7 +223,13 @@ impl Coordinator<HostedShard> {
         if matches!(request, Request::OffsetFetch { require_stable: true, .. }) {
             self.confirm_leadership().await?;
         }
-        self.submit(|hosted, journal, to| hosted.handle(journal, request, client, to)).await?
+        let is_administration = administers_share_group(&request);
+        let reply =
+            Arc::clone(&self).submit(|hosted, journal, to| hosted.handle(journal, request, client, to)).await??;
+        if !is_administration && ends_member(&reply) {
+            self.confirm_leadership().await?;
+        }
+        Ok(reply)
     }
 }
 

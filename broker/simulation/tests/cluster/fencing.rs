@@ -1,5 +1,5 @@
 //! A consumer that has lost its membership cannot commit offsets in a transaction (KIP-447), whichever broker coordinates its group.
-//! Each copier has a transactional id of its own, so no producer epoch fences the zombie.
+//! Each copier has a transactional id of its own, so no producer epoch fences the zombie. A deposed coordinator fences nobody.
 
 use ottla_simulation::cluster::{Client, Cluster, Death};
 use ottla_wire::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
@@ -11,6 +11,7 @@ use ottla_wire::*;
 use crate::directories::started_with;
 
 const GROUP: &str = "copiers";
+const INSTANCE: &str = "copier-0";
 const TOPIC: &str = "flights";
 
 /// A member id and a generation.
@@ -39,19 +40,20 @@ fn ask<'a>(
     panic!("no coordinator answers")
 }
 
-/// Joins the group as its only member. Returns the coordinator too.
+/// Joins the group as its only member, which is static. Returns the coordinator too.
 fn join(cluster: &mut Cluster, session_timeout_ms: i32) -> (usize, Membership) {
     let request = JoinGroupRequest {
         group_id: GROUP.into(),
         session_timeout_ms,
         rebalance_timeout_ms: 5000,
+        group_instance_id: Some(INSTANCE.into()),
         protocol_type: "copy".into(),
         protocols: vec![JoinGroupRequestProtocol { name: "all".into(), ..Default::default() }].into(),
         ..Default::default()
     };
     let (_, _, bytes) =
-        ask(cluster, &request, 3, |cluster, bytes| cluster.read::<JoinGroupResponse<'_>>(bytes, 3).unwrap().error_code);
-    let JoinGroupResponse { member_id, generation_id, .. } = cluster.read(&bytes, 3).unwrap();
+        ask(cluster, &request, 5, |cluster, bytes| cluster.read::<JoinGroupResponse<'_>>(bytes, 5).unwrap().error_code);
+    let JoinGroupResponse { member_id, generation_id, .. } = cluster.read(&bytes, 5).unwrap();
     let request =
         SyncGroupRequest { group_id: GROUP.into(), member_id: member_id.clone(), generation_id, ..Default::default() };
     let (coordinator, code, _) =
@@ -73,11 +75,13 @@ fn init(cluster: &mut Cluster, id: &'static str) -> Producer {
     (id, response.producer_id, response.producer_epoch)
 }
 
-/// Sends an offset in a transaction, and commits the transaction even if the offset was refused. Returns the offset's code.
-fn commit(cluster: &mut Cluster, producer: &mut Producer, (member, generation): &Membership, offset: i64) -> ErrorCode {
-    let (id, producer_id, producer_epoch) = *producer;
+fn offset_in_transaction(
+    (id, producer_id, producer_epoch): Producer,
+    (member, generation): &Membership,
+    offset: i64,
+) -> TxnOffsetCommitRequest<'_> {
     let partitions = vec![TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() }].into();
-    let request = TxnOffsetCommitRequest {
+    TxnOffsetCommitRequest {
         transactional_id: id.into(),
         group_id: GROUP.into(),
         producer_id,
@@ -86,11 +90,18 @@ fn commit(cluster: &mut Cluster, producer: &mut Producer, (member, generation): 
         generation_id_or_member_epoch: *generation,
         topics: vec![TxnOffsetCommitRequestTopic { name: TOPIC.into(), partitions, ..Default::default() }].into(),
         ..Default::default()
-    };
-    let (_, code, _) = ask(cluster, &request, 5, |cluster, bytes| {
-        let response: TxnOffsetCommitResponse<'_> = cluster.read(bytes, 5).unwrap();
-        response.topics.iter().next().unwrap().partitions.iter().next().unwrap().error_code
-    });
+    }
+}
+
+fn code_of_offset(cluster: &Cluster, bytes: &[u8]) -> i16 {
+    let response: TxnOffsetCommitResponse<'_> = cluster.read(bytes, 5).unwrap();
+    response.topics.iter().next().unwrap().partitions.iter().next().unwrap().error_code
+}
+
+/// Sends an offset in a transaction, and commits the transaction even if the offset was refused. Returns the offset's code.
+fn commit(cluster: &mut Cluster, producer: &mut Producer, membership: &Membership, offset: i64) -> ErrorCode {
+    let (id, producer_id, producer_epoch) = *producer;
+    let (_, code, _) = ask(cluster, &offset_in_transaction(*producer, membership, offset), 5, code_of_offset);
     let request = EndTxnRequest { transactional_id: id.into(), producer_id, producer_epoch, committed: true };
     let (_, ended, bytes) =
         ask(cluster, &request, 5, |cluster, bytes| cluster.read::<EndTxnResponse>(bytes, 5).unwrap().error_code);
@@ -247,6 +258,61 @@ fn a_deposed_coordinator_fails_no_verification() {
     depose(cluster, deposed);
     let bytes = cluster.ask(deposed, &verify, 5, 10_000).unwrap().unwrap();
     assert_eq!(code_of_added(cluster, &bytes), ErrorCode::CoordinatorNotAvailable.code());
+}
+
+/// Checks that a group's coordinator refuses a request while it leads, and sends the client elsewhere once it is deposed.
+fn assert_refused_until_deposed<'a>(
+    cluster: &mut Cluster,
+    (request, version): (&impl Message<'a>, i16),
+    refusal: ErrorCode,
+    code_of: impl Fn(&Cluster, &[u8]) -> i16,
+) {
+    let (deposed, code, _) = ask(cluster, request, version, &code_of);
+    assert_eq!(code, refusal);
+    depose(cluster, deposed);
+    let bytes = cluster.ask(deposed, request, version, 10_000).unwrap().unwrap();
+    assert_eq!(ErrorCode::from_code(code_of(cluster, &bytes)), ErrorCode::CoordinatorNotAvailable);
+}
+
+/// The successor may have replaced the instance's owner.
+#[test]
+fn a_deposed_coordinator_fences_no_static_member() {
+    let cluster = &mut started();
+    let (_, (_, generation_id)) = join(cluster, 600_000);
+    let group_instance_id = Some(INSTANCE.into());
+    let heartbeat =
+        HeartbeatRequest { group_id: GROUP.into(), generation_id, member_id: "next".into(), group_instance_id };
+    assert_refused_until_deposed(cluster, (&heartbeat, 4), ErrorCode::FencedInstanceId, |cluster, bytes| {
+        cluster.read::<HeartbeatResponse>(bytes, 4).unwrap().error_code
+    });
+}
+
+#[test]
+fn a_deposed_coordinator_fences_no_static_member_in_a_transaction() {
+    let cluster = &mut started();
+    let producer = init(cluster, "copier");
+    let (_, membership) = join(cluster, 600_000);
+    let owners = offset_in_transaction(producer, &membership, 1);
+    assert_eq!(ask(cluster, &owners, 5, code_of_offset).1, ErrorCode::None);
+    let successors =
+        TxnOffsetCommitRequest { member_id: "next".into(), group_instance_id: Some(INSTANCE.into()), ..owners };
+    assert_refused_until_deposed(cluster, (&successors, 5), ErrorCode::FencedInstanceId, code_of_offset);
+}
+
+/// Under the successor, the group may have emptied and changed its type.
+#[test]
+fn a_deposed_coordinator_keeps_no_member_out() {
+    let cluster = &mut started();
+    join(cluster, 600_000);
+    let heartbeat = ShareGroupHeartbeatRequest {
+        group_id: GROUP.into(),
+        member_id: "next".into(),
+        member_epoch: 5,
+        ..Default::default()
+    };
+    assert_refused_until_deposed(cluster, (&heartbeat, 1), ErrorCode::GroupIdNotFound, |cluster, bytes| {
+        cluster.read::<ShareGroupHeartbeatResponse<'_>>(bytes, 1).unwrap().error_code
+    });
 }
 
 fn code_of_added(cluster: &Cluster, bytes: &[u8]) -> i16 {

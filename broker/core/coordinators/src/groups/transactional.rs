@@ -9,7 +9,7 @@ use ottla_transactions::{Outcome, Producer};
 use ottla_vocabulary::{PartitionIndex, Principal};
 use ottla_wire::ErrorCode;
 
-use super::{Claim, GroupCoordinators};
+use super::{Claim, GroupCoordinators, ends_member};
 
 impl GroupCoordinators {
     /// Returns a partition of `__consumer_offsets` whose groups are coordinated here.
@@ -27,7 +27,7 @@ impl GroupCoordinators {
         client: Principal,
     ) -> Result<Reply, ErrorCode> {
         let coordinator = self.host.at(index).ok_or(ErrorCode::NotCoordinator)?;
-        let committed = coordinator.submit(move |hosted, journal, to| {
+        let committed = Arc::clone(&coordinator).submit(move |hosted, journal, to| {
             hosted.observe_lag(journal);
             let claim = hosted.ledger.is_limited().then(|| Claim {
                 group: commit.who.group.clone(),
@@ -47,7 +47,11 @@ impl GroupCoordinators {
             decision.records.into_iter().for_each(|record| hosted.shard.replay_pending(producer.id, record));
             journal.reply(to, Ok(Reply::OffsetCommit(decision.reply)));
         });
-        committed.await?
+        let reply = committed.await??;
+        if ends_member(&reply) {
+            coordinator.confirm_leadership().await?;
+        }
+        Ok(reply)
     }
 
     /// Writes a marker to a partition of `__consumer_offsets`. The errors are those of any other partition.
