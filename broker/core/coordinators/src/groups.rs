@@ -223,10 +223,10 @@ impl Coordinator<HostedShard> {
         if matches!(request, Request::OffsetFetch { require_stable: true, .. }) {
             self.confirm_leadership().await?;
         }
-        let is_administration = administers_share_group(&request);
+        let is_share_administration = administers_share_group(&request);
         let reply =
             Arc::clone(&self).submit(|hosted, journal, to| hosted.handle(journal, request, client, to)).await??;
-        if !is_administration && ends_member(&reply) {
+        if !is_share_administration && ends_member(&reply) {
             self.confirm_leadership().await?;
         }
         Ok(reply)

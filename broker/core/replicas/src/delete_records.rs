@@ -66,7 +66,7 @@ impl Replicas {
     }
 
     /// Makes a log start offset durable, and returns it, or the earlier one at which the log has restarted since. One
-    /// write covers all waiting partitions of the directory.
+    /// write covers all waiting partitions of the directory. A full disk counts as success.
     fn checkpoint_start(&self, partition: &Partition, start: Offset) -> Result<Offset, ErrorCode> {
         for _ in 0..CHECKPOINT_ATTEMPTS {
             let positions = partition.with_log(|log| log.positions()).ok_or(ErrorCode::NotLeaderOrFollower)?;

@@ -23,6 +23,7 @@ pub(super) fn ends_member(reply: &Reply) -> bool {
     }
 }
 
+/// Omits the codes for an unknown member, generation or epoch, after which a member joins again.
 fn is_fatal(code: ErrorCode) -> bool {
     matches!(
         code,
