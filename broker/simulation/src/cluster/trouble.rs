@@ -419,9 +419,7 @@ impl Run {
         let mut left: Vec<i32> = self.brokers().map(|place| place as i32 + 1).collect();
         let count = 2 + self.random.index(left.len() - 1);
         let to = (0..count).map(|_| left.swap_remove(self.random.index(left.len()))).collect();
-        // A cancelled move can take away the second copy of committed records, and a new disk would then lose the first.
-        let to =
-            Some(to).filter(|_| self.random.percent(80) || self.scenario.troubles.contains(&Trouble::ReplacedDisk));
+        let to = Some(to).filter(|_| self.random.percent(80));
         self.tally.reassigned += u64::from(Ledger::reassign(&mut self.cluster, asked, partition, to)?);
         Ok(())
     }

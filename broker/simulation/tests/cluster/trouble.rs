@@ -84,6 +84,7 @@ fn the_seeds_of_rare_cases_pass() {
     run(117_902_105_119_601, None).unwrap(); // an abort reaches a deposed coordinator that has never seen its producer
     run(117_902_105_119_651, None).unwrap(); // the same, with AddPartitionsToTxn
     run(117_902_105_124_312, None).unwrap(); // a static member reaches a deposed coordinator that knows its predecessor
+    run(117_902_105_136_711, None).unwrap(); // a move is cancelled while an added replica has the second copy
 }
 
 #[test]

@@ -314,7 +314,7 @@ impl<'a> PartitionChange<'a> {
     }
 
     /// Returns the size of the ISR from which the leader commits. Replicas that are still being added do not raise it.
-    fn minimum_isr(&self) -> usize {
+    pub(super) fn minimum_isr(&self) -> usize {
         let configured = effective_topic_value(self.context, &self.topic.name, "min.insync.replicas");
         let configured = configured.and_then(|text| text.parse().ok()).unwrap_or(1);
         let Assignment { replicas, adding, .. } = &self.assignment;
