@@ -269,7 +269,7 @@ impl<'a> PartitionChange<'a> {
 
     /// Completes the reassignment once all added replicas and at least one remaining replica are in sync. A
     /// reassignment that lowers the replication factor waits for all remaining replicas, so that the number of copies
-    /// does not drop below the target.
+    /// does not drop below the target. No reassignment lowers the number of copies to less than the minimum ISR.
     fn complete_reassignment(&mut self) {
         let Assignment { replicas, removing, adding, .. } = &self.assignment;
         if removing.is_empty() && adding.is_empty() {
@@ -282,6 +282,11 @@ impl<'a> PartitionChange<'a> {
         let in_sync = |nodes: &[NodeId]| nodes.iter().all(|node| isr.contains(node));
         let nobody_left = !removing.is_empty() && (isr.is_empty() || stays.is_empty());
         if nobody_left || !in_sync(adding) || (adding.len() < removing.len() && !in_sync(&stays)) {
+            return;
+        }
+        let had = self.partition.isr.len() + self.partition.elr.len();
+        let keeps = stays.iter().filter(|node| isr.contains(node) || self.partition.has_all_committed(**node)).count();
+        if keeps < had.min(stays.len()).min(self.configured_minimum_isr()) {
             return;
         }
         self.isr = isr;
@@ -315,10 +320,13 @@ impl<'a> PartitionChange<'a> {
 
     /// Returns the size of the ISR from which the leader commits. Replicas that are still being added do not raise it.
     pub(super) fn minimum_isr(&self) -> usize {
-        let configured = effective_topic_value(self.context, &self.topic.name, "min.insync.replicas");
-        let configured = configured.and_then(|text| text.parse().ok()).unwrap_or(1);
         let Assignment { replicas, adding, .. } = &self.assignment;
-        replicas.iter().filter(|replica| !adding.contains(replica)).count().min(configured)
+        replicas.iter().filter(|replica| !adding.contains(replica)).count().min(self.configured_minimum_isr())
+    }
+
+    fn configured_minimum_isr(&self) -> usize {
+        let configured = effective_topic_value(self.context, &self.topic.name, "min.insync.replicas");
+        configured.and_then(|text| text.parse().ok()).unwrap_or(1)
     }
 
     fn write_elr(&mut self, record: &mut PartitionChangeRecord<'static>) {

@@ -86,8 +86,9 @@ fn reassign(
 fn towards(partition: &Partition, target: &[NodeId]) -> Assignment {
     let original = partition.original_replicas();
     let all_in_sync = !original.is_empty() && original.iter().all(|replica| partition.isr.contains(replica));
-    let is_needed =
-        |replica: &NodeId| !partition.adding.contains(replica) || (!all_in_sync && has_all(partition, replica));
+    let is_needed = |replica: &NodeId| {
+        !partition.adding.contains(replica) || (!all_in_sync && partition.has_all_committed(*replica))
+    };
     let leaving = partition.replicas.iter().filter(|replica| !target.contains(replica) && is_needed(replica));
     let removing: Vec<NodeId> = leaving.copied().collect::<BTreeSet<_>>().into_iter().collect();
     let replicas: Vec<NodeId> = target.iter().chain(&removing).copied().collect();
@@ -127,23 +128,17 @@ fn cancel(
     }
     change.assignment = Assignment { replicas, ..Assignment::default() };
     let (original, minimum) = (&change.assignment.replicas, change.minimum_isr());
-    let complete = original.iter().filter(|replica| has_all(partition, replica)).count();
-    let drops_a_copy = partition.adding.iter().any(|replica| has_all(partition, replica));
+    let complete = original.iter().filter(|replica| partition.has_all_committed(**replica)).count();
+    let drops_a_copy = partition.adding.iter().any(|replica| partition.has_all_committed(*replica));
     if drops_a_copy && complete < minimum && change.election != Election::Unclean {
-        let original = Vec::from_iter(original.iter().map(NodeId::to_string)).join(", ");
         return Err(refuse(format!(
             "Unable to revert partition assignment for {}:{index} because only {complete} of its original replicas would have \
-             all acknowledged records, and min.insync.replicas is {minimum}. Reassign it to [{original}] instead, which waits \
-             until they are in sync.",
+             all acknowledged records, and min.insync.replicas is {minimum}. Reassign it instead, to its original \
+             replicas or to other brokers.",
             topic.name
         )));
     }
     Ok(change.record())
-}
-
-/// Returns whether a replica is known to have all committed records.
-fn has_all(partition: &Partition, replica: &NodeId) -> bool {
-    partition.isr.contains(replica) || partition.elr.contains(replica)
 }
 
 fn check_factor(partition: &Partition, wanted: usize) -> Result<(), Refusal> {

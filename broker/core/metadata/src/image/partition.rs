@@ -113,6 +113,11 @@ impl Partition {
         self.leader == self.preferred_leader()
     }
 
+    /// Returns whether a replica is known to have all committed records.
+    pub fn has_all_committed(&self, replica: NodeId) -> bool {
+        self.isr.contains(&replica) || self.elr.contains(&replica)
+    }
+
     /// Returns whether a reassignment is in progress.
     pub fn is_reassigning(&self) -> bool {
         !self.removing.is_empty() || !self.adding.is_empty()
