@@ -415,11 +415,11 @@ pub(super) fn on_restart(
 ) -> Vec<Record> {
     let concerned = |partition: &Partition| match change {
         BrokerChange::Leaves(id) => partition.isr.contains(&id),
-        BrokerChange::StoppedUncleanly(id) => partition.isr.contains(&id) || partition.elr.contains(&id),
+        BrokerChange::StoppedUncleanly(id) => partition.has_all_committed(id),
         BrokerChange::Returns(_) => partition.leader.is_none(),
         BrokerChange::Unregisters(id) => {
             let may_wait = partition.leader.is_none() && partition.replicas.contains(&id);
-            may_wait || partition.isr.contains(&id) || partition.elr.contains(&id)
+            may_wait || partition.has_all_committed(id)
         }
     };
     let mut records = Vec::new();

@@ -275,7 +275,7 @@ impl Replicas {
         let may_be_lost = replica.log.is_some() && self.has_lost();
         let is_intact = registered.incarnation == self.view.incarnation || (is_past && !may_be_lost);
         let is_latest = !replica.has_twin || described.directory_of(own) == directory.id;
-        is_intact && is_latest && (described.isr.contains(&own) || described.elr.contains(&own))
+        is_intact && is_latest && described.has_all_committed(own)
     }
 
     fn rename_deleted(
