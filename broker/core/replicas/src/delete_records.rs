@@ -65,7 +65,7 @@ impl Replicas {
         reported < start
     }
 
-    /// Makes a log start offset durable, and returns it, or the earlier one at which the log has restarted since. One
+    /// Checkpoints a log start offset. Returns the stored offset, which is lower if the log was reset meanwhile. One
     /// write covers all waiting partitions of the directory. A full disk counts as success.
     fn checkpoint_start(&self, partition: &Partition, start: Offset) -> Result<Offset, ErrorCode> {
         for _ in 0..CHECKPOINT_ATTEMPTS {

@@ -1,5 +1,6 @@
 //! A consumer that has lost its membership cannot commit offsets in a transaction (KIP-447), whichever broker coordinates its group.
-//! Each copier has a transactional id of its own, so no producer epoch fences the zombie. A deposed coordinator ends no client.
+//! Each copier has a transactional id of its own, so no producer epoch fences the zombie.
+//! A deposed coordinator must not send fatal errors to clients.
 
 use ottla_simulation::cluster::{Client, Cluster, Death};
 use ottla_wire::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};

@@ -1,15 +1,14 @@
-//! The refusals that end a consumer. A deposed coordinator must not send one, because it does not know the groups and members of its
-//! successor.
+//! The errors that are fatal to a consumer. A deposed coordinator must not send them, because its view of the group may be stale.
 
 use ottla_groups::{Reply, Request, consumer, share};
 use ottla_wire::ErrorCode;
 
-/// Returns whether a request administers a share group. Its refusals have the same form as those of members, but end nobody.
+/// Returns whether this is an admin request for a share group. Admin requests use the same reply type as heartbeats.
 pub(super) fn administers_share_group(request: &Request) -> bool {
     matches!(request, Request::Share { request, .. } if !matches!(**request, share::request::Request::Heartbeat(_)))
 }
 
-/// Returns whether a member that gets this reply gives up, and does not join again.
+/// Returns whether the reply has an error that is fatal to the member.
 pub(super) fn ends_member(reply: &Reply) -> bool {
     match reply {
         Reply::Join(joined) => is_fatal(joined.error),
@@ -23,7 +22,7 @@ pub(super) fn ends_member(reply: &Reply) -> bool {
     }
 }
 
-/// Omits the codes for an unknown member, generation or epoch, after which a member joins again.
+/// Returns whether clients give up on this error. After an unknown member id, generation or epoch, they rejoin.
 fn is_fatal(code: ErrorCode) -> bool {
     matches!(
         code,

@@ -98,7 +98,7 @@ fn towards(partition: &Partition, target: &[NodeId]) -> Assignment {
     Assignment { replicas, removing, adding: added.into_iter().collect(), rate_max: None }
 }
 
-/// Reverts to the replicas before the reassignment, unless too few of them have the records that added replicas have.
+/// Reverts to the original replicas. Refuses to drop a copy of the committed records that the minimum ISR needs.
 fn cancel(
     context: Context<'_>,
     topic: &Topic,

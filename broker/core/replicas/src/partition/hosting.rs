@@ -1,4 +1,4 @@
-//! What the coordinators that a partition hosts need to know about it. None of this waits for a disk.
+//! Partition accessors for coordinators. They never block on disk I/O.
 
 use std::sync::Arc;
 
