@@ -13,6 +13,7 @@ use std::ops::Range;
 
 use ottla_config::catalogue::DISKLESS_KEY;
 use ottla_config::diskless::{PARCEL_MIN_BYTES, TIMEOUT_MS, WINDOW_MS};
+use ottla_metadata::image::{Resource, ResourceType};
 use ottla_vocabulary::Duration;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_wire::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
@@ -214,8 +215,7 @@ impl Diskless {
 
     /// Checks that all followers in other zones than their leader's get new records from the store.
     fn check_saving_returns(&mut self, cluster: &mut Cluster, ledger: &mut Ledger) -> Kept {
-        self.insist(cluster, (TOPIC_RESOURCE, records::TOPIC), &[(DISKLESS_KEY, "true")])?;
-        self.insist(cluster, (BROKER_RESOURCE, ""), &[(PARCEL_MIN_BYTES, "0"), (TIMEOUT_MS, "1000")])?;
+        self.enable_parcels(cluster)?;
         let downloads = |cluster: &Cluster, place: usize| {
             cluster.node(place).map_or(0, |node| node.replicas.diskless_metrics().downloads)
         };
@@ -229,8 +229,16 @@ impl Diskless {
             }
             ledger.produce(cluster, self.brokers.start, 0, 5000)?;
             cluster.pass(300)?;
+            // A broker retries a change for `request.timeout.ms`, so one from the time of the faults can still arrive.
+            self.enable_parcels(cluster)?;
         }
         Ok(())
+    }
+
+    /// Makes every batch of the main topic travel through the store.
+    fn enable_parcels(&self, cluster: &mut Cluster) -> Kept {
+        self.insist(cluster, (TOPIC_RESOURCE, records::TOPIC), &[(DISKLESS_KEY, "true")])?;
+        self.insist(cluster, (BROKER_RESOURCE, ""), &[(PARCEL_MIN_BYTES, "0"), (TIMEOUT_MS, "1000")])
     }
 
     /// Adds what the brokers have counted since the last step. A new process counts from zero.
@@ -251,8 +259,11 @@ impl Diskless {
         self.brokers.start + self.random.index(self.brokers.len())
     }
 
-    /// Changes settings of a cluster that has no faults.
+    /// Changes settings of a cluster that has no faults, unless they have these values already.
     fn insist(&self, cluster: &mut Cluster, resource: (i8, &str), configs: &[(&str, &str)]) -> Kept {
+        if is_set(cluster, resource, configs) {
+            return Ok(());
+        }
         let until = cluster.now().instant + Duration::from_secs(30);
         while !set(cluster, self.brokers.start, resource, configs)? {
             if until <= cluster.now().instant {
@@ -281,6 +292,13 @@ fn far_followers(cluster: &Cluster) -> Vec<usize> {
     let Some(partition) = first else { return Vec::new() };
     let far = partition.replicas.iter().filter(|node| rack(**node) != partition.leader.and_then(rack));
     far.map(|node| node.0 as usize - 1).collect()
+}
+
+/// Returns whether the newest metadata has these settings.
+fn is_set(cluster: &Cluster, (kind, name): (i8, &str), configs: &[(&str, &str)]) -> bool {
+    let Some(image) = cluster.newest_image() else { return false };
+    let resource = Resource::new(ResourceType(kind), name);
+    configs.iter().all(|(key, value)| image.configs.value(&resource, key) == Some(value))
 }
 
 /// Changes settings, and removes those with an empty value. Returns whether that was acknowledged.

@@ -11,9 +11,17 @@ const SEEDS: u64 = 10;
 /// Any change to a node shifts what a seed does, so later seeds may have to show what the first ones do not.
 const SEEDS_MAX: u64 = 60;
 
+fn tally(seed: u64) -> Tally {
+    run_diskless(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {}", violation.0))
+}
+
+#[test]
+fn the_seeds_of_rare_cases_pass() {
+    tally(117_903_632_369_033); // an unanswered change of settings takes effect after the faults have ended
+}
+
 #[test]
 fn diskless_topics_keep_every_guarantee_despite_faults_of_nodes_and_store() {
-    let tally = |seed| run_diskless(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {}", violation.0));
     let counts = |tallies: &[Tally]| {
         let all = |count: fn(&Tally) -> u64| tallies.iter().map(count).sum::<u64>();
         [
