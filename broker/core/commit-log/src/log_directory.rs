@@ -198,9 +198,15 @@ impl LogDirectory {
         FoundLog { files, partition: partition.clone(), clean_stop: self.clean_stop.is_some(), checkpoints }
     }
 
-    /// Returns whether a folder of this partition was found that belongs to no other topic.
+    /// Returns whether a folder of this partition was found that belongs to this topic.
+    ///
+    /// A power loss can take the topic id of a log that was never synced, and leave its records. They may be those of a
+    /// deleted topic with the same name. So a folder without an id counts only if it may have synced records.
     pub fn has_found(&self, partition: &TopicPartition, topic: TopicId) -> bool {
-        self.index_of(partition).is_some_and(|index| self.partitions[index].topic.is_none_or(|id| id == topic))
+        let may_be_synced =
+            || self.had_records(partition) || self.checkpoints.of(partition, false).is_recovery_point_lost;
+        self.index_of(partition)
+            .is_some_and(|index| self.partitions[index].topic.map_or_else(may_be_synced, |id| id == topic))
     }
 
     /// Returns whether the checkpoints show that a partition had records.
