@@ -36,7 +36,7 @@ pub(crate) fn handle(
 ) -> Result<Decided, Failure> {
     // The node's own image may lag behind the controller's, and a client takes "unknown topic" for "deleted".
     let topics = controller.decide(context.view.config, |cluster, _| resolve(context, cluster.image, request, budget));
-    let topics = topics.ok_or(Failure::NoController)??;
+    let mut topics = topics.ok_or(Failure::NoController)??;
     let ids: Vec<TopicId> = topics.iter().filter(|topic| topic.refusal.is_none()).map(|topic| topic.id).collect();
     context.ensure_decided()?;
     let mut mutations = Mutations::of(context, STRICT_QUOTA);
@@ -49,7 +49,15 @@ pub(crate) fn handle(
     let reply = encode(head, &topics, &decision.reply)?;
     let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &topics, &Err(Refusal::of(code)))))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
+        // A topic may be unknown because of an earlier deletion that is not committed either.
+        for topic in &mut topics {
+            topic
+                .refusal
+                .take_if(|one| matches!(one.code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId));
+        }
+        encode(head, &topics, &Err(Refusal::of(code)))
+    }))
 }
 
 /// Looks up and authorizes the requested topics.

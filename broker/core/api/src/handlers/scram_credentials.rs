@@ -117,8 +117,12 @@ pub(crate) fn alter(
     let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
     Ok(Decided::once(commit_point, timeout, reply, move |code| {
-        // A user that was already refused keeps its error.
-        let results = decision.reply.into_iter().map(|(user, result)| (user, result.and(Err(Refusal::of(code)))));
+        // A user that was already refused keeps its error. But a credential may be missing because of an earlier deletion
+        // that is not committed either.
+        let results = decision.reply.into_iter().map(|(user, result)| {
+            let refusal = result.err().filter(|refusal| refusal.code != ErrorCode::ResourceNotFound);
+            (user, Err(refusal.unwrap_or_else(|| Refusal::of(code))))
+        });
         encode(head, results.collect())
     }))
 }
