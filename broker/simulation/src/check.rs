@@ -106,12 +106,8 @@ impl World {
         let Some(reported) = response.responses.iter().next() else { broken!("DeleteTopics response has no topic") };
         match self.code(correlation, reported.error_code) {
             ErrorCode::None => {}
-            // A broker that cannot follow the metadata still shows the deleted topic, so the client has to ask again.
-            ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again && self.is_in_image(topic) => {
-                return self.excused(question, ErrorCode::RequestTimedOut);
-            }
-            // The previous attempt may have deleted it while the image used for name lookups still had it.
-            ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again => {}
+            // An earlier attempt has deleted it.
+            ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId if is_again && !self.is_in_image(topic) => {}
             code => return self.excused(question, code),
         }
         self.model.deleted(topic);
@@ -196,9 +192,12 @@ impl World {
             }
             ErrorCode::KafkaStorageError => {
                 self.tally.refused += 1;
-                // Only syncs have failed, so this log is now failed.
-                let only_syncs = self.disk.refusals().iter().all(|one| one.error.act == FileOperation::Sync);
-                known.is_failed |= known.is_flushed && only_syncs && write == Write::New;
+                // Only syncs have failed, and one was of this log, so it is now failed. The failure of another log also
+                // ends all writes, but a sync that is under way can still succeed.
+                let (refusals, folder) = (self.disk.refusals(), partition.to_string());
+                let only_syncs = refusals.iter().all(|one| one.error.act == FileOperation::Sync);
+                let is_own = refusals.iter().any(|one| one.log() == Some(&folder));
+                known.is_failed |= known.is_flushed && only_syncs && is_own && write == Write::New;
                 self.excused(question, code)
             }
             code => self.excused(question, code),

@@ -1,6 +1,7 @@
 //! Checks that a restarted node has kept the guarantees of its predecessor, by reading every topic and every log in
 //! full.
 
+use ottla_commit_log::FileOperation;
 use ottla_metadata::image::Resource;
 use ottla_wire::{ErrorCode, FetchResponse, ListOffsetsResponse, Records};
 
@@ -38,6 +39,7 @@ impl World {
     /// Occasionally checks a log that may have lost records but failed to open at the start. The node keeps retrying to
     /// open it.
     pub(crate) fn recheck_torn_log(&mut self) -> Kept {
+        self.note_failed_recoveries();
         if self.hangs() {
             return Ok(()); // no answer would come in time
         }
@@ -51,6 +53,17 @@ impl World {
             self.resume_producers();
         }
         Ok(())
+    }
+
+    /// Marks the logs for which a sync failed while they were being opened. The next attempt may lack unsynced records.
+    fn note_failed_recoveries(&mut self) {
+        for refusal in self.disk.refusals().iter().filter(|one| one.error.act == FileOperation::Sync) {
+            for number in 0..self.model.partitions.len() {
+                let is_own = refusal.log() == Some(&self.place(number).to_string());
+                let known = &mut self.model.partitions[number];
+                known.is_torn |= is_own && !known.is_open;
+            }
+        }
     }
 
     /// Compares the new process's image with its predecessor's. It must have all committed metadata and nothing else.

@@ -5,6 +5,7 @@
 mod buffers;
 mod cleaner;
 mod cost;
+mod deletions;
 mod descriptors;
 mod fetches;
 mod journal;

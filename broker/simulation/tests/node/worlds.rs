@@ -19,6 +19,10 @@ fn seeds() -> Range<u64> {
     from.parse().unwrap()..to.parse().unwrap()
 }
 
+fn pass(seed: u64) {
+    run(seed, None, false).unwrap_or_else(|story| panic!("seed {seed}:\n{story}"));
+}
+
 #[test]
 fn whatever_a_world_does_to_a_node_it_keeps_its_promises() {
     let (mut answers, mut ends) = (0, 0);
@@ -32,10 +36,13 @@ fn whatever_a_world_does_to_a_node_it_keeps_its_promises() {
 }
 
 #[test]
-fn a_topic_is_deleted_while_the_metadata_is_unreadable_or_a_produce_waits() {
-    for seed in [117_882_761_381_554, 117_882_761_380_012, 117_882_761_380_913] {
-        run(seed, None, false).unwrap_or_else(|story| panic!("seed {seed}:\n{story}"));
-    }
+fn the_seeds_of_rare_cases_pass() {
+    // A topic is deleted while the metadata is unreadable, or while a produce waits.
+    [117_882_761_381_554, 117_882_761_380_012, 117_882_761_380_913].into_iter().for_each(pass);
+    pass(117_903_689_581_156); // a power loss takes the topic id from the folder of a deleted topic
+    pass(117_903_689_582_459); // a sync succeeds after that of another log has failed
+    pass(117_903_689_583_083); // a repeated deletion waits for a sync of the metadata log, which fails
+    pass(117_903_689_591_968); // a sync fails during a recovery, and the next attempt finds fewer records
 }
 
 #[test]
