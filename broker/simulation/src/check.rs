@@ -192,8 +192,8 @@ impl World {
             }
             ErrorCode::KafkaStorageError => {
                 self.tally.refused += 1;
-                // Only syncs have failed, and one was of this log, so it is now failed. The failure of another log also
-                // ends all writes, but a sync that is under way can still succeed.
+                // Only syncs have failed, and one was of this log's folder or files, so the log is now failed. Other failures
+                // also end all writes, but a sync that is under way can still succeed. A sync of the directory names no log.
                 let (refusals, folder) = (self.disk.refusals(), partition.to_string());
                 let only_syncs = refusals.iter().all(|one| one.error.act == FileOperation::Sync);
                 let is_own = refusals.iter().any(|one| one.log() == Some(&folder));

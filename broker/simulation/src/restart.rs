@@ -55,7 +55,8 @@ impl World {
         Ok(())
     }
 
-    /// Marks the logs for which a sync failed while they were being opened. The next attempt may lack unsynced records.
+    /// Marks the logs whose sync has failed before this process has served them. If a recovery fails so, its next attempt
+    /// may lack unsynced records.
     fn note_failed_recoveries(&mut self) {
         for refusal in self.disk.refusals().iter().filter(|one| one.error.act == FileOperation::Sync) {
             for number in 0..self.model.partitions.len() {

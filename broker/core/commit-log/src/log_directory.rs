@@ -198,15 +198,18 @@ impl LogDirectory {
         FoundLog { files, partition: partition.clone(), clean_stop: self.clean_stop.is_some(), checkpoints }
     }
 
-    /// Returns whether a folder of this partition was found that belongs to this topic.
-    ///
-    /// A power loss can take the topic id of a log that was never synced, and leave its records. They may be those of a
-    /// deleted topic with the same name. So a folder without an id counts only if it may have synced records.
+    /// Returns whether a folder of this partition was found that can be this topic's.
     pub fn has_found(&self, partition: &TopicPartition, topic: TopicId) -> bool {
-        let may_be_synced =
-            || self.had_records(partition) || self.checkpoints.of(partition, false).is_recovery_point_lost;
-        self.index_of(partition)
-            .is_some_and(|index| self.partitions[index].topic.map_or_else(may_be_synced, |id| id == topic))
+        let found = self.index_of(partition).map(|index| &self.partitions[index]);
+        found.is_some_and(|found| found.topic.is_none_or(|id| id == topic) && !self.is_stray(found))
+    }
+
+    /// Returns whether a folder has no topic id, and was never synced.
+    ///
+    /// The first sync of a log also syncs its topic id. Before that, a power loss can take the id and leave records, which
+    /// may be those of a deleted topic with the same name. So no topic gets them.
+    pub fn is_stray(&self, FoundPartition { partition, topic }: &FoundPartition) -> bool {
+        topic.is_none() && !self.had_records(partition) && !self.checkpoints.of(partition, false).is_recovery_point_lost
     }
 
     /// Returns whether the checkpoints show that a partition had records.

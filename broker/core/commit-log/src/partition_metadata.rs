@@ -13,7 +13,7 @@ use crate::layout::PARTITION_METADATA;
 const BYTES_MAX: u64 = 4 << 10;
 
 /// Reads the topic id from a partition's folder. Returns `None` if the file is missing or malformed, for example empty
-/// after a crash; see [`crate::LogDirectory::has_found`].
+/// after a crash; see [`crate::LogDirectory::is_stray`].
 ///
 /// # Errors
 /// On an I/O error.

@@ -18,7 +18,6 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use ottla_commit_log::{FileError, Files, Tails};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
-use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
@@ -130,7 +129,7 @@ impl Replicas {
         entropy: Arc<Entropy>,
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
-        let found = found_folders(&directories);
+        let found = folders::found_folders(&directories);
         let backlogs = Arc::clone(view.usage(Part::Backlog));
         let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
@@ -485,16 +484,4 @@ impl Replicas {
             }
         }
     }
-}
-
-/// Lists the folders of each partition in the directories of `log.dirs`.
-fn found_folders(directories: &[FoundDirectory]) -> FoundFolders {
-    let mut found = FoundFolders::new();
-    for (place, directory) in directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions) {
-        let partitions = directory.opened.iter().flat_map(|files| files.partitions());
-        for one in partitions.filter(|one| one.partition != metadata_partition()) {
-            found.entry(one.partition.clone()).or_default().push((place, one.topic));
-        }
-    }
-    found
 }

@@ -136,6 +136,16 @@ fn a_log_directory_that_does_not_answer_takes_only_its_own_partitions_away() {
 }
 
 #[test]
+fn a_folder_without_a_topic_id_does_not_replace_the_replica_on_an_absent_disk() {
+    let disks = TwoDisks::begin();
+    std::fs::create_dir(disks.path("first").join(format!("{}-0", disks.topics[1][0]))).unwrap();
+    let starting = disks.start();
+    starting.runtime.hang(SECOND, Work::Arrange, true);
+    disks.check_first_alone(&mut starting.started(121_000));
+    disks.check_second();
+}
+
+#[test]
 fn a_disk_that_hangs_while_logs_are_opened_keeps_only_its_own_partitions_waiting() {
     let disks = TwoDisks::begin();
     let starting = disks.start();

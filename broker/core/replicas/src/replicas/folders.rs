@@ -13,7 +13,8 @@ use ottla_metadata::Image;
 use ottla_vocabulary::{TopicId, TopicPartition};
 use ottla_waiting::{Team, Work};
 
-use super::Replicas;
+use super::{FoundFolders, Replicas};
+use crate::directory::FoundDirectory;
 use crate::partition::{Partition, Phase};
 
 /// A partition's log after its folder was looked for.
@@ -113,7 +114,7 @@ impl Replicas {
         let folder = directory.join(partition.to_string());
         let name = stray_folder(partition, self.entropy.uuid());
         let stray = directory.join(&name);
-        tracing::warn!(from = %folder.display(), to = %stray.display(), "renaming the folder of a partition that is not in the metadata");
+        tracing::warn!(from = %folder.display(), to = %stray.display(), "renaming a folder that belongs to no known replica of this broker");
         self.files.rename(&folder, &stray).map(|()| name)
     }
 
@@ -191,4 +192,17 @@ impl Replicas {
         }
         self.load_trash(place, deleted);
     }
+}
+
+/// Lists the folders of each partition in the directories of `log.dirs`, except strays.
+pub(super) fn found_folders(directories: &[FoundDirectory]) -> FoundFolders {
+    let mut found = FoundFolders::new();
+    for (place, directory) in directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions) {
+        let partitions =
+            directory.opened.iter().flat_map(|files| files.partitions().iter().filter(|one| !files.is_stray(one)));
+        for one in partitions.filter(|one| one.partition != metadata_partition()) {
+            found.entry(one.partition.clone()).or_default().push((place, one.topic));
+        }
+    }
+    found
 }
