@@ -233,7 +233,8 @@ impl Partition {
         self.read(start, end, found)?;
         let there: BTreeSet<usize> = self.log.values().copied().collect();
         for (number, batch) in self.batches.iter_mut().enumerate() {
-            if batch.fate == Fate::Unknown && !there.contains(&number) {
+            // A failed log hides its unsynced batches, and the next process may find them.
+            if batch.fate == Fate::Unknown && !there.contains(&number) && !self.is_failed {
                 batch.fate = Fate::Refused; // unless its producer sends it again
             }
         }

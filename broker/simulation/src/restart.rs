@@ -62,7 +62,9 @@ impl World {
             for number in 0..self.model.partitions.len() {
                 let is_own = refusal.log() == Some(&self.place(number).to_string());
                 let known = &mut self.model.partitions[number];
-                known.is_torn |= is_own && !known.is_open;
+                if is_own && !known.is_open {
+                    (known.is_torn, known.is_failed) = (true, true);
+                }
             }
         }
     }
