@@ -176,6 +176,10 @@ impl World {
             ErrorCode::None if write == Write::Gap => {
                 broken!("batch {batch} has sequences that do not come next, and is in {partition} at {base}")
             }
+            // A batch that was sent earlier may have been synced in time. If it was not, the next start finds it lost.
+            ErrorCode::None if self.known.is_failed => {
+                broken!("batch {batch} is acknowledged, although it was sent after a sync of its log failed")
+            }
             ErrorCode::None => {
                 known.acknowledged(batch, base)?;
                 known.is_open = true;
@@ -192,12 +196,9 @@ impl World {
             }
             ErrorCode::KafkaStorageError => {
                 self.tally.refused += 1;
-                // Only syncs have failed, and one was of this log's folder or files, so the log is now failed. Other failures
-                // also end all writes, but a sync that is under way can still succeed. A sync of the directory names no log.
-                let (refusals, folder) = (self.disk.refusals(), partition.to_string());
-                let only_syncs = refusals.iter().all(|one| one.error.act == FileOperation::Sync);
-                let is_own = refusals.iter().any(|one| one.log() == Some(&folder));
-                known.is_failed |= known.is_flushed && only_syncs && is_own && write == Write::New;
+                // Only syncs have failed, so this log is now failed.
+                let only_syncs = self.disk.refusals().iter().all(|one| one.error.act == FileOperation::Sync);
+                known.is_failed |= known.is_flushed && only_syncs && write == Write::New;
                 self.excused(question, code)
             }
             code => self.excused(question, code),

@@ -146,11 +146,8 @@ impl Partition {
     /// Records an acknowledgement.
     ///
     /// # Errors
-    /// If another batch is at that offset, this batch is elsewhere, or the log had failed.
+    /// If another batch is at that offset, or this batch is elsewhere.
     pub fn acknowledged(&mut self, batch: usize, base: i64) -> Kept {
-        if self.is_failed {
-            broken!("batch {batch} is acknowledged after a sync of its log failed");
-        }
         self.place(Found { base, batch })?;
         self.batches[batch].fate = Fate::Acknowledged(base);
         if self.is_flushed {

@@ -56,6 +56,8 @@ pub struct Known {
     pub refusals: usize,
     /// Whether this process had opened its log.
     pub is_open: bool,
+    /// Whether a sync of its log had failed.
+    pub is_failed: bool,
     /// Whether the coordinator had loaded its groups.
     pub is_coordinated: bool,
 }

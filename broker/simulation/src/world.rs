@@ -243,6 +243,7 @@ impl World {
             committing: commits.min(),
             refusals: self.disk.refusal_count(),
             is_open,
+            is_failed: place.is_some_and(|known| known.is_failed),
             is_coordinated: self.model.is_coordinated,
         };
         self.known = known.clone();
