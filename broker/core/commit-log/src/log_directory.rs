@@ -56,6 +56,7 @@ pub struct FoundPartition {
 pub struct FoundLog {
     files: Arc<dyn Files>,
     partition: TopicPartition,
+    topic: Option<TopicId>,
     clean_stop: bool,
     checkpoints: Arc<Checkpoints>,
 }
@@ -195,7 +196,8 @@ impl LogDirectory {
     /// Returns the log of an existing partition, to be opened later.
     pub fn found_log(&self, partition: &TopicPartition) -> FoundLog {
         let (files, checkpoints) = (self.files.clone(), Arc::clone(&self.checkpoints));
-        FoundLog { files, partition: partition.clone(), clean_stop: self.clean_stop.is_some(), checkpoints }
+        let topic = self.index_of(partition).and_then(|index| self.partitions[index].topic);
+        FoundLog { files, partition: partition.clone(), topic, clean_stop: self.clean_stop.is_some(), checkpoints }
     }
 
     /// Returns whether a folder of this partition was found that can be this topic's.
@@ -350,9 +352,12 @@ impl FoundLog {
         now: Now,
         report: &mut dyn FnMut(usize),
     ) -> Result<(Log, Recovery), FileError> {
-        let FoundLog { files, partition, clean_stop, checkpoints } = self;
+        let FoundLog { files, partition, topic, clean_stop, checkpoints } = self;
         let (checkpointed, directory) = (checkpoints.of(&partition, clean_stop), checkpoints.directory());
         let folder = directory.join(partition.to_string());
+        if let Some(topic) = topic.filter(|_| !clean_stop && checkpointed.recovery_point == Offset::ZERO) {
+            partition_metadata::rewrite_if_lost(&*files, &folder, topic)?;
+        }
         let (mut log, recovery) = Log::open_reporting(files.clone(), folder, settings, checkpointed, now, report)?;
         if recovery.lost_synced {
             // This comes first, because the checkpoint is the only other evidence of the loss.
