@@ -149,16 +149,22 @@ impl Refused {
         self.meanwhile(log) || self.all.iter().any(|one| fails_log(one) || fails_directory(one))
     }
 
-    /// Returns whether a read of this log failed during the request. Earlier failures do not count, and neither do
-    /// writes: a log works without an index that it cannot rebuild.
+    /// Returns whether a read of this log failed during the request. Writes do not count: a log works without an index
+    /// that it cannot rebuild.
+    ///
+    /// An earlier read counts only after a failed truncation. The log is then recovered, and is unreadable until an attempt
+    /// succeeds.
     fn stops_reads(&self, partition: &Place) -> bool {
+        let log = partition.to_string();
         let is_of_reading = |one: &Refusal| {
             matches!(
                 one.error.act,
                 FileOperation::Open | FileOperation::Read | FileOperation::Measure | FileOperation::List
             )
         };
-        self.all.iter().skip(self.before).any(|one| one.is_of(&partition.to_string()) && is_of_reading(one))
+        let truncation = self.all.iter().position(|one| one.is_of(&log) && one.error.act == FileOperation::Truncate);
+        let first = truncation.map_or(self.before, |truncation| truncation.min(self.before));
+        self.all.iter().skip(first).any(|one| one.is_of(&log) && is_of_reading(one))
     }
 
     /// Returns whether a log may have failed to open or be created, which also needs its directory. The node retries
