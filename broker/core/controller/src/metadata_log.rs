@@ -429,16 +429,17 @@ impl LogView for MetadataLog {
         if end.epoch <= epoch {
             return end;
         }
-        match (self.log.epoch_end_offset(epoch), self.snapshots.first()) {
+        match (self.log.epoch_end_offset(epoch), self.earliest_snapshot()) {
             // The epoch predates the log, so it ended with the snapshot at which the log starts.
-            (Some(found), Some(earliest)) if found == (epoch, earliest.end) => log_end(earliest),
+            (Some(found), Some(earliest)) if found == (epoch, earliest.offset) => earliest,
             (Some((epoch, offset)), _) => LogEnd::new(epoch, offset),
             (None, _) => LogEnd::default(),
         }
     }
 
     fn earliest_snapshot(&self) -> Option<LogEnd> {
-        self.snapshots.first().map(log_end)
+        // A power failure can undo the deletion of snapshots that end before the log starts.
+        self.snapshots.iter().find(|id| self.start() <= id.end).map(log_end)
     }
 
     fn latest_snapshot(&self) -> Option<LogEnd> {

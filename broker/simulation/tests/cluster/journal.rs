@@ -28,6 +28,11 @@ fn offloaded_segments_that_return_after_a_power_loss_do_not_shorten_the_retentio
 }
 
 #[test]
+fn old_snapshots_that_return_after_a_power_loss_do_not_stop_the_quorum() {
+    assert_eq!(run_journaled(117_904_000_000_166, None).err().map(|violation| violation.0), None);
+}
+
+#[test]
 fn a_skipped_replay_is_found() {
     let found = (0..50).find(|seed| run_journaled(*seed, Some(Mutant::JournalsNotReplayed)).is_err());
     let seed = found.expect("a seed finds it");
