@@ -152,8 +152,8 @@ impl Refused {
     /// Returns whether a read of this log failed during the request. Writes do not count: a log works without an index
     /// that it cannot rebuild.
     ///
-    /// An earlier read counts only after a failed truncation. The log is then recovered, and is unreadable until an attempt
-    /// succeeds.
+    /// After a failed truncation, earlier read errors count too. They can interrupt the log's recovery, and the log stays
+    /// unreadable until a retry succeeds.
     fn stops_reads(&self, partition: &Place) -> bool {
         let log = partition.to_string();
         let is_of_reading = |one: &Refusal| {

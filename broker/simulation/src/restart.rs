@@ -55,8 +55,8 @@ impl World {
         Ok(())
     }
 
-    /// Marks the logs whose sync has failed before this process has served them. If a recovery fails so, its next attempt
-    /// may lack unsynced records.
+    /// Marks a log as torn and failed if a sync failed before we saw it open. If that happened during recovery, the retry
+    /// may find that unsynced records are gone.
     fn note_failed_recoveries(&mut self) {
         for refusal in self.disk.refusals().iter().filter(|one| one.error.act == FileOperation::Sync) {
             for number in 0..self.model.partitions.len() {

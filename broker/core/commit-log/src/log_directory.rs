@@ -208,8 +208,8 @@ impl LogDirectory {
 
     /// Returns whether a folder has no topic id, and was never synced.
     ///
-    /// The first sync of a log also syncs its topic id. Before that, a power loss can take the id and leave records, which
-    /// may be those of a deleted topic with the same name. So no topic gets them.
+    /// The first sync of a log also syncs its topic id. Before that, a power loss can wipe the id but keep the records.
+    /// They may belong to a deleted topic with the same name, so we do not adopt the folder.
     pub fn is_stray(&self, FoundPartition { partition, topic }: &FoundPartition) -> bool {
         topic.is_none() && !self.had_records(partition) && !self.checkpoints.of(partition, false).is_recovery_point_lost
     }

@@ -30,7 +30,7 @@ pub fn write(files: &dyn Files, folder: &Path, topic: TopicId) -> Result<(), Fil
     file.write_at(0, &[IoSlice::new(render(topic).as_bytes())])
 }
 
-/// Writes a topic id again if a failed sync has left it in the page cache alone. A later sync would succeed without it.
+/// Rewrites the topic id if it never reached the disk. After a failed sync its page counts as clean, so later syncs skip it.
 pub(crate) fn rewrite_if_lost(files: &dyn Files, folder: &Path, topic: TopicId) -> Result<(), FileError> {
     files.file(&folder.join(PARTITION_METADATA)).forget_cached(0)?;
     if read(files, folder)? == Some(topic) { Ok(()) } else { write(files, folder, topic) }

@@ -229,7 +229,7 @@ impl Diskless {
             }
             ledger.produce(cluster, self.brokers.start, 0, 5000)?;
             cluster.pass(300)?;
-            // A broker retries a change for `request.timeout.ms`, so one from the time of the faults can still arrive.
+            // Brokers retry a config change for `request.timeout.ms`, so an old one may have overwritten our settings.
             self.enable_parcels(cluster)?;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! A deletion is reported only when it is durable, and what it has removed does not come back.
+//! A deletion is reported only when it is durable, and deleted data does not come back.
 
 use ottla_simulation::SimulatedDisk;
 use ottla_waiting::{Disk, Work};
