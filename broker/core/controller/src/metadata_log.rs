@@ -137,10 +137,15 @@ impl MetadataLog {
     /// Returns the snapshot from which a replay reaches `position`, or else the first offset after it. Returns `None` if
     /// the replay must begin at offset 0.
     pub(crate) fn snapshot_before(&self, position: Offset) -> Option<SnapshotId> {
-        let start = self.start_offset();
-        let mut usable = self.snapshots.iter().copied().filter(|id| start <= id.end);
-        let latest = usable.clone().rfind(|id| id.end <= position);
-        latest.or_else(|| usable.next().filter(|_| Offset::ZERO < start))
+        let usable = self.usable_snapshots();
+        let latest = usable.iter().rfind(|id| id.end <= position);
+        latest.or_else(|| usable.first().filter(|_| Offset::ZERO < self.start_offset())).copied()
+    }
+
+    /// Returns the snapshots that the log continues. A power failure can undo the deletion of older ones.
+    fn usable_snapshots(&self) -> &[SnapshotId] {
+        let outdated = self.snapshots.partition_point(|id| id.end < self.start_offset());
+        &self.snapshots[outdated..]
     }
 
     /// Reads a snapshot. Returns `None` if it does not exist.
@@ -438,8 +443,7 @@ impl LogView for MetadataLog {
     }
 
     fn earliest_snapshot(&self) -> Option<LogEnd> {
-        // A power failure can undo the deletion of snapshots that end before the log starts.
-        self.snapshots.iter().find(|id| self.start() <= id.end).map(log_end)
+        self.usable_snapshots().first().map(log_end)
     }
 
     fn latest_snapshot(&self) -> Option<LogEnd> {
