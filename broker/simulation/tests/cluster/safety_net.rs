@@ -57,8 +57,11 @@ fn a_copy_is_stale_after_a_failed_sync_that_its_directory_could_not_record() {
 }
 
 #[test]
-fn a_hold_that_arrives_after_a_purge_keeps_no_records() {
-    tally(620);
+fn objects_that_arrive_after_a_purge_are_deleted_too() {
+    // A hold, chunks, a notice of a deletion, and the topic's name without its mark.
+    for seed in [620, 117_904_000_000_046, 117_904_000_000_120, 117_904_000_000_282] {
+        tally(seed);
+    }
 }
 
 #[test]

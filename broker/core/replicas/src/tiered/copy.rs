@@ -96,33 +96,26 @@ impl Tiered {
         mut index: Index,
         epoch: LeaderEpoch,
     ) -> Result<Segment, Failure> {
-        let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
         self.count(RemoteCount::Copies, 1);
-        mark().await?;
+        self.tier.mark(self.remote.topic).await?;
         let stamp = self.stamp_from(run.base).await?;
-        let copied = async {
-            index.chunks = self.copy_chunks(run, epoch).await?;
-            if self.stamp_from(run.base).await? != stamp {
-                return Err(Failure::Outdated);
-            }
-            let latest = index.chunks.iter().map(|chunk| chunk.latest).max().filter(|time| Timestamp::NONE < *time);
-            let bytes = index.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum();
-            let segment = Segment {
-                stamp,
-                run,
-                bytes,
-                latest: latest.unwrap_or(written),
-                has_producers: !index.state.producers.is_empty(),
-            };
-            self.put_index(segment, &index).await?;
-            self.count(RemoteCount::CopiedBytes, bytes);
-            tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
-            Ok(segment)
+        index.chunks = self.copy_chunks(run, epoch).await?;
+        if self.stamp_from(run.base).await? != stamp {
+            return Err(Failure::Outdated);
+        }
+        let latest = index.chunks.iter().map(|chunk| chunk.latest).max().filter(|time| Timestamp::NONE < *time);
+        let bytes = index.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum();
+        let segment = Segment {
+            stamp,
+            run,
+            bytes,
+            latest: latest.unwrap_or(written),
+            has_producers: !index.state.producers.is_empty(),
         };
-        let copied = copied.await;
-        // If the topic was deleted and swept meanwhile, this has the new objects swept too.
-        mark().await?;
-        copied
+        self.put_index(segment, &index).await?;
+        self.count(RemoteCount::CopiedBytes, bytes);
+        tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
+        Ok(segment)
     }
 
     async fn stamp_from(&self, from: Offset) -> Result<Option<Stamp>, Failure> {

@@ -93,9 +93,8 @@ impl Tiered {
         let state = self.on_disk(|this| this.with_log(|log| Ok(log.state_at_start()?))).await?;
         let Some(state) = state else { return Ok(()) };
         self.check_leads(epoch)?;
-        let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        self.tier.mark(self.remote.topic).await?;
         self.tier.store.put(&self.remote.folder.state(epoch, state.end), state.render()).await?;
-        mark().await?;
         *self.remote.shared_at.lock() = Some((epoch, state.end));
         Ok(())
     }

@@ -92,8 +92,7 @@ impl Tiered {
             indexes.aborted.extend(self.aborted_across(end, lineage).await?);
         }
         self.check_leads(epoch)?;
-        let mark = tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
-        mark().await?;
+        tier.mark(self.remote.topic).await?;
         tier.mark_inherited(self.remote.topic, self.partition.name.topic.as_str()).await?;
         for run in runs.into_iter().rev() {
             let (chunks, positions) = indexes.chunks(&manifest, run, tier.config(|config| config.store.chunk_bytes));
@@ -109,8 +108,6 @@ impl Tiered {
             tier.store.put(&self.remote.folder.index(&segment), index.render()).await?;
             self.remote.change_catalog(|catalog| catalog.insert(segment));
         }
-        // If the topic was deleted and swept meanwhile, this has the new objects swept too.
-        mark().await?;
         Ok(true)
     }
 

@@ -111,9 +111,8 @@ impl Tiered {
         };
         // Older builds join any segments that they see, so they see a chain only once they need it.
         if let Some(alias) = piece.segment.alias() {
-            let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+            self.tier.mark(self.remote.topic).await?;
             self.tier.put_once(self.remote.folder.index(&alias), index.render()).await?;
-            mark().await?;
         }
         Ok(())
     }

@@ -2,7 +2,8 @@
 //! replicas were down.
 //!
 //! A topic that an image lacks may also be newer than the image. So its folder has a mark with a metadata offset at
-//! which it existed, and only an image from there on proves that it was deleted.
+//! which it existed, and only an image from there on proves that it was deleted. A write that arrives after the sweep
+//! leaves a folder without a mark. Such a folder is swept only by a broker whose image is current.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,20 +12,20 @@ use std::sync::atomic::Ordering;
 use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 
-use super::Tier;
-use super::holds::{Hold, KEPT, OWN_RETENTION, PURGED};
+use super::holds::{KEPT, OWN_RETENTION, PURGED};
+use super::{Failure, Tier};
 use crate::diskless;
+use crate::replicas::Replicas;
 
 pub(super) const MARK: &str = "exists";
 const INHERITED: &str = "inherited";
 
 impl Tier {
-    /// Returns a function that writes the mark of an existing topic.
-    pub(super) fn mark_of(&self, topic: TopicId) -> Option<impl Fn() -> Stored<()>> {
+    /// Writes the mark of an existing topic. Call it before writing any other object of the topic.
+    pub(super) async fn mark(&self, topic: TopicId) -> Result<(), Failure> {
         let image = self.view.image();
-        let end = image.topics.get(topic).map(|_| image.end)?;
-        let key = format!("{}/{topic}/{MARK}", self.root);
-        Some(move || self.put_once(key.clone(), end.0.to_string().into()))
+        let end = image.topics.get(topic).map(|_| image.end).ok_or(Failure::Outdated)?;
+        Ok(self.put_once(format!("{}/{topic}/{MARK}", self.root), end.0.to_string().into()).await?)
     }
 
     /// Notes the name of a topic, without which a sweep would not find the folder of Kafka's plug-in.
@@ -56,13 +57,13 @@ impl Tier {
         }
     }
 
-    pub(super) async fn keep_sweeping(self: Arc<Self>, interval: Duration) {
+    pub(super) async fn keep_sweeping(self: Arc<Self>, replicas: Arc<Replicas>, interval: Duration) {
         let mut absent = BTreeSet::new();
         let mut retentions = BTreeMap::new();
         loop {
             self.disks.sleep(interval).await;
             self.expire_cached();
-            if let Err(error) = self.sweep(&mut absent, &mut retentions).await {
+            if let Err(error) = self.sweep(&replicas, &mut absent, &mut retentions).await {
                 self.failures.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!("look for deleted topics in tiered storage: {error}");
             }
@@ -74,6 +75,7 @@ impl Tier {
     /// deleted topics from one sweep to the next.
     async fn sweep(
         &self,
+        replicas: &Replicas,
         absent: &mut BTreeSet<TopicId>,
         retentions: &mut BTreeMap<TopicId, String>,
     ) -> Result<(), StoreError> {
@@ -88,8 +90,8 @@ impl Tier {
         let names = self.store.list(&self.root).await?;
         let ids: Vec<TopicId> = names.iter().filter_map(|name| name.parse().ok().map(TopicId)).collect();
         // The image of a broker that has yet to register may be old.
-        let is_current = config.roles.broker && self.view.is_registered(&image);
-        let mut swept = if is_current { self.store_retentions(&image, &ids, retentions).await } else { Ok(()) };
+        let is_registered = config.roles.broker && self.view.is_registered(&image);
+        let mut swept = if is_registered { self.store_retentions(&image, &ids, retentions).await } else { Ok(()) };
         let topics = self.topics.lock().clone();
         for (id, (name, existed)) in topics {
             if is_absent(&id) && existed <= image.end {
@@ -102,8 +104,7 @@ impl Tier {
             // A controller may not know the brokers' trash. A broker may have missed the deletion, so it leaves the others
             // time to store their hold.
             if config.roles.broker && absent_before.contains(&id) {
-                let is_purged = unstored.get(&id) == Some(&Hold::Released);
-                swept = swept.and(self.sweep_topic(id, image.end, is_purged).await);
+                swept = swept.and(self.sweep_topic(id, image.end, replicas.has_purged(id)).await);
             }
         }
         let are_elsewhere = config.tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
@@ -113,19 +114,20 @@ impl Tier {
         swept
     }
 
-    /// Deletes the objects of a topic that is absent at a metadata offset, if it existed before.
+    /// Deletes the objects of a topic that is absent at a metadata offset, unless it may be newer than that.
     async fn sweep_topic(&self, id: TopicId, absent: Offset, is_purged: bool) -> Result<(), StoreError> {
         let folder = format!("{}/{id}", self.root);
         let mark = self.store.get(&format!("{folder}/{MARK}")).await?;
-        let existed: Option<i64> = mark.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
-        if existed.is_some_and(|existed| absent < Offset(existed)) {
-            return Ok(());
-        }
         let names = self.store.list(&folder).await?;
-        // A hold that is written after a sweep has no mark beside it.
-        let has_only_holds =
-            !names.is_empty() && names.iter().all(|name| [KEPT, PURGED, OWN_RETENTION].contains(&name.as_str()));
-        if existed.is_none() && !has_only_holds {
+        let existed: Option<i64> = mark.as_deref().and_then(|bytes| str::from_utf8(bytes).ok()?.parse().ok());
+        let is_deleted = match existed {
+            Some(existed) => Offset(existed) <= absent,
+            // A broker has just written the mark, so the next sweep decides.
+            None if mark.is_none() && names.iter().any(|name| name == MARK) => false,
+            // Existing topics can lack a mark too: older builds write some objects without it.
+            None => self.view.is_current(self.now().instant) && self.view.image().topics.get(id).is_none(),
+        };
+        if !is_deleted {
             return Ok(());
         }
         if !is_purged && (self.is_held(id, &names).await? || self.hold_if_missed(id, &names).await?) {
@@ -135,7 +137,7 @@ impl Tier {
         if let Some(topic) = inherited.and_then(|bytes| TopicName::new(str::from_utf8(&bytes).ok()?).ok()) {
             self.store.delete_folder(&self.plugin_folder(topic.as_str(), id)).await?;
         }
-        // The mark goes last, so that an interrupted sweep is repeated.
+        // The marks and holds go last, so that an interrupted sweep is repeated with the same decision.
         for partition in names {
             if ![MARK, INHERITED, KEPT, PURGED, OWN_RETENTION].contains(&partition.as_str()) {
                 self.store.delete_folder(&format!("{folder}/{partition}")).await?;

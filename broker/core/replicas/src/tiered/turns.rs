@@ -33,7 +33,7 @@ impl Replicas {
     pub fn start_tiering(self: &Arc<Self>) {
         let Some(tier) = self.tier.clone() else { return };
         let interval = tier.config(|config| config.interval);
-        self.disks.runtime().spawn(Box::pin(Arc::clone(&tier).keep_sweeping(interval)));
+        self.disks.runtime().spawn(Box::pin(Arc::clone(&tier).keep_sweeping(Arc::clone(self), interval)));
         self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_queueing(tier, interval)));
     }
 

@@ -123,9 +123,8 @@ impl Tiered {
     async fn delete(&self, deletion: Deletion, runs: &[String], inherited: &[String]) -> Result<(), Failure> {
         let store = &self.tier.store;
         let folder = &self.remote.folder;
-        let mark = self.tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        self.tier.mark(self.remote.topic).await?;
         store.put(&folder.deletion(deletion), Vec::new()).await?;
-        mark().await?;
         let catalog = self.remote.list().await?;
         for name in runs {
             store.delete_folder(&format!("{}/{name}", folder.runs())).await?;

@@ -177,6 +177,12 @@ impl Replicas {
         trash.store_tombstones(&image)
     }
 
+    /// Returns whether any directory, even a failed one, remembers the purge of a topic.
+    pub(crate) fn has_purged(&self, id: TopicId) -> bool {
+        let mut trashes = self.directories.iter().filter_map(|directory| directory.trash.as_ref());
+        trashes.any(|trash| trash.tombstones.lock().by_topic.get(&id).is_some_and(|one| one.is_purged))
+    }
+
     /// Releases the objects of all purged topics again, because an earlier process may not have reached the store.
     pub(super) fn release_purged(&self, trash: &Trash) {
         let tombstones = trash.tombstones.lock().by_topic.clone();

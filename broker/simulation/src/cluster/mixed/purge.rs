@@ -105,11 +105,7 @@ impl Mixed {
         });
         folder.or_else(|| {
             let bucket = self.store.as_ref()?.store.bucket();
-            let mut names = Vec::from_iter(bucket.objects.keys().filter_map(|key| Some(key.split_once(&text)?.1)));
-            // A hold that reaches the store after the sweep stays with its marks until it expires. They have no records.
-            if names.contains(&"/kept-until") {
-                names.retain(|name| !["/kept-until", "/exists", "/inherited"].contains(name));
-            }
+            let names = Vec::from_iter(bucket.objects.keys().filter_map(|key| Some(key.split_once(&text)?.1)));
             (!names.is_empty()).then(|| format!("the store has {names:?} of {id}"))
         })
     }

@@ -197,6 +197,22 @@ fn any_broker_sweeps_an_expired_topic_and_a_hold_that_arrives_late() {
 }
 
 #[test]
+fn a_chunk_that_arrives_after_the_sweep_is_deleted_once_the_metadata_is_current() {
+    let mut archive = filled("ottla.trash.retention.ms=0");
+    let chunk = archive.store.bucket().objects.keys().find(|key| key.contains("/chunks/")).unwrap().clone();
+    delete(&mut archive);
+    archive.cluster.end(0, Death::Kill);
+    archive.pass(5000);
+    assert_eq!(archive.store.bucket().objects.len(), 0);
+    archive.store.bucket().objects.insert(chunk, b"records".to_vec());
+    archive.pass(5000);
+    assert_eq!(archive.store.bucket().objects.len(), 1);
+    start_all(&mut archive);
+    archive.pass(5000);
+    assert_eq!(archive.store.bucket().objects.len(), 0);
+}
+
+#[test]
 fn a_broker_that_missed_the_deletion_finds_the_topics_own_retention_in_the_store() {
     let (mut archive, _) = miss_deletion(KEPT, "", true);
     // The other brokers have never stored their hold.
