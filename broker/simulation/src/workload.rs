@@ -54,9 +54,9 @@ pub struct Known {
     pub committing: Option<i64>,
     /// The number of failed disk operations.
     pub refusals: usize,
-    /// Whether the partition's log was already known to be open when the request was sent.
+    /// Whether we had seen the log open.
     pub is_open: bool,
-    /// Whether the partition's log was already known to have a failed sync when the request was sent.
+    /// Whether we had seen a sync of the log fail.
     pub is_failed: bool,
     /// Whether the coordinator had loaded its groups.
     pub is_coordinated: bool,
