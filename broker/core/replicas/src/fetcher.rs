@@ -191,6 +191,7 @@ impl Fetcher {
                 _ if partition.is_taking() || partition.status().phase == Phase::Opening => (None, Some(TAKING_WAIT)),
                 _ if paused.is_some() => (None, paused),
                 Claim::Granted(epoch) | Claim::Leaving(epoch) => {
+                    // A replica that is being deleted must not fetch in the new epoch, or its leader would count on its log.
                     let wanted = partition.wanted(self.lane.leader).filter(|wanted| wanted.leader_epoch == epoch);
                     let pause = wanted.and_then(|_| self.replicas.throttle_pause(partition, now));
                     if pause.is_some() {

@@ -350,7 +350,7 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Bumps the leader epoch when a replica is removed, so that the leader stops waiting for it.
+    /// Bumps the leader epoch when a replica is removed, so that the leader stops waiting for it and forgets its progress.
     fn bump_epoch_when_replicas_leave(&self, record: &mut PartitionChangeRecord<'static>) {
         let someone_leaves = self.partition.replicas.iter().any(|replica| !self.assignment.replicas.contains(replica));
         if record.leader == crate::image::partition::NO_LEADER_CHANGE && someone_leaves {

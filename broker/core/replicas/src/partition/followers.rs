@@ -93,26 +93,12 @@ impl Followers {
         }
     }
 
-    /// Applies a new partition record. A new leader epoch resets the progress of all followers.
+    /// Applies a new partition record.
     pub(crate) fn describe(&mut self, described: &Described, now: Instant) {
         if described.partition_epoch < self.described.partition_epoch {
             return; // an AlterPartition response was newer
         }
-        if described.leader_epoch != self.described.leader_epoch {
-            (self.progress, self.since) = (BTreeMap::new(), now);
-            self.joining.clear();
-            self.accounts.clear();
-            self.copies.clear();
-            self.committed = Offset::ZERO;
-            self.rested_at = None;
-            // If two changes arrive together, the first may have made another broker the leader.
-            let goes_on = self.described.leader == Some(self.own)
-                && described.leader == Some(self.own)
-                && described.leader_epoch.0 == self.described.leader_epoch.0 + 1;
-            if !goes_on {
-                self.led_since = described.leader_epoch;
-            }
-        }
+        self.reset_on_new_epoch(described, now);
         if described.partition_epoch != self.described.partition_epoch {
             (self.asked, self.is_waiting) = (None, false);
         }
@@ -124,6 +110,27 @@ impl Followers {
         self.progress.retain(|node, _| described.replicas.contains(node));
         self.joining.retain(|node| described.replicas.contains(node));
         self.accounts.retain(|node, _| described.adding.contains(node));
+    }
+
+    /// Resets the followers' progress and updates `led_since` if the leader epoch is new. Removing a replica starts a new
+    /// epoch, so a replica that is added again cannot join the ISR with the progress of its deleted log.
+    fn reset_on_new_epoch(&mut self, described: &Described, now: Instant) {
+        if described.leader_epoch == self.described.leader_epoch {
+            return;
+        }
+        (self.progress, self.since) = (BTreeMap::new(), now);
+        self.joining.clear();
+        self.accounts.clear();
+        self.copies.clear();
+        self.committed = Offset::ZERO;
+        self.rested_at = None;
+        // If two changes arrive together, the first may have made another broker the leader.
+        let goes_on = self.described.leader == Some(self.own)
+            && described.leader == Some(self.own)
+            && described.leader_epoch.0 == self.described.leader_epoch.0 + 1;
+        if !goes_on {
+            self.led_since = described.leader_epoch;
+        }
     }
 
     /// Handles a fetch, when the leader's log ends at `log_end`. Fetches with another leader epoch are ignored.
@@ -266,11 +273,12 @@ impl Followers {
     }
 
     /// Handles the controller's response. The requested replicas stay in the maximal ISR until the outcome is known.
-    pub(crate) fn on_answer(&mut self, answer: &Altered) {
+    pub(crate) fn on_answer(&mut self, answer: &Altered, now: Instant) {
         match answer {
             Ok(altered) => {
                 (self.asked, self.is_waiting) = (None, false);
                 if self.described.partition_epoch < altered.partition_epoch {
+                    self.reset_on_new_epoch(altered, now);
                     // AlterPartition responses do not contain the replicas and their reassignment.
                     let Described { replicas, adding, move_rate_max, isr, elr, .. } =
                         std::mem::take(&mut self.described);

@@ -369,7 +369,8 @@ impl Partition {
 
     /// Handles the controller's response to an ISR change.
     pub(crate) fn on_altered(self: &Arc<Self>, disks: &Disks, answer: &Altered) {
-        self.take_role(disks, |followers| followers.on_answer(answer));
+        let now = disks.runtime().now().instant;
+        self.take_role(disks, |followers| followers.on_answer(answer, now));
     }
 }
 

@@ -118,10 +118,26 @@ fn a_replica_that_was_removed_while_it_joined_holds_nothing_back() {
         partition_epoch: 1,
         ..followers.described.clone()
     };
-    followers.on_answer(&Ok(Described { replicas: Vec::new(), ..changed.clone() }));
+    followers.on_answer(&Ok(Described { replicas: Vec::new(), ..changed.clone() }), at(2));
+    fetch(&mut followers, node(3, 1), 20, 20, 2);
     followers.describe(&changed, at(2));
     fetch(&mut followers, node(2, 1), 21, 21, 3);
     assert_eq!(followers.committed(Offset(21), 2), Some(Offset(21)));
+}
+
+#[test]
+fn a_replica_that_was_removed_and_added_again_joins_only_by_a_new_fetch() {
+    let mut followers = leading();
+    fetch(&mut followers, node(2, 1), 20, 20, 1);
+    fetch(&mut followers, node(3, 1), 20, 20, 1);
+    // The response shows the removal of node 3 only as a new leader epoch. In the next image, node 3 is a replica again.
+    let removed = Described { leader_epoch: LeaderEpoch(1), partition_epoch: 1, ..followers.described.clone() };
+    followers.on_answer(&Ok(Described { replicas: Vec::new(), ..removed.clone() }), at(2));
+    followers.describe(&Described { partition_epoch: 2, ..removed }, at(3));
+    assert_eq!(followers.role().led_since, LeaderEpoch(0));
+    assert_eq!(proposed(&mut followers, 20, 4, [1, 1, 1]), None, "its log was deleted");
+    fetch(&mut followers, node(3, 1), 20, 20, 5);
+    assert_eq!(proposed(&mut followers, 20, 6, [1, 1, 1]), Some(vec![1, 2, 3]));
 }
 
 #[test]
@@ -130,7 +146,7 @@ fn a_move_raises_the_minimum_isr_only_while_a_replica_may_be_eligible() {
     let moving = Described { adding: nodes(&[2, 3]), ..followers.described.clone() };
     followers.describe(&moving, at(1));
     let shrunk = Described { isr: nodes(&[1]), partition_epoch: 1, ..moving };
-    followers.on_answer(&Ok(shrunk.clone()));
+    followers.on_answer(&Ok(shrunk.clone()), at(2));
     assert_eq!(followers.committed(Offset(20), 2), None);
     followers.describe(&Described { elr: nodes(&[2]), ..shrunk.clone() }, at(2));
     assert_eq!(followers.committed(Offset(20), 2), None);
