@@ -54,9 +54,9 @@ pub struct Known {
     pub committing: Option<i64>,
     /// The number of failed disk operations.
     pub refusals: usize,
-    /// Whether we had seen the log open.
+    /// Whether the partition's log was open.
     pub is_open: bool,
-    /// Whether we had seen a sync of the log fail.
+    /// Whether a sync of that log had failed.
     pub is_failed: bool,
     /// Whether the coordinator had loaded its groups.
     pub is_coordinated: bool,
