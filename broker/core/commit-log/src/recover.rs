@@ -370,7 +370,8 @@ impl Log {
             valid = batch.end() as u32;
         }
         let (place, segment) = self.segment(index);
-        if valid < size {
+        // Measured again, because dropping the cached pages reveals a truncation that a failed sync has lost.
+        if valid < size || u64::from(valid) < segment.log(place).length()? {
             segment.cut_log(place, valid)?;
         }
         segment.finish_indexes(place)?;

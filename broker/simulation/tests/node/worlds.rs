@@ -47,6 +47,7 @@ fn the_seeds_of_rare_cases_pass() {
     pass(117_903_689_612_408); // a batch is synced, and its response is read after that of a failed sync
     pass(117_903_689_642_708); // the sync of a topic id fails, and a later process syncs records and loses power
     pass(117_903_689_693_786); // a read fails while a failed log is recovered
+    pass(117_905_811_247_679); // a failed sync loses the truncation of a refused write
 }
 
 #[test]
