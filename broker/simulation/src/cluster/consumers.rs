@@ -202,13 +202,12 @@ impl Consumers {
                 self.members.iter().find(|member| member.id == claim.member).map_or(claim.epoch, |member| member.epoch);
         }
         tracing::info!(node = coordinator + 1, ?claim, members = ?self.members, "stale commit");
-        let is_reissued = self.ownership.is_reissued(&claim, &self.members);
-        let offset =
-            if is_reissued { self.ownership.try_commit(claim.partition) } else { self.ownership.next_offset() };
+        let is_excused = self.ownership.may_be_reissued(&claim, &self.members, cluster.now().instant);
+        let offset = if is_excused { self.ownership.try_commit(claim.partition) } else { self.ownership.next_offset() };
         let request = commit_request(&sent, offset);
         let Some(bytes) = cluster.ask(coordinator, &request, 9, 500)? else { return Ok(()) };
         let is_accepted = is_committed(cluster, &bytes)?;
-        if is_accepted && !is_reissued {
+        if is_accepted && !is_excused {
             broken!("a commit of {claim:?} was accepted after another member had taken the partition");
         }
         self.tally.stale_refused += u64::from(!is_accepted);

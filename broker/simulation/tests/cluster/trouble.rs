@@ -86,6 +86,7 @@ fn the_seeds_of_rare_cases_pass() {
     run(117_902_105_124_312, None).unwrap(); // a static member reaches a deposed coordinator that knows its predecessor
     run(117_902_105_136_711, None).unwrap(); // a move is cancelled while an added replica has the second copy
     run(117_905_611_309_800, None).unwrap(); // a replica is removed and added again before its leader gets the next image
+    run(117_905_611_328_352, None).unwrap(); // an expired member gets its old epoch again, and the response is lost
 }
 
 #[test]

@@ -119,6 +119,11 @@ impl Member {
         self.session_end <= now
     }
 
+    /// Returns whether its session has expired, and it waits for the response to a JoinGroup.
+    pub(super) fn is_rejoining(&self, now: Instant) -> bool {
+        self.is_expired(now) && matches!(self.in_flight, Some(InFlight { asked: Asked::Join(_), .. }))
+    }
+
     pub(super) fn claim(&self, partition: i32) -> Claim {
         Claim { partition, member: self.id.clone(), instance: self.instance.clone(), epoch: self.epoch }
     }

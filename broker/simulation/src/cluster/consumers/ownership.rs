@@ -83,10 +83,11 @@ impl Ownership {
         self.rewound.extend(claims.filter(|claim| claim.member == member).cloned());
     }
 
-    /// Returns whether a member has reached the epoch of its claim for the second time. No coordinator can tell such a
-    /// claim from a current one.
-    pub(super) fn is_reissued(&self, claim: &Claim, members: &[Member]) -> bool {
-        self.rewound.contains(claim) && members.iter().any(|member| member.claim(claim.partition) == *claim)
+    /// Returns whether a member may have reached the epoch of its claim for the second time. No coordinator can tell
+    /// such a claim from a current one. A member that is rejoining may have been given that epoch without knowing it.
+    pub(super) fn may_be_reissued(&self, claim: &Claim, members: &[Member], now: Instant) -> bool {
+        let Some(member) = members.iter().find(|member| member.id == claim.member) else { return false };
+        member.is_rejoining(now) || (self.rewound.contains(claim) && member.claim(claim.partition) == *claim)
     }
 
     pub(super) fn next_offset(&mut self) -> i64 {
