@@ -37,6 +37,8 @@ pub(super) struct Agreement {
     pub(super) witnesses: Vec<Witness>,
     /// The nodes that may have lost unsynced writes, each with whether the writing process has ended.
     lossy: BTreeMap<i32, bool>,
+    /// The end of each node's image when it ran again after a loss. A leader with an older image may not know of the loss.
+    returned_at: BTreeMap<i32, Offset>,
     /// Set once all replicas are in sync, until a node may lose records.
     pub(super) is_whole_since_last_loss: bool,
     /// Set after a fault that the invariants do not allow for.
@@ -54,6 +56,7 @@ impl Agreement {
             partitions: BTreeMap::new(),
             witnesses: Vec::new(),
             lossy: BTreeMap::new(),
+            returned_at: BTreeMap::new(),
             is_whole_since_last_loss: true,
             is_void: false,
         }
@@ -134,9 +137,12 @@ impl Agreement {
         for member in members {
             self.check_node(member)?;
             // Once the node runs again, the controller knows about its unclean shutdown.
-            let is_back = member.apis.as_ref().is_some_and(|apis| apis.node().stage() == Stage::Running);
-            if is_back && self.lossy.get(&member.id) == Some(&true) {
+            if let Some(node) = member.apis.as_ref().map(|apis| apis.node())
+                && node.stage() == Stage::Running
+                && self.lossy.get(&member.id) == Some(&true)
+            {
                 self.lossy.remove(&member.id);
+                self.returned_at.insert(member.id, node.image().end);
             }
         }
         if !self.is_whole_since_last_loss && self.lossy.is_empty() {
@@ -199,6 +205,16 @@ impl Agreement {
         self.metadata.check(&replicas.collect::<Vec<_>>(), self.majority)
     }
 
+    /// Excuses the losses that a leader has not heard of, because it still counts what those replicas had fetched before.
+    /// An electable replica is never excused.
+    fn excuse_unknown_losses(&self, replicas: &mut [Replica<'_>]) {
+        let leaders = replicas.iter().filter(|replica| replica.belief.is_some_and(|belief| belief.leads));
+        let Some(known) = leaders.filter_map(|leader| self.checked.get(&leader.node)).min() else { return };
+        for replica in replicas.iter_mut().filter(|replica| !replica.is_candidate) {
+            replica.is_lossy |= self.returned_at.get(&replica.node).is_some_and(|returned| known < returned);
+        }
+    }
+
     fn check_partitions(&mut self, members: &[Member]) -> Kept {
         let Some(image) = self.newest().map(Arc::clone) else { return Ok(()) };
         let Some(topic) = image.topics.by_text(TOPIC) else { return Ok(()) };
@@ -213,7 +229,10 @@ impl Agreement {
                 is_candidate: candidates(partition).any(|node| node.0 == member.id),
                 is_lossy: !is_synced && self.lossy.contains_key(&member.id),
             });
-            let replicas: Vec<Replica<'_>> = replicas.collect();
+            let mut replicas: Vec<Replica<'_>> = replicas.collect();
+            if !is_synced {
+                self.excuse_unknown_losses(&mut replicas);
+            }
             let committed = self.partitions.entry(*index);
             let name = format!("{TOPIC}-{index}");
             let committed = committed.or_insert_with(|| Committed::new(&name, &name));
