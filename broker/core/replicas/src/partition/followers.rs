@@ -47,6 +47,8 @@ pub(crate) struct Followers {
     progress: BTreeMap<NodeId, Progress>,
     /// The log end at which all replicas came to rest. They stay caught up until the next check, however late that is.
     rested_at: Option<Offset>,
+    /// Whether a fetch has lowered a follower's offsets since the last check.
+    has_regressed: bool,
     accounts: BTreeMap<NodeId, Account>,
     /// The removals at which followers that do not track them began to copy the log.
     copies: BTreeMap<NodeId, Removals>,
@@ -88,6 +90,7 @@ impl Followers {
             committed: Offset::ZERO,
             progress: BTreeMap::new(),
             rested_at: None,
+            has_regressed: false,
             accounts: BTreeMap::new(),
             copies: BTreeMap::new(),
         }
@@ -169,12 +172,19 @@ impl Followers {
             fetched_at: now,
             log_end_then: log_end,
         };
-        self.progress.insert(node, progress);
+        let former = self.progress.insert(node, progress);
+        self.has_regressed |= former.is_some_and(|former| progress.end < former.end || progress.start < former.start);
         if self.has_all(node, led_from) {
             self.joining.insert(node);
         } else {
             self.joining.remove(&node);
         }
+    }
+
+    /// Returns whether a fetch has lowered a follower's offsets since the last call. Either the follower has discarded its
+    /// log, or the fetch was delayed and a newer one has overtaken it.
+    pub(crate) fn take_regressed(&mut self) -> bool {
+        std::mem::take(&mut self.has_regressed)
     }
 
     /// Returns whether a replica outside of the ISR has all committed records: it must have reached the start of the leader epoch, and

@@ -12,7 +12,7 @@ use ottla_records::stored_batches;
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
 use ottla_waiting::{BoxFuture, Disks, MaybeReady, Seen, Work};
 
-use super::{Follower, LogState, Partition, PartitionRequest, PartitionStatus, Phase, Read, Role};
+use super::{Follower, Followers, LogState, Partition, PartitionRequest, PartitionStatus, Phase, Read, Role};
 use crate::agenda::Chore;
 use crate::in_sync::LagLog;
 
@@ -335,6 +335,10 @@ impl Partition {
         }
         if status.unfinished_copy.is_some() {
             self.abandon_copy_later(disks, status.role);
+        }
+        // A fetch session reads an idle partition only once, so nothing else would correct a delayed fetch.
+        if self.followers.with(Followers::take_regressed) {
+            drop(self.appended.update_and_wake(|()| ()));
         }
         let place = (topic, self.index());
         let ends = (status.joins_from(), status.log_end);

@@ -18,6 +18,8 @@ fn tally(seed: u64) -> Tally {
 #[test]
 fn the_seeds_of_rare_cases_pass() {
     tally(117_903_632_369_033); // an unanswered change of settings takes effect after the faults have ended
+    tally(117_905_811_245_724); // a leader with an old image commits what a follower had before its syncs failed
+    tally(117_905_811_249_057); // a follower's first fetch of an idle partition arrives again after it has caught up
 }
 
 #[test]

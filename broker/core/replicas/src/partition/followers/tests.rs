@@ -87,6 +87,15 @@ fn a_replica_that_restarts_with_fewer_records_does_not_join() {
 }
 
 #[test]
+fn a_fetch_that_lowers_the_offset_is_reported_once() {
+    let mut followers = leading();
+    for (offset, has_regressed) in [(12, false), (20, false), (20, false), (12, true), (20, false)] {
+        fetch(&mut followers, node(2, 1), offset, 20, 1);
+        assert_eq!(followers.take_regressed(), has_regressed, "at {offset}");
+    }
+}
+
+#[test]
 fn a_replica_does_not_join_by_a_fetch_from_before_a_deletion() {
     let mut followers = leading();
     fetch(&mut followers, node(2, 1), 20, 20, 1);
