@@ -129,7 +129,7 @@ impl Replicas {
         entropy: Arc<Entropy>,
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
-        let found = folders::found_folders(&directories);
+        let found = folders::found_folders(&*files, &directories);
         let backlogs = Arc::clone(view.usage(Part::Backlog));
         let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
@@ -405,13 +405,12 @@ impl Replicas {
             None => (Vec::new(), true),
         });
         let is_wanted = |one: &Arc<Directory>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
-        let wanted = || self.directories.iter().position(is_wanted);
+        let wanted = self.directories.iter().position(is_wanted);
         let ours = found.iter().filter(|(_, id)| id.is_none_or(|id| id == topic)).map(|(place, _)| *place);
-        // Of several copies, only the one in the directory that the controller knows is certain to be complete.
-        let here = ours.clone().find(|place| Some(*place) == wanted()).or_else(|| ours.clone().next());
+        let here = self.choose_copy(name, &ours.collect::<Vec<_>>(), wanted);
         let unopened = || self.directories.iter().position(|directory| directory.id.is_none()).filter(|_| !is_new);
         let preferred = self.preferred.with(|preferred| preferred.remove(name));
-        here.or_else(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| self.roomiest(config))
+        here.or(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| self.roomiest(config))
     }
 
     /// Applies a new configuration of the broker to the throttles and to all topics.

@@ -119,9 +119,9 @@ impl Cluster {
         self.members[place].hang_upkeep(directory, hang);
     }
 
-    /// Stops or resumes the opening of a node's logs.
-    pub fn hang_opening(&mut self, place: usize, hang: bool) {
-        self.members[place].hang_opening(hang);
+    /// Stops or resumes the opening and deleting of logs in a log directory.
+    pub fn hang_opening(&mut self, place: usize, directory: usize, hang: bool) {
+        self.members[place].hang_opening(directory, hang);
     }
 
     /// Stops or resumes a node's replay of the metadata log.

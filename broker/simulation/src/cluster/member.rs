@@ -337,8 +337,8 @@ impl Member {
         DISKS[1..].iter().for_each(|disk| self.runtime.hang(*disk, Work::Read, true));
     }
 
-    pub(super) fn hang_opening(&self, hang: bool) {
-        DISKS[1..].iter().for_each(|disk| self.runtime.hang(*disk, Work::Arrange, hang));
+    pub(super) fn hang_opening(&self, directory: usize, hang: bool) {
+        self.runtime.hang(DISKS[1 + directory], Work::Arrange, hang);
     }
 
     pub(super) fn hang_replay(&self, hang: bool) {

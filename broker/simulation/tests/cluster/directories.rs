@@ -5,6 +5,7 @@ use ottla_metadata::image::Partition;
 use ottla_simulation::cluster::records::{Ledger, PARTITIONS};
 use ottla_simulation::cluster::{Cluster, DIRECTORIES, Death, Layout, THREE};
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex};
+use ottla_wire::ApiKey;
 
 /// Starts three nodes with a topic that is replicated on all of them and syncs each record.
 fn started(seed: u64) -> (Cluster, Ledger) {
@@ -124,6 +125,32 @@ fn a_replica_that_is_dropped_from_a_failed_directory_and_added_again_goes_to_a_w
     write(&mut cluster, &mut ledger, 0);
     assert_eq!(directory(&cluster, 0, lost, 2), Some(0));
     assert!(ledger.audit(&mut cluster, 0).unwrap());
+}
+
+#[test]
+fn a_broker_with_two_unreported_copies_takes_the_newer_one_and_is_not_elected() {
+    let (mut cluster, mut ledger) = started_apart(13);
+    let doubled = (0..PARTITIONS).find(|index| directory(&cluster, 0, *index, 5) == Some(0)).unwrap();
+    let has = |cluster: &Cluster, in_sync: usize| partition(&cluster.image(0).unwrap(), doubled).isr.len() == in_sync;
+    // The deletion of the first copy hangs, and the controller never learns the directory of the second.
+    cluster.hang_opening(5, 0, true);
+    cluster.hold(ApiKey::AssignReplicasToDirs, 600_000);
+    assert!(Ledger::reassign(&mut cluster, 3, doubled, Some(vec![4, 5])).unwrap());
+    write(&mut cluster, &mut ledger, 3);
+    Ledger::relocate(&mut cluster, 5, doubled, DIRECTORIES[1]).unwrap();
+    assert!(Ledger::reassign(&mut cluster, 3, doubled, Some(vec![4, 5, 6])).unwrap());
+    assert!(cluster.until(30_000, |cluster| has(cluster, 3)).unwrap());
+    assert_eq!(directory(&cluster, 0, doubled, 5), None);
+    for (place, in_sync) in [(3, 2), (5, 1), (4, 0)] {
+        cluster.end(place, Death::Kill);
+        assert!(cluster.until(30_000, |cluster| has(cluster, in_sync)).unwrap());
+    }
+    cluster.start(5);
+    assert!(cluster.until(30_000, |cluster| cluster.serves(5)).unwrap());
+    assert_eq!(partition(&cluster.image(0).unwrap(), doubled).leader, None);
+    cluster.start_all();
+    assert!(cluster.until(60_000, |cluster| has(cluster, 3)).unwrap());
+    assert!(ledger.audit(&mut cluster, 3).unwrap());
 }
 
 #[test]

@@ -1,13 +1,14 @@
 //! The folders of local replicas: opening, creating and deleting logs, and setting strays aside. This runs on disk
 //! threads.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::layout::{PartitionFolder, stray_folder};
-use ottla_commit_log::{FileError, FoundLog, Log, LogDirectory};
+use ottla_commit_log::layout::{PARTITION_METADATA, PartitionFolder, stray_folder};
+use ottla_commit_log::{FileError, Files, FoundLog, Log, LogDirectory};
 use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
 use ottla_vocabulary::{TopicId, TopicPartition};
@@ -103,7 +104,25 @@ impl Replicas {
         self.has_lost.store(true, Ordering::Release);
     }
 
-    /// Returns whether records that were synced before startup are missing.
+    /// Chooses among the directories that have a folder of a partition, which are listed with the newest folder first.
+    pub(super) fn choose_copy(
+        &self,
+        partition: &TopicPartition,
+        places: &[usize],
+        assigned: Option<usize>,
+    ) -> Option<usize> {
+        if assigned.is_some_and(|assigned| places.contains(&assigned)) {
+            return assigned;
+        }
+        // The newest folder is only a guess, because the clock may have been set back.
+        if 1 < places.len() {
+            tracing::error!(%partition, "several log directories have this replica, and the controller knows none of them; using the newest, and this broker will register as stopped uncleanly");
+            self.has_lost.store(true, Ordering::Release);
+        }
+        places.first().copied()
+    }
+
+    /// Returns whether records that were synced before startup may be missing.
     pub fn has_lost(&self) -> bool {
         self.has_lost.load(Ordering::Acquire)
     }
@@ -194,15 +213,21 @@ impl Replicas {
     }
 }
 
-/// Lists the folders of each partition in the directories of `log.dirs`, except strays.
-pub(super) fn found_folders(directories: &[FoundDirectory]) -> FoundFolders {
+/// Lists the folders of each partition in the directories of `log.dirs`, except strays. The newest folder comes first.
+pub(super) fn found_folders(files: &dyn Files, directories: &[FoundDirectory]) -> FoundFolders {
     let mut found = FoundFolders::new();
     for (place, directory) in directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions) {
         let partitions =
-            directory.opened.iter().flat_map(|files| files.partitions().iter().filter(|one| !files.is_stray(one)));
+            directory.opened.iter().flat_map(|opened| opened.partitions().iter().filter(|one| !opened.is_stray(one)));
         for one in partitions.filter(|one| one.partition != metadata_partition()) {
             found.entry(one.partition.clone()).or_default().push((place, one.topic));
         }
+    }
+    for (name, folders) in found.iter_mut().filter(|(_, folders)| 1 < folders.len()) {
+        folders.sort_by_cached_key(|(place, _)| {
+            let path = directories[*place].path.join(name.to_string()).join(PARTITION_METADATA);
+            Reverse(files.facts(&path).ok().flatten().map(|facts| facts.modified))
+        });
     }
     found
 }
