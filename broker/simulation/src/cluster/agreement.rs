@@ -205,10 +205,11 @@ impl Agreement {
         self.metadata.check(&replicas.collect::<Vec<_>>(), self.majority)
     }
 
-    /// Excuses the losses that a leader has not heard of, because it still counts what those replicas had fetched before.
-    /// An electable replica is never excused.
-    fn excuse_unknown_losses(&self, replicas: &mut [Replica<'_>]) {
-        let leaders = replicas.iter().filter(|replica| replica.belief.is_some_and(|belief| belief.leads));
+    /// Excuses the losses that a committing leader has not heard of, because it still counts what those replicas had
+    /// fetched before. An electable replica is never excused.
+    fn excuse_unknown_losses(&self, index: PartitionIndex, replicas: &mut [Replica<'_>]) {
+        let commits = |belief: Belief| belief.leads && self.committed_end(index.0) < belief.high_watermark;
+        let leaders = replicas.iter().filter(|replica| replica.belief.is_some_and(commits));
         let Some(known) = leaders.filter_map(|leader| self.checked.get(&leader.node)).min() else { return };
         for replica in replicas.iter_mut().filter(|replica| !replica.is_candidate) {
             replica.is_lossy |= self.returned_at.get(&replica.node).is_some_and(|returned| known < returned);
@@ -231,7 +232,7 @@ impl Agreement {
             });
             let mut replicas: Vec<Replica<'_>> = replicas.collect();
             if !is_synced {
-                self.excuse_unknown_losses(&mut replicas);
+                self.excuse_unknown_losses(*index, &mut replicas);
             }
             let committed = self.partitions.entry(*index);
             let name = format!("{TOPIC}-{index}");

@@ -119,9 +119,9 @@ impl Member {
         self.session_end <= now
     }
 
-    /// Returns whether its session has expired, and it waits for the response to a JoinGroup.
-    pub(super) fn is_rejoining(&self, now: Instant) -> bool {
-        self.is_expired(now) && matches!(self.in_flight, Some(InFlight { asked: Asked::Join(_), .. }))
+    /// Returns whether it waits for the response to a JoinGroup.
+    pub(super) fn is_joining(&self) -> bool {
+        matches!(self.in_flight, Some(InFlight { asked: Asked::Join(_), .. }))
     }
 
     pub(super) fn claim(&self, partition: i32) -> Claim {

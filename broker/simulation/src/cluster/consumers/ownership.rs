@@ -84,10 +84,12 @@ impl Ownership {
     }
 
     /// Returns whether a member may have reached the epoch of its claim for the second time. No coordinator can tell
-    /// such a claim from a current one. A member that is rejoining may have been given that epoch without knowing it.
+    /// such a claim from a current one.
     pub(super) fn may_be_reissued(&self, claim: &Claim, members: &[Member], now: Instant) -> bool {
         let Some(member) = members.iter().find(|member| member.id == claim.member) else { return false };
-        member.is_rejoining(now) || (self.rewound.contains(claim) && member.claim(claim.partition) == *claim)
+        // If all sessions have expired, the epochs may have started over although no response has shown it yet.
+        let may_be_unaware = member.is_joining() && members.iter().all(|member| member.is_expired(now));
+        may_be_unaware || (self.rewound.contains(claim) && member.claim(claim.partition) == *claim)
     }
 
     pub(super) fn next_offset(&mut self) -> i64 {
