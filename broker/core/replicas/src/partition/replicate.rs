@@ -12,7 +12,7 @@ use ottla_records::stored_batches;
 use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, TopicId};
 use ottla_waiting::{BoxFuture, Disks, MaybeReady, Seen, Work};
 
-use super::{Follower, Followers, LogState, Partition, PartitionRequest, PartitionStatus, Phase, Read, Role};
+use super::{Follower, LogState, Partition, PartitionRequest, PartitionStatus, Phase, Read, Role};
 use crate::agenda::Chore;
 use crate::in_sync::LagLog;
 
@@ -336,18 +336,15 @@ impl Partition {
         if status.unfinished_copy.is_some() {
             self.abandon_copy_later(disks, status.role);
         }
-        // A fetch session reads an idle partition only once, so nothing else would correct a delayed fetch.
-        if self.followers.with(Followers::take_regressed) {
-            drop(self.appended.update_and_wake(|()| ()));
-        }
         let place = (topic, self.index());
         let ends = (status.joins_from(), status.log_end);
-        let (removed, proposed, is_at_rest, committed, start) = self.followers.with(|followers| {
+        let (removed, proposed, is_at_rest, has_regressed, committed, start) = self.followers.with(|followers| {
             let proposed = followers.propose(place, ends, lag_max, now, is_eligible);
             (
                 proposed.as_ref().map(|asked| followers.removed_by(asked)).unwrap_or_default(),
                 proposed,
                 followers.rest(status.log_end),
+                followers.take_regressed(),
                 followers.committed(status.accepted, self.settings.load().in_sync_min),
                 followers.start_in_sync(status.log_start),
             )
@@ -360,6 +357,10 @@ impl Partition {
                     "asking to remove a lagging follower from the ISR"
                 );
             });
+        }
+        // Wake the fetch sessions. They do not read an idle partition again, so the offsets of a delayed fetch would stay.
+        if has_regressed {
+            drop(self.appended.update_and_wake(|()| ()));
         }
         if !is_at_rest {
             self.schedule(Chore::InSync);
