@@ -370,7 +370,7 @@ impl Log {
             valid = batch.end() as u32;
         }
         let (place, segment) = self.segment(index);
-        // Measured again, because dropping the cached pages reveals a truncation that a failed sync has lost.
+        // A failed sync may have lost a truncation, which shows only after the cached pages are dropped.
         if valid < size || u64::from(valid) < segment.log(place).length()? {
             segment.cut_log(place, valid)?;
         }

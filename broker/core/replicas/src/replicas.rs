@@ -394,8 +394,8 @@ impl Replicas {
         Some(partition)
     }
 
-    /// Chooses the directory of a new replica: the one that already has its folder, else the one that the controller
-    /// assigned, else the [best one](Replicas::roomiest).
+    /// Chooses the directory of a new replica: the one that [has its folder](Replicas::choose_copy), else the one that the
+    /// controller assigned, else the [best one](Replicas::roomiest).
     ///
     /// A replica that existed before startup and was not found is assumed to be in a directory that could not be
     /// opened, if there is one. Anywhere else it would start empty.

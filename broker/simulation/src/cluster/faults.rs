@@ -120,8 +120,8 @@ impl Cluster {
     }
 
     /// Stops or resumes the opening and deleting of logs in a log directory.
-    pub fn hang_opening(&mut self, place: usize, directory: usize, hang: bool) {
-        self.members[place].hang_opening(directory, hang);
+    pub fn hang_arranging(&mut self, place: usize, directory: usize, hang: bool) {
+        self.members[place].hang_arranging(directory, hang);
     }
 
     /// Stops or resumes a node's replay of the metadata log.

@@ -337,7 +337,7 @@ impl Member {
         DISKS[1..].iter().for_each(|disk| self.runtime.hang(*disk, Work::Read, true));
     }
 
-    pub(super) fn hang_opening(&self, directory: usize, hang: bool) {
+    pub(super) fn hang_arranging(&self, directory: usize, hang: bool) {
         self.runtime.hang(DISKS[1 + directory], Work::Arrange, hang);
     }
 

@@ -133,7 +133,7 @@ fn a_broker_with_two_unreported_copies_takes_the_newer_one_and_is_not_elected() 
     let doubled = (0..PARTITIONS).find(|index| directory(&cluster, 0, *index, 5) == Some(0)).unwrap();
     let has = |cluster: &Cluster, in_sync: usize| partition(&cluster.image(0).unwrap(), doubled).isr.len() == in_sync;
     // The deletion of the first copy hangs, and the controller never learns the directory of the second.
-    cluster.hang_opening(5, 0, true);
+    cluster.hang_arranging(5, 0, true);
     cluster.hold(ApiKey::AssignReplicasToDirs, 600_000);
     assert!(Ledger::reassign(&mut cluster, 3, doubled, Some(vec![4, 5])).unwrap());
     write(&mut cluster, &mut ledger, 3);
@@ -145,6 +145,12 @@ fn a_broker_with_two_unreported_copies_takes_the_newer_one_and_is_not_elected() 
         cluster.end(place, Death::Kill);
         assert!(cluster.until(30_000, |cluster| has(cluster, in_sync)).unwrap());
     }
+    // The broker sets the older copy aside, and is killed before it has registered.
+    cluster.hold(ApiKey::BrokerRegistration, 600_000);
+    cluster.start(5);
+    cluster.pass(3000).unwrap();
+    cluster.end(5, Death::Kill);
+    cluster.hold(ApiKey::BrokerRegistration, 0);
     cluster.start(5);
     assert!(cluster.until(30_000, |cluster| cluster.serves(5)).unwrap());
     assert_eq!(partition(&cluster.image(0).unwrap(), doubled).leader, None);

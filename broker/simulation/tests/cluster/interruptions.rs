@@ -130,10 +130,10 @@ fn the_first_write_waits_only_until_a_slow_follower_has_opened_its_log() {
     create(cluster, "idle", 16, &[2, 3]);
     cluster.pass(2000).unwrap();
     for (topic, opening_ms) in [("a", 1200), ("b", 1350), ("c", 1500)] {
-        (0..2).for_each(|directory| cluster.hang_opening(FOLLOWER, directory, true));
+        (0..2).for_each(|directory| cluster.hang_arranging(FOLLOWER, directory, true));
         create(cluster, topic, 1, &[2, 3]);
         cluster.pass(opening_ms).unwrap();
-        (0..2).for_each(|directory| cluster.hang_opening(FOLLOWER, directory, false));
+        (0..2).for_each(|directory| cluster.hang_arranging(FOLLOWER, directory, false));
         let latency = produce(cluster, LEADER, topic);
         assert!(latency < 120, "{topic}: {latency} ms");
     }

@@ -101,10 +101,17 @@ impl Replicas {
     /// Records a loss of data, so that the registration does not claim a clean shutdown.
     fn note_loss(&self, partition: &TopicPartition) {
         tracing::error!(%partition, "synced records are missing; this broker will register as stopped uncleanly");
-        self.has_lost.store(true, Ordering::Release);
+        self.mark_unclean();
     }
 
-    /// Chooses among the directories that have a folder of a partition, which are listed with the newest folder first.
+    /// Makes the last stop count as unclean, even if this process is killed before it registers.
+    fn mark_unclean(&self) {
+        self.has_lost.store(true, Ordering::Release);
+        self.forget_incarnations();
+    }
+
+    /// Returns the assigned directory if it has a folder of the partition, or else the first of `places`, which has the
+    /// newest folder. A choice among several makes the last stop count as unclean.
     pub(super) fn choose_copy(
         &self,
         partition: &TopicPartition,
@@ -115,9 +122,10 @@ impl Replicas {
             return assigned;
         }
         // The newest folder is only a guess, because the clock may have been set back.
-        if 1 < places.len() {
-            tracing::error!(%partition, "several log directories have this replica, and the controller knows none of them; using the newest, and this broker will register as stopped uncleanly");
-            self.has_lost.store(true, Ordering::Release);
+        if let [newest, _, ..] = places {
+            let directory = self.directories[*newest].path.display();
+            tracing::error!(%partition, %directory, "using the newest of several folders of a replica; this broker will register as stopped uncleanly");
+            self.mark_unclean();
         }
         places.first().copied()
     }
@@ -213,7 +221,8 @@ impl Replicas {
     }
 }
 
-/// Lists the folders of each partition in the directories of `log.dirs`, except strays. The newest folder comes first.
+/// Lists the folders of each partition in the directories of `log.dirs`, except strays. They are sorted by the time
+/// of their `partition.metadata`, the newest first.
 pub(super) fn found_folders(files: &dyn Files, directories: &[FoundDirectory]) -> FoundFolders {
     let mut found = FoundFolders::new();
     for (place, directory) in directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions) {
