@@ -170,7 +170,7 @@ impl Replicas {
     /// have seen: while the log is being opened, or a new leader's followers have not confirmed its records (KIP-207).
     pub fn served_offsets(&self, topic: TopicId, index: PartitionIndex) -> Option<(Offset, Offset)> {
         let (status, seen) = self.get(topic, index).ok()?.read_and_mark();
-        let knows_end = status.role.replicas == 1 || status.led_from().is_some_and(|led_from| led_from <= seen.mark);
+        let knows_end = status.led_from().is_some_and(|led_from| status.role.replicas == 1 || led_from <= seen.mark);
         (status.phase == Phase::Open && knows_end).then_some((status.log_start, seen.mark))
     }
 

@@ -226,6 +226,12 @@ impl PartitionStatus {
         (epoch == self.role.epoch).then_some(offset)
     }
 
+    /// Returns whether the only replica was elected after the last refresh, so that its high watermark may be as old as a
+    /// checkpoint. Unlike a leader with followers, it needs nothing but the log to know the right one.
+    fn awaits_refresh(&self) -> bool {
+        self.role.is_leader && self.role.replicas == 1 && self.led_from().is_none()
+    }
+
     /// Returns the offset that a follower must reach to join the ISR. Below it, the follower may have to start afresh.
     fn joins_from(&self) -> Option<Offset> {
         self.unfinished_copy.is_none().then_some(self.led_from()?.max(self.removals.end))
@@ -448,7 +454,7 @@ impl Partition {
         act: impl FnOnce(&mut LogState, Role) -> Result<T, E>,
     ) -> Result<T, E> {
         self.log.with(|slot| {
-            let status = self.status();
+            let (status, _) = self.status_to_serve(slot.as_mut());
             status.role.check(known)?;
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             act(state, status.role)

@@ -58,7 +58,8 @@ impl Partition {
         let end_of_last = offloaded.epochs.end_of(last, offloaded.end);
         let agrees =
             last == LeaderEpoch::NONE || end_of_last.is_some_and(|(epoch, end)| epoch == last && asked.offset <= end);
-        agrees && status.phase == Phase::Open && self.check_reader(&status, asked.current_epoch, scope).is_ok()
+        let is_ready = status.phase == Phase::Open && !status.awaits_refresh();
+        agrees && is_ready && self.check_reader(&status, asked.current_epoch, scope).is_ok()
     }
 
     /// Serves a valid fetch from tiered storage, or returns `None` while the records are loading.

@@ -244,7 +244,7 @@ impl Partition {
 
     fn fetch_locked(
         &self,
-        slot: Option<&mut LogState>,
+        mut slot: Option<&mut LogState>,
         asked: &PartitionRequest,
         scope: Scope,
         bytes_max: u32,
@@ -252,7 +252,7 @@ impl Partition {
     ) -> Fetched {
         let isolation = scope.isolation;
         let appended = (isolation == Isolation::Replicate).then(|| self.appended.seen());
-        let (status, seen) = self.read_and_mark();
+        let (status, seen) = self.status_to_serve(slot.as_deref_mut());
         let seen = appended.unwrap_or(seen);
         let role = status.role;
         if let Err(code) = self.check_reader(&status, asked.current_epoch, scope) {
@@ -412,7 +412,7 @@ impl PartitionStatus {
     /// Returns whether clients may be told the end. A new or restarted leader may have a lower high watermark than the
     /// one that they have already seen (KIP-207).
     fn knows_end(&self, found_end: Offset, high_watermark: Offset) -> bool {
-        1 == self.role.replicas || self.led_from().is_some_and(|led_from| led_from.max(found_end) <= high_watermark)
+        self.led_from().is_some_and(|led_from| 1 == self.role.replicas || led_from.max(found_end) <= high_watermark)
     }
 
     /// Returns a read without records.

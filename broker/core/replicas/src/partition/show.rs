@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use ottla_vocabulary::{LeaderEpoch, Offset};
-use ottla_waiting::Woken;
+use ottla_waiting::{Seen, Woken};
 
 use super::{LogState, Partition, PartitionStatus};
 
@@ -87,6 +87,15 @@ impl Partition {
             self.status.reset_and_wake(state.log.high_watermark(), |status| status.last_stable = last_stable);
         let (is_due, woken) = self.show(state);
         (is_due, reset.and(woken))
+    }
+
+    /// Returns the standing and its mark for a request that has locked the log. It does not wait for the refresh that an
+    /// election has queued on a disk thread, but does that itself if the standing [needs it](PartitionStatus::awaits_refresh).
+    pub(super) fn status_to_serve(&self, slot: Option<&mut LogState>) -> (PartitionStatus, Seen) {
+        let (status, seen) = self.read_and_mark();
+        let Some(state) = slot.filter(|_| status.awaits_refresh()) else { return (status, seen) };
+        drop(self.show(state));
+        self.read_and_mark()
     }
 
     /// Panics if a status with this high watermark breaks an invariant. Takes constant time.

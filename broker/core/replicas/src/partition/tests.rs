@@ -91,6 +91,54 @@ fn a_replica_that_was_replaced_is_not_the_only_one() {
     assert!(!partition.leads_alone(LeaderEpoch(0)));
 }
 
+/// Elects the only replica while its high watermark is at 0 and its log ends at 1, as after a restart with an old
+/// checkpoint. The disk's thread has yet to run.
+fn elect_alone(folder: &Path) -> (Simulated, Arc<Partition>) {
+    let (runtime, disks, partition) = open(folder);
+    let describe = |leader, others: &[NodeId], epoch| {
+        let (replicas, leader_epoch) = ([&[NodeId(1)], others].concat(), LeaderEpoch(epoch));
+        let described = Described { leader, isr: replicas.clone(), replicas, leader_epoch, ..Default::default() };
+        partition.describe(&disks, &described);
+    };
+    describe(Some(NodeId(1)), &[NodeId(2)], 0);
+    append_one(&runtime, &disks, &partition);
+    describe(None, &[], 1);
+    describe(Some(NodeId(1)), &[], 2);
+    assert_eq!(partition.read_and_mark().1.mark, Offset::ZERO);
+    (runtime, partition)
+}
+
+#[test]
+fn the_only_replica_lists_its_whole_log_as_soon_as_it_is_elected() {
+    for isolation in [Isolation::ReadUncommitted, Isolation::ReadCommitted] {
+        let folder = tempfile::tempdir().unwrap();
+        let (_runtime, partition) = elect_alone(folder.path());
+        let published = || partition.published_offset(isolation, LeaderEpoch(2), OffsetSpec::Latest);
+        assert_eq!(published(), None);
+        let listed = partition.list_offset(isolation, LeaderEpoch(2), OffsetSpec::Latest).unwrap();
+        assert_eq!((listed.offset, published()), (Offset(1), Some(listed)));
+    }
+}
+
+#[test]
+fn the_only_replica_serves_its_whole_log_as_soon_as_it_is_elected() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_runtime, partition) = elect_alone(folder.path());
+    let scope = Scope { isolation: Isolation::ReadUncommitted, any_replica: true };
+    let asked = PartitionRequest {
+        place: Place { topic: TopicKey::Name("flights".into()), partition: PartitionIndex(0) },
+        offset: Offset::ZERO,
+        log_start: Offset::NONE,
+        bytes_max: u32::MAX,
+        current_epoch: LeaderEpoch::NONE,
+        last_fetched_epoch: LeaderEpoch::NONE,
+    };
+    assert!(partition.idle(&asked, scope).is_none());
+    assert_eq!(partition.unread().code, ErrorCode::NotLeaderOrFollower);
+    let fetched = partition.fetch(&asked, scope, u32::MAX, true);
+    assert_eq!((fetched.read.high_watermark, fetched.span.is_some()), (Offset(1), true));
+}
+
 #[test]
 fn a_new_leader_cannot_check_an_emptied_log_with_an_open_transaction() {
     let folder = tempfile::tempdir().unwrap();

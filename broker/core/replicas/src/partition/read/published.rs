@@ -3,6 +3,7 @@
 use ottla_commit_log::SegmentPosition;
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_waiting::Seen;
+use ottla_wire::ErrorCode;
 
 use super::{Fetched, Isolation, PartitionRequest, Read, Scope};
 use crate::partition::{Partition, Phase};
@@ -19,6 +20,7 @@ impl Partition {
             Isolation::ReadUncommitted | Isolation::ReadCommitted => (seen.mark, LeaderEpoch::NONE),
         };
         let is_at_end = status.phase == Phase::Open
+            && !status.awaits_refresh()
             && self.check_reader(&status, asked.current_epoch, scope).is_ok()
             && asked.last_fetched_epoch == last_epoch
             // A consumer that comes from the leader may know more than a follower's high watermark.
@@ -33,6 +35,7 @@ impl Partition {
     pub(crate) fn unread(&self) -> Read {
         let (status, seen) = self.read_and_mark();
         match status.phase {
+            Phase::Open if status.awaits_refresh() => Read::failed(ErrorCode::NotLeaderOrFollower),
             Phase::Open | Phase::Opening => status.empty(seen.mark),
             Phase::Refused | Phase::Closed => Read::failed(status.absence()),
         }
