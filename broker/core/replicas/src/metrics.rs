@@ -167,10 +167,10 @@ impl Replicas {
     }
 
     /// Returns the log start offset and the high watermark of a partition, unless they could be lower than what clients
-    /// have seen: while the log is being opened, or a new leader's followers have not confirmed its records (KIP-207).
+    /// have seen: while the log is being opened, or a new leader does not know its high watermark yet (KIP-207).
     pub fn served_offsets(&self, topic: TopicId, index: PartitionIndex) -> Option<(Offset, Offset)> {
         let (status, seen) = self.get(topic, index).ok()?.read_and_mark();
-        let knows_end = status.led_from().is_some_and(|led_from| status.role.replicas == 1 || led_from <= seen.mark);
+        let knows_end = status.knows_end(status.found_end, seen.mark);
         (status.phase == Phase::Open && knows_end).then_some((status.log_start, seen.mark))
     }
 

@@ -140,7 +140,7 @@ pub(crate) struct PartitionStatus {
     /// The epoch of the record at the log start.
     pub(crate) start_epoch: Option<LeaderEpoch>,
     /// A copy of [`LogState::found_end`].
-    found_end: Offset,
+    pub(crate) found_end: Offset,
     /// The lowest log start offset of all replicas that may be elected.
     pub(crate) start_in_sync: Offset,
     pub(crate) last_stable: Offset,
@@ -226,8 +226,8 @@ impl PartitionStatus {
         (epoch == self.role.epoch).then_some(offset)
     }
 
-    /// Returns whether the only replica was elected after the last refresh, so that its high watermark may be as old as a
-    /// checkpoint. Unlike a leader with followers, it needs nothing but the log to know the right one.
+    /// Returns whether this node leads as the only replica, and has not refreshed the status in this leader epoch.
+    /// Until it does, the high watermark may come from an old checkpoint.
     fn awaits_refresh(&self) -> bool {
         self.role.is_leader && self.role.replicas == 1 && self.led_from().is_none()
     }

@@ -411,7 +411,7 @@ impl Partition {
 impl PartitionStatus {
     /// Returns whether clients may be told the end. A new or restarted leader may have a lower high watermark than the
     /// one that they have already seen (KIP-207).
-    fn knows_end(&self, found_end: Offset, high_watermark: Offset) -> bool {
+    pub(crate) fn knows_end(&self, found_end: Offset, high_watermark: Offset) -> bool {
         self.led_from().is_some_and(|led_from| 1 == self.role.replicas || led_from.max(found_end) <= high_watermark)
     }
 

@@ -89,8 +89,8 @@ impl Partition {
         (is_due, reset.and(woken))
     }
 
-    /// Returns the standing and its mark for a request that has locked the log. It does not wait for the refresh that an
-    /// election has queued on a disk thread, but does that itself if the standing [needs it](PartitionStatus::awaits_refresh).
+    /// Returns the status and the high watermark for a request that has locked the log. Refreshes them first if the
+    /// partition [awaits a refresh](PartitionStatus::awaits_refresh), because the queued one may not have run yet.
     pub(super) fn status_to_serve(&self, slot: Option<&mut LogState>) -> (PartitionStatus, Seen) {
         let (status, seen) = self.read_and_mark();
         let Some(state) = slot.filter(|_| status.awaits_refresh()) else { return (status, seen) };

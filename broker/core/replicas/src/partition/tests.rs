@@ -92,7 +92,7 @@ fn a_replica_that_was_replaced_is_not_the_only_one() {
 }
 
 /// Elects the only replica while its high watermark is at 0 and its log ends at 1, as after a restart with an old
-/// checkpoint. The disk's thread has yet to run.
+/// checkpoint. The queued refresh has not run yet.
 fn elect_alone(folder: &Path) -> (Simulated, Arc<Partition>) {
     let (runtime, disks, partition) = open(folder);
     let describe = |leader, others: &[NodeId], epoch| {

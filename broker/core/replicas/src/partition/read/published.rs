@@ -35,6 +35,7 @@ impl Partition {
     pub(crate) fn unread(&self) -> Read {
         let (status, seen) = self.read_and_mark();
         match status.phase {
+            // An empty response would report a stale high watermark. Clients retry this error.
             Phase::Open if status.awaits_refresh() => Read::failed(ErrorCode::NotLeaderOrFollower),
             Phase::Open | Phase::Opening => status.empty(seen.mark),
             Phase::Refused | Phase::Closed => Read::failed(status.absence()),
