@@ -20,6 +20,9 @@ use crate::cluster::copy;
 use crate::cluster::member::Member;
 use crate::model::{Kept, Violation};
 
+/// A replica's batches beyond the journal, by base offset.
+type Tail = BTreeMap<Offset, Vec<u8>>;
+
 pub(in crate::cluster) struct Witness {
     topic: &'static str,
     /// The newest image that has the topic. Brokers go on serving a deleted topic until they learn of the deletion.
@@ -36,6 +39,9 @@ pub(in crate::cluster) struct Witness {
     pub(super) unindexed: Option<Range<Offset>>,
     /// The open replicas, by place.
     pub(super) replicas: BTreeMap<usize, Replica>,
+    /// The tail that each closed replica left, by place. A broker may commit a batch in its last step, and apply retention
+    /// to it before the replica is observed again.
+    closed_tails: BTreeMap<usize, Tail>,
     /// The policy of each running broker, with the end of the image from which it comes.
     known: BTreeMap<usize, (Offset, Policy)>,
     /// The replicas that a reassignment is adding.
@@ -52,8 +58,7 @@ pub(super) struct Replica {
     epoch: LeaderEpoch,
     producers: usize,
     folder: Option<PathBuf>,
-    /// Its batches beyond the journal, by base offset.
-    tail: BTreeMap<Offset, Vec<u8>>,
+    tail: Tail,
 }
 
 impl Witness {
@@ -68,6 +73,7 @@ impl Witness {
             removed_end: Offset::ZERO,
             unindexed: None,
             replicas: BTreeMap::new(),
+            closed_tails: BTreeMap::new(),
             known: BTreeMap::new(),
             adding: Vec::new(),
         }
@@ -92,8 +98,11 @@ impl Witness {
             if image.cluster.broker(NodeId(member.id)).is_some() {
                 self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
             }
-            if self.observe(place, member, &image).is_none() {
-                self.replicas.remove(&place);
+            if self.observe(place, member, &image).is_none()
+                && let Some(mut replica) = self.replicas.remove(&place)
+            {
+                replica.read_tail(member, name, self.journal.end());
+                self.closed_tails.insert(place, replica.tail);
             }
         }
         let named = |violation: Violation| Violation(format!("{name}: {}", violation.0));
@@ -149,6 +158,10 @@ impl Witness {
         }
         let now = node.replicas.partition_metrics(image.topics.by_text(self.topic)?.id, PartitionIndex(0))?;
         let replica = self.replicas.entry(place).or_default();
+        if let Some(tail) = self.closed_tails.remove(&place) {
+            // The uncommitted rest may have been lost, so it is read again.
+            replica.tail.extend(tail.into_iter().filter(|(base, _)| *base < now.high_watermark));
+        }
         if now.is_leader && now.leader_epoch == replica.epoch && now.producers < replica.producers {
             self.journal.features.insert(Feature::ProducerExpiry);
         }
