@@ -44,7 +44,7 @@ fn the_seeds_of_rare_cases_pass() {
     tally(117_898_064_565_549); // a paused controller wakes up with outdated retention settings
     tally(117_898_064_565_750); // a replica offloads on a full disk, and later leads while the store is away
     tally(117_898_064_569_956); // a new replica copies a batch that straddles the log start, crashes, and leads
-    tally(117_908_279_265_127); // a leader commits in its last step, and applies retention before it registers again
+    tally(117_908_279_265_127); // a leader commits as it stops, and applies retention before it registers again
 }
 
 #[test]

@@ -39,8 +39,8 @@ pub(in crate::cluster) struct Witness {
     pub(super) unindexed: Option<Range<Offset>>,
     /// The open replicas, by place.
     pub(super) replicas: BTreeMap<usize, Replica>,
-    /// The tail that each closed replica left, by place. A broker may commit a batch in its last step, and apply retention
-    /// to it before the replica is observed again.
+    /// The tail that each closed replica left, by place. A broker may commit a batch just before it stops, and apply
+    /// retention to it before the replica is observed again.
     closed_tails: BTreeMap<usize, Tail>,
     /// The policy of each running broker, with the end of the image from which it comes.
     known: BTreeMap<usize, (Offset, Policy)>,
@@ -159,7 +159,7 @@ impl Witness {
         let now = node.replicas.partition_metrics(image.topics.by_text(self.topic)?.id, PartitionIndex(0))?;
         let replica = self.replicas.entry(place).or_default();
         if let Some(tail) = self.closed_tails.remove(&place) {
-            // The uncommitted rest may have been lost, so it is read again.
+            // Only committed batches are kept. A crash may have lost the others, so `read_tail` reads them again.
             replica.tail.extend(tail.into_iter().filter(|(base, _)| *base < now.high_watermark));
         }
         if now.is_leader && now.leader_epoch == replica.epoch && now.producers < replica.producers {
