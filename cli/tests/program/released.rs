@@ -62,6 +62,36 @@ fn format_3_opens_with_its_transactions_and_groups() {
 }
 
 #[test]
+fn format_4_opens_with_its_transactions_and_groups() {
+    let (shell, _broker) = open(4);
+    continue_transactions_and_groups(&shell);
+}
+
+#[test]
+fn records_that_only_a_journal_of_format_4_has_are_replayed() {
+    let mut shell = extract("format-4");
+    shell.run("test ! -s data/synced-0/00000000000000000000.log");
+    let _broker = start(&mut shell, &[]);
+    shell.run("echo 201 | ottla produce synced");
+    shell.run("cmp <(seq 201) <(ottla consume synced --end)");
+}
+
+#[test]
+fn a_deleted_topic_of_format_4_is_in_the_audit_trail_and_comes_back_from_the_trash() {
+    let mut shell = extract("format-4");
+    let properties =
+        ["ottla.audit.enable=true", "ottla.audit.retention.ms=-1", "ottla.trash.disk.used.percent.max=100"];
+    let _broker = start(&mut shell, &properties);
+    // This command waits until the coordinator has loaded its groups.
+    shell.run("ottla groups describe readers");
+    let trail = shell.run("ottla audit --topic deleted");
+    assert!(trail.contains("Created topic deleted") && trail.contains("Deleted topic deleted"), "{trail}");
+    shell.run("ottla topics restore deleted");
+    shell.run("cmp <(seq 50) <(ottla consume deleted --end)");
+    assert_eq!(shell.cells("ottla groups describe latecomers", "currentOffset logEndOffset"), "20 50");
+}
+
+#[test]
 fn a_log_of_format_3_recovers_from_its_resume_point() {
     let mut shell = extract("format-3");
     let _broker = start(&mut shell, &[]);
@@ -84,6 +114,11 @@ fn a_token_of_format_2_logs_in_as_its_owner_unless_it_was_revoked() {
 #[test]
 fn a_token_of_format_3_logs_in_as_its_owner_unless_it_was_revoked() {
     check_tokens(3);
+}
+
+#[test]
+fn a_token_of_format_4_logs_in_as_its_owner_unless_it_was_revoked() {
+    check_tokens(4);
 }
 
 fn check_tokens(format: u8) {
@@ -121,6 +156,11 @@ async fn a_streams_group_of_format_2_continues_without_a_rebalance() {
 #[tokio::test]
 async fn a_streams_group_of_format_3_continues_without_a_rebalance() {
     continue_streams_group(3, "9Zq5DYDSTduYkWCkLzctEw", 6).await;
+}
+
+#[tokio::test]
+async fn a_streams_group_of_format_4_continues_without_a_rebalance() {
+    continue_streams_group(4, "VBeIEV6gRNmM0QZWJjxHEA", 6).await;
 }
 
 async fn continue_streams_group(format: u8, member_id: &str, repartition_offset: i64) {

@@ -28,6 +28,11 @@ log.flush.offset.checkpoint.interval.ms=1000
 log.initial.task.delay.ms=1000
 offsets.topic.num.partitions=1
 offsets.topic.replication.factor=1
+ottla.audit.enable=true
+ottla.audit.retention.ms=-1
+ottla.journal.bytes=1048576
+ottla.trash.disk.used.percent.max=100
+ottla.trash.retention.ms=$((100 * 365 * 24 * 3600 * 1000))
 transaction.state.log.num.partitions=1
 transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
@@ -50,13 +55,25 @@ ottla consume plain --group readers --group-protocol classic -n 1200 >/dev/null
 ottla topics create transactions --partitions 1 --config retention.ms=-1
 seq 3 | ottla produce transactions --transactional-id writer
 ottla produce transactions --transactional-id writer < <(echo aborted && sleep 5) &
-ottla consume transactions -n 4 >/dev/null
+ottla consume transactions --isolation-level read_uncommitted -n 4 >/dev/null
 ottla transactions force-terminate writer
 wait $! || true
 echo 4 | ottla produce transactions --transactional-id writer
 ottla consume packed --group members --group-protocol consumer -n 150 >/dev/null
+ottla topics create deleted --partitions 1 --config retention.ms=-1
+seq 50 | ottla produce deleted
+ottla consume deleted --group latecomers -n 20 >/dev/null
+ottla topics delete deleted
+await ottla topics restore deleted --dry-run
+await bash -c 'ottla audit --topic deleted | grep Deleted'
+# These records come last, because a checkpoint would sync their segment.
+ottla topics create synced --partitions 1 --config retention.ms=-1 --config flush.messages=1
+for first in 1 51 101 151; do seq $first $((first + 49)) | ottla produce synced; done
 
 trap - EXIT
 kill -KILL $process
 wait $process || true
+# A power loss would leave only the journal's copy.
+test "$(grep --count 'synced 0 [1-9]' data/recovery-point-offset-checkpoint)" = 0
+truncate --size 0 data/synced-0/00000000000000000000.log
 tar --create --sparse --gzip --numeric-owner --owner 0 --group 0 --file "$archive" data

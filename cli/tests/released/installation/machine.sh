@@ -36,6 +36,10 @@ prints() {
 
 standby() { OTTLA_BOOTSTRAP_SERVER=127.0.0.1:9095 "$@"; }
 
+# The two ends of the migration.
+old() { OTTLA_BOOTSTRAP_SERVER=127.0.0.1:9098 "$@"; }
+new() { OTTLA_BOOTSTRAP_SERVER=127.0.0.1:9099 "$@"; }
+
 # Runs a command of `ottla` as the owner of the cluster that has a tenant.
 as_owner() { env -u OTTLA_BOOTSTRAP_SERVER ottla "$@" --cluster shared; }
 

@@ -36,8 +36,13 @@ spec:
       metadata.log.max.record.bytes.between.snapshots: 4096
       offsets.retention.minutes: 100000000
       offsets.topic.num.partitions: 1
+      ottla.audit.enable: true
+      ottla.audit.retention.ms: -1
       ottla.diskless.parcel.min.bytes: 0
       ottla.diskless.timeout.ms: 10000
+      ottla.journal.bytes: 1048576
+      ottla.trash.disk.used.percent.max: 100
+      ottla.trash.retention.ms: 3153600000000
       remote.log.manager.task.interval.ms: 1000
       share.coordinator.state.topic.num.partitions: 1
       transaction.state.log.num.partitions: 1
@@ -196,3 +201,51 @@ spec:
     acls:
     - {resource: {type: topic, name: team., patternType: prefix}, operations: [Read]}
     - {resource: {type: group, name: team., patternType: prefix}, operations: [Read]}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaNodePool
+metadata: {name: leaving, labels: {strimzi.io/cluster: old}}
+spec:
+  replicas: 1
+  roles: [controller, broker]
+  storage: {type: persistent-claim, size: 1Gi}
+---
+# The two ends of a migration.
+apiVersion: kafka.strimzi.io/v1
+kind: Kafka
+metadata: {name: old}
+spec:
+  clusterCa: {validityDays: 36500}
+  clientsCa: {validityDays: 36500}
+  kafka:
+    listeners: [{name: plain, port: 9098, type: internal, tls: false}]
+    authorization: {type: simple, superUsers: [ANONYMOUS]}
+    config:
+      group.initial.rebalance.delay.ms: 0
+      log.retention.ms: -1
+      offsets.retention.minutes: 100000000
+      offsets.topic.num.partitions: 1
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaNodePool
+metadata: {name: arriving, labels: {strimzi.io/cluster: new}}
+spec:
+  replicas: 1
+  roles: [controller, broker]
+  storage: {type: persistent-claim, size: 1Gi}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: Kafka
+metadata: {name: new}
+spec:
+  clusterCa: {validityDays: 36500}
+  clientsCa: {validityDays: 36500}
+  kafka:
+    listeners: [{name: plain, port: 9099, type: internal, tls: false}]
+    authorization: {type: simple, superUsers: [ANONYMOUS]}
+    config:
+      group.initial.rebalance.delay.ms: 0
+      log.retention.ms: -1
+      offsets.retention.minutes: 100000000
+      offsets.topic.num.partitions: 1
+      transaction.state.log.num.partitions: 1

@@ -57,6 +57,29 @@ check_tenant() {
     as_owner consume team.events --end | diff - <(seq 6)
 }
 
+check_safety_net() {
+    ottla consume synced --end | diff - <(seq 100)
+    await prints 'Created topic deleted.*Deleted topic deleted' ottla audit --topic deleted
+    await ottla topics restore deleted --dry-run
+    ottla topics restore deleted
+    ottla consume deleted --group latecomers --end | diff - <(seq 21 50)
+}
+
+check_migration() {
+    echo 7 | new ottla produce moved
+    new ottla consume moved --end | diff - <(seq 7)
+    prints 'ottla.hold' new ottla configs describe --topic waiting
+    echo 6 | old ottla produce waiting
+    new consume waiting -n 6 | diff - <(seq 6)
+    await prints 'is ready' new ottla migrate status
+    new ottla migrate release --all --confirm
+    echo 7 | new ottla produce waiting
+    new consume waiting --group movers -n 5 | diff - <(seq 3 7)
+    prints 'User:eve' new ottla acls list
+    prints 'User:svc_Orders' new ottla acls list
+    new ottla migrate verify --from old.properties
+}
+
 digest() { records "$1" | sha256sum; }
 
 tar --extract --no-same-owner --file "$(dirname "$0")/format-$format.tar.gz"
@@ -66,7 +89,8 @@ if ((3 <= format)); then
 fi
 # Once they run, the other replicas would repair one that cannot be read.
 ottla dump-log .ottla/default/volumes/*/kafka-log*
-ottla up --detach -f manifests.yaml
+# Without `-f`, the manifests that were applied later run too.
+if ((4 <= format)); then ottla up --detach; else ottla up --detach -f manifests.yaml; fi
 check_contents
 await prints '^$' ottla topics describe --under-replicated-partitions
 
@@ -102,6 +126,10 @@ if ((3 <= format)); then
     check_diskless
     check_failback
     check_tenant
+fi
+if ((4 <= format)); then
+    check_safety_net
+    check_migration
 fi
 
 # A new backup builds on the release's, of which a copy is restored into a new cluster.

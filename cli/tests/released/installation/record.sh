@@ -40,6 +40,21 @@ echo 8 | ottla produce payments
 prints '^7$' consume payments --group cashier -n 1
 await prints 'shop.payments +0 +7 +8 ' standby ottla groups describe cashier
 
+# A migration that has moved one topic, and holds another topic and a group.
+for topic in moved waiting; do
+    old ottla topics create $topic
+    seq 5 | old ottla produce $topic
+done
+old consume waiting --group movers -n 2
+old ottla acls add --allow-principal User:svc_Orders --operation Read --operation Write --topic '*' --group '*'
+old ottla acls add --deny-principal User:eve --operation Read --topic waiting
+echo bootstrap.servers=127.0.0.1:9098 >old.properties
+new ottla migrate plan --from old.properties --fence --no-users --kafka new >move.yaml
+ottla apply -f move.yaml
+await prints 'is ready' new ottla migrate status
+new ottla migrate release --topic moved --confirm
+echo 6 | new ottla produce moved
+
 cp -r .ottla/team expected
 as_owner topics create private
 seq 5 | as_tenant password produce team.events
@@ -57,6 +72,12 @@ done
 ottla topics create compacted --config cleanup.policy=compact,segment.ms=1,min.cleanable.dirty.ratio=0
 for record in a:old b:kept a:new c:last; do echo $record | ottla produce compacted -K :; done
 await prints ^kept ottla consume compacted --end
+
+ottla topics create deleted
+seq 50 | ottla produce deleted
+ottla consume deleted --group latecomers -n 20
+ottla topics delete deleted
+await ottla topics restore deleted --dry-run
 
 ottla topics create jobs
 ottla configs alter --group workers --add-config share.auto.offset.reset=earliest
@@ -100,7 +121,10 @@ back_up
 # This transaction is still open at the end.
 ottla topics create interrupted
 ottla produce interrupted --transactional-id interrupted < <(echo aborted && sleep 600) &
-ottla consume interrupted -n 1
+ottla consume interrupted --isolation-level read_uncommitted -n 1
+
+ottla topics create synced --config flush.messages=1
+seq 100 | ottla produce synced
 
 # A broker deletes its parcels after 30 seconds, so these records come last. The first write of a leader epoch gets no parcel.
 for first in 101 126 151 176; do seq $first $((first + 24)) | ottla produce diskless; done

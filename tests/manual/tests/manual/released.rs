@@ -18,6 +18,11 @@ fn format_3_opens_with_its_parcels_its_tenant_and_its_failback() {
     check("3");
 }
 
+#[test]
+fn format_4_opens_with_its_trash_its_audit_trail_and_its_migration() {
+    check("4");
+}
+
 fn check(format: &str) {
     let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
     let journal = tempfile::NamedTempFile::new().unwrap();

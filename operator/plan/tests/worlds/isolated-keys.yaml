@@ -1,0 +1,977 @@
+# The objects of a Kafka with ottla.io/isolate-keys and the pool `dual`, as the plan of 288e41c5 left them in the tests' Kubernetes.
+# These keys protect nothing.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  annotations:
+    ottla.io/applied: 8fb61568775314ba8ef3c84f8a60d270
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  name: my-cluster-kafka
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-1
+---
+apiVersion: v1
+data:
+  my-cluster-dual-0.tls.properties: |
+    advertised.listeners=CONTROLPLANE-9090://my-cluster-dual-0.my-cluster-kafka-brokers.streams.svc:9090,REPLICATION-9091://my-cluster-dual-0.my-cluster-kafka-brokers.streams.svc:9091,PLAIN-9092://my-cluster-dual-0.my-cluster-kafka-brokers.streams.svc:9092
+    broker.heartbeat.interval.ms=500
+    broker.session.timeout.ms=3000
+    config.providers=ottla-key
+    config.providers.ottla-key.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+    controller.listener.names=CONTROLPLANE-9090
+    controller.quorum.auto.join.enable=true
+    controller.quorum.bootstrap.servers=my-cluster-dual-0.my-cluster-kafka-brokers.streams.svc:9090,my-cluster-dual-1.my-cluster-kafka-brokers.streams.svc:9090,my-cluster-dual-2.my-cluster-kafka-brokers.streams.svc:9090
+    inter.broker.listener.name=REPLICATION-9091
+    listener.name.controlplane-9090.ssl.allow.san.changes=true
+    listener.name.controlplane-9090.ssl.client.auth=required
+    listener.name.controlplane-9090.ssl.keystore.location=/etc/ottla-certificates/my-cluster-dual-0.pem
+    listener.name.controlplane-9090.ssl.keystore.type=PEM
+    listener.name.controlplane-9090.ssl.truststore.location=/etc/ottla-certificates/ca.crt
+    listener.name.controlplane-9090.ssl.truststore.type=PEM
+    listener.name.replication-9091.ssl.allow.san.changes=true
+    listener.name.replication-9091.ssl.client.auth=required
+    listener.name.replication-9091.ssl.keystore.location=/etc/ottla-certificates/my-cluster-dual-0.pem
+    listener.name.replication-9091.ssl.keystore.type=PEM
+    listener.name.replication-9091.ssl.truststore.location=/etc/ottla-certificates/ca.crt
+    listener.name.replication-9091.ssl.truststore.type=PEM
+    listener.security.protocol.map=CONTROLPLANE-9090:SSL,REPLICATION-9091:SSL,PLAIN-9092:PLAINTEXT
+    listeners=CONTROLPLANE-9090://0.0.0.0:9090,REPLICATION-9091://0.0.0.0:9091,PLAIN-9092://0.0.0.0:9092
+    log.dirs=/var/lib/kafka/data/kafka-log0
+    metadata.log.dir=/var/lib/kafka/data/kafka-log0
+    min.insync.replicas=1
+    node.id=0
+    offsets.topic.replication.factor=3
+    ottla.reserved.principals=User:CN=my-cluster-kafka,O=io.strimzi;User:CN=cluster-operator,O=io.strimzi
+    ottla.trash.retention.ms=86400000
+    ottla.unbound.node.principals=User:CN=my-cluster-kafka,O=io.strimzi
+    process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
+  my-cluster-dual-1.tls.properties: |
+    advertised.listeners=CONTROLPLANE-9090://my-cluster-dual-1.my-cluster-kafka-brokers.streams.svc:9090,REPLICATION-9091://my-cluster-dual-1.my-cluster-kafka-brokers.streams.svc:9091,PLAIN-9092://my-cluster-dual-1.my-cluster-kafka-brokers.streams.svc:9092
+    broker.heartbeat.interval.ms=500
+    broker.session.timeout.ms=3000
+    config.providers=ottla-key
+    config.providers.ottla-key.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+    controller.listener.names=CONTROLPLANE-9090
+    controller.quorum.auto.join.enable=true
+    controller.quorum.bootstrap.servers=my-cluster-dual-0.my-cluster-kafka-brokers.streams.svc:9090,my-cluster-dual-1.my-cluster-kafka-brokers.streams.svc:9090,my-cluster-dual-2.my-cluster-kafka-brokers.streams.svc:9090
+    inter.broker.listener.name=REPLICATION-9091
+    listener.name.controlplane-9090.ssl.allow.san.changes=true
+    listener.name.controlplane-9090.ssl.client.auth=required
+    listener.name.controlplane-9090.ssl.keystore.location=/etc/ottla-certificates/my-cluster-dual-1.pem
+    listener.name.controlplane-9090.ssl.keystore.type=PEM
+    listener.name.controlplane-9090.ssl.truststore.location=/etc/ottla-certificates/ca.crt
+    listener.name.controlplane-9090.ssl.truststore.type=PEM
+    listener.name.replication-9091.ssl.allow.san.changes=true
+    listener.name.replication-9091.ssl.client.auth=required
+    listener.name.replication-9091.ssl.keystore.location=/etc/ottla-certificates/my-cluster-dual-1.pem
+    listener.name.replication-9091.ssl.keystore.type=PEM
+    listener.name.replication-9091.ssl.truststore.location=/etc/ottla-certificates/ca.crt
+    listener.name.replication-9091.ssl.truststore.type=PEM
+    listener.security.protocol.map=CONTROLPLANE-9090:SSL,REPLICATION-9091:SSL,PLAIN-9092:PLAINTEXT
+    listeners=CONTROLPLANE-9090://0.0.0.0:9090,REPLICATION-9091://0.0.0.0:9091,PLAIN-9092://0.0.0.0:9092
+    log.dirs=/var/lib/kafka/data/kafka-log1
+    metadata.log.dir=/var/lib/kafka/data/kafka-log1
+    min.insync.replicas=1
+    node.id=1
+    offsets.topic.replication.factor=3
+    ottla.reserved.principals=User:CN=my-cluster-kafka,O=io.strimzi;User:CN=cluster-operator,O=io.strimzi
+    ottla.trash.retention.ms=86400000
+    ottla.unbound.node.principals=User:CN=my-cluster-kafka,O=io.strimzi
+    process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
+  my-cluster-dual-2.tls.properties: |
+    advertised.listeners=CONTROLPLANE-9090://my-cluster-dual-2.my-cluster-kafka-brokers.streams.svc:9090,REPLICATION-9091://my-cluster-dual-2.my-cluster-kafka-brokers.streams.svc:9091,PLAIN-9092://my-cluster-dual-2.my-cluster-kafka-brokers.streams.svc:9092
+    broker.heartbeat.interval.ms=500
+    broker.session.timeout.ms=3000
+    config.providers=ottla-key
+    config.providers.ottla-key.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+    controller.listener.names=CONTROLPLANE-9090
+    controller.quorum.auto.join.enable=true
+    controller.quorum.bootstrap.servers=my-cluster-dual-0.my-cluster-kafka-brokers.streams.svc:9090,my-cluster-dual-1.my-cluster-kafka-brokers.streams.svc:9090,my-cluster-dual-2.my-cluster-kafka-brokers.streams.svc:9090
+    inter.broker.listener.name=REPLICATION-9091
+    listener.name.controlplane-9090.ssl.allow.san.changes=true
+    listener.name.controlplane-9090.ssl.client.auth=required
+    listener.name.controlplane-9090.ssl.keystore.location=/etc/ottla-certificates/my-cluster-dual-2.pem
+    listener.name.controlplane-9090.ssl.keystore.type=PEM
+    listener.name.controlplane-9090.ssl.truststore.location=/etc/ottla-certificates/ca.crt
+    listener.name.controlplane-9090.ssl.truststore.type=PEM
+    listener.name.replication-9091.ssl.allow.san.changes=true
+    listener.name.replication-9091.ssl.client.auth=required
+    listener.name.replication-9091.ssl.keystore.location=/etc/ottla-certificates/my-cluster-dual-2.pem
+    listener.name.replication-9091.ssl.keystore.type=PEM
+    listener.name.replication-9091.ssl.truststore.location=/etc/ottla-certificates/ca.crt
+    listener.name.replication-9091.ssl.truststore.type=PEM
+    listener.security.protocol.map=CONTROLPLANE-9090:SSL,REPLICATION-9091:SSL,PLAIN-9092:PLAINTEXT
+    listeners=CONTROLPLANE-9090://0.0.0.0:9090,REPLICATION-9091://0.0.0.0:9091,PLAIN-9092://0.0.0.0:9092
+    log.dirs=/var/lib/kafka/data/kafka-log2
+    metadata.log.dir=/var/lib/kafka/data/kafka-log2
+    min.insync.replicas=1
+    node.id=2
+    offsets.topic.replication.factor=3
+    ottla.reserved.principals=User:CN=my-cluster-kafka,O=io.strimzi;User:CN=cluster-operator,O=io.strimzi
+    ottla.trash.retention.ms=86400000
+    ottla.unbound.node.principals=User:CN=my-cluster-kafka,O=io.strimzi
+    process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
+  quorum: --no-initial-controllers
+kind: ConfigMap
+metadata:
+  annotations:
+    ottla.io/applied: 5c8f2774f2c60259161fe429a1134230
+    ottla.io/founded-on: uid-14
+    ottla.io/founded-with-trash: 'true'
+    ottla.io/node-ids: '{"my-cluster-dual-0":0,"my-cluster-dual-1":1,"my-cluster-dual-2":2}'
+    ottla.io/offsets-copies: '3'
+    ottla.io/template-origin: '{"askedFor":"8e5a525f9d333b00218cd7b09d2faef6","operator":"3c4bd5cfdf6fc3002090a5da97b2014f","release":{"image":"localhost/ottla/broker:1.0.0","version":"1.0.0"},"revision":"424b0ffbf516c481ccc7cbd6be48239e"}'
+    strimzi.io/storage: '{"metadata":0,"volumes":[{"class":null,"deleteClaim":false,"id":null,"selector":{},"size":"1Gi","type":"persistent-claim","volumeAttributesClass":null}]}'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: my-cluster-dual-config
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-2
+status: null
+---
+apiVersion: v1
+data:
+  ca.key: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCk1JR0hBZ0VBTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEJHMHdhd0lCQVFRZ1lIV1VsWTJJdW9lNVNjZWIKVkRLL2VnQUhLbGYvTGRtTVNEenRvQnJ2SzRhaFJBTkNBQVJXWGc2UUh4MDVRL0pRWnY4UHNCKzBjTmJkY3JHZwp5NGx3ZnJNL1BITERla3R6bHlvc2luVEFteHh5U0FxbXgrYzZHVGppRnczZkV1dmx3SjdiZDd6RQotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCg==
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: bc6162c7f338a92850601269baf375ad
+    strimzi.io/ca-key-generation: '0'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: certificate-authority
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: certificate-authority
+    strimzi.io/kind: Kafka
+    strimzi.io/name: strimzi
+  name: my-cluster-clients-ca
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-5
+---
+apiVersion: v1
+data:
+  ca.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJtakNDQVVHZ0F3SUJBZ0lPQVp0MjJxZ0FUUC81UGdja2g0SXdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4cFpXNTBjeTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1DMHhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkZqQVVCZ05WQkFNTURXTnNhV1Z1ZEhNdFkyRWdkakF3V1RBVEJnY3Foa2pPUFFJQkJnZ3Foa2pPUFFNQkJ3TkMKQUFSV1hnNlFIeDA1US9KUVp2OFBzQiswY05iZGNyR2d5NGx3ZnJNL1BITERla3R6bHlvc2luVEFteHh5U0FxbQp4K2M2R1RqaUZ3M2ZFdXZsd0o3YmQ3ekVvMFV3UXpBT0JnTlZIUThCQWY4RUJBTUNBUVl3SFFZRFZSME9CQllFCkZFei8rVDRISkllQ0tlNXRIdU9kYmVTd0xWcmJNQklHQTFVZEV3RUIvd1FJTUFZQkFmOENBUUF3Q2dZSUtvWkkKemowRUF3SURSd0F3UkFJZ1dKbmhpcFgxZnJaMnRzd1BtaFp4NU5ibG1mZ3V1N1BmMGVCQlJqeWxPclFDSURyTQpMWStzYXdHR25sSnlodHpkSzJacUNVQUEvRHc2R2ppREJKNCtUMzlyCi0tLS0tRU5EIENFUlRJRklDQVRFLS0tLS0K
+  ca.p12: MIICggIBAzCCAjQGCSqGSIb3DQEHAaCCAiUEggIhMIICHTCCAhkGCSqGSIb3DQEHAaCCAgoEggIGMIICAjCCAf4GCyqGSIb3DQEMCgEDoIIBtjCCAbIGCiqGSIb3DQEJFgGgggGiBIIBnjCCAZowggFBoAMCAQICDgGbdtqoAEz/+T4HJIeCMAoGCCqGSM49BAMCMC0xEzARBgNVBAoMCmlvLnN0cmltemkxFjAUBgNVBAMMDWNsaWVudHMtY2EgdjAwHhcNMjUxMjMxMjM1NTAwWhcNMjcwMTAxMDAwMDAwWjAtMRMwEQYDVQQKDAppby5zdHJpbXppMRYwFAYDVQQDDA1jbGllbnRzLWNhIHYwMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEVl4OkB8dOUPyUGb/D7AftHDW3XKxoMuJcH6zPzxyw3pLc5cqLIp0wJscckgKpsfnOhk44hcN3xLr5cCe23e8xKNFMEMwDgYDVR0PAQH/BAQDAgEGMB0GA1UdDgQWBBRM//k+BySHginubR7jnW3ksC1a2zASBgNVHRMBAf8ECDAGAQH/AgEAMAoGCCqGSM49BAMCA0cAMEQCIFiZ4YqV9X62drbMD5oWceTW5Zn4Lruz39HgQUY8pTq0AiA6zC2PrGsBhp5Scobc3StmaglAAPw8Oho4gwSePk9/azE1MBYGDGCGSAGG+WatynsBATEGBgRVHSUAMBsGCSqGSIb3DQEJFDEOHgwAYwBhAC4AYwByAHQwRTAxMA0GCWCGSAFlAwQCAQUABCDreHR3c5vLADY9fCQdS+oDzxO2Zp0ebxwutbbEtJsJZwQQ0WHy3evRoN5d2pRewP8N9g==
+  ca.password: eGd0dWpuZ3N5ZHZhc3dkaQ==
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: b5a06fb71f037e033c0bec0874697319
+    strimzi.io/ca-cert-generation: '0'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: certificate-authority
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: certificate-authority
+    strimzi.io/kind: Kafka
+    strimzi.io/name: strimzi
+  name: my-cluster-clients-ca-cert
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-6
+---
+apiVersion: v1
+data:
+  ca.key: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCk1JR0hBZ0VBTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEJHMHdhd0lCQVFRZ05Qa2V0YXVpanROR0IwRVMKUFhreUNwWVdxQTl3RkVpT2p3U1l2bk1QY01LaFJBTkNBQVNmUUEyL3hCMjlIL3MrcDV4MEgxMjZmZWJCNmZzcgpCT29Cc2NNSzRMdDJydTkzalh6dWtGRk9vb0dXWGVFU2xrQXFqeTVmN09uSDlaYksxQm05ME5VZQotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCg==
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: 9d18f273d916ea421a0f5cc100610963
+    strimzi.io/ca-key-generation: '0'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: certificate-authority
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: certificate-authority
+    strimzi.io/kind: Kafka
+    strimzi.io/name: strimzi
+  name: my-cluster-cluster-ca
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-3
+---
+apiVersion: v1
+data:
+  ca.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJtekNDQVVHZ0F3SUJBZ0lPQVp0MjJxZ0ExUzNiWm5GRlNBRXdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1DMHhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkZqQVVCZ05WQkFNTURXTnNkWE4wWlhJdFkyRWdkakF3V1RBVEJnY3Foa2pPUFFJQkJnZ3Foa2pPUFFNQkJ3TkMKQUFTZlFBMi94QjI5SC9zK3A1eDBIMTI2ZmViQjZmc3JCT29Cc2NNSzRMdDJydTkzalh6dWtGRk9vb0dXWGVFUwpsa0Fxank1ZjdPbkg5WmJLMUJtOTBOVWVvMFV3UXpBT0JnTlZIUThCQWY4RUJBTUNBUVl3SFFZRFZSME9CQllFCkZOVXQyMlp4UlVnQkMxd2JaZ0lFUDlUcUlhalpNQklHQTFVZEV3RUIvd1FJTUFZQkFmOENBUUF3Q2dZSUtvWkkKemowRUF3SURTQUF3UlFJaEFOUFBrS3RiV3ZSMXk0SkxFKzVEcEpadWJhbzA4OU5CZmVLb0pZbTVDWXlxQWlCVQpsa2tQcmZuSFBpQXdTbU00WGY2MVRLSnJUa0I2OXFzc2dka0krSGIraVE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
+  ca.p12: MIICgwIBAzCCAjUGCSqGSIb3DQEHAaCCAiYEggIiMIICHjCCAhoGCSqGSIb3DQEHAaCCAgsEggIHMIICAzCCAf8GCyqGSIb3DQEMCgEDoIIBtzCCAbMGCiqGSIb3DQEJFgGgggGjBIIBnzCCAZswggFBoAMCAQICDgGbdtqoANUt22ZxRUgBMAoGCCqGSM49BAMCMC0xEzARBgNVBAoMCmlvLnN0cmltemkxFjAUBgNVBAMMDWNsdXN0ZXItY2EgdjAwHhcNMjUxMjMxMjM1NTAwWhcNMjcwMTAxMDAwMDAwWjAtMRMwEQYDVQQKDAppby5zdHJpbXppMRYwFAYDVQQDDA1jbHVzdGVyLWNhIHYwMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEn0ANv8QdvR/7PqecdB9dun3mwen7KwTqAbHDCuC7dq7vd4187pBRTqKBll3hEpZAKo8uX+zpx/WWytQZvdDVHqNFMEMwDgYDVR0PAQH/BAQDAgEGMB0GA1UdDgQWBBTVLdtmcUVIAQtcG2YCBD/U6iGo2TASBgNVHRMBAf8ECDAGAQH/AgEAMAoGCCqGSM49BAMCA0gAMEUCIQDTz5CrW1r0dcuCSxPuQ6SWbm2qNPPTQX3iqCWJuQmMqgIgVJZJD635xz4gMEpjOF3+tUyia05AevarLIHZCPh2/okxNTAWBgxghkgBhvlmrcp7AQExBgYEVR0lADAbBgkqhkiG9w0BCRQxDh4MAGMAYQAuAGMAcgB0MEUwMTANBglghkgBZQMEAgEFAAQgJ8wi7Tya0oPopIPeT+YT2ccRU1APOrOQIdFTWqq25FoEEPAdBk3HqP9uIW+4WDiSdyo=
+  ca.password: dHlkbm5vY3Vtcm52dnRyYg==
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: 6d1b82f1c34e2520657882edd01f77ab
+    strimzi.io/ca-cert-generation: '0'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: certificate-authority
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: certificate-authority
+    strimzi.io/kind: Kafka
+    strimzi.io/name: strimzi
+  name: my-cluster-cluster-ca-cert
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-4
+---
+apiVersion: v1
+data:
+  accepted.json: eyJsYWJlbHMiOm51bGwsImFubm90YXRpb25zIjp7Im90dGxhLmlvL2lzb2xhdGUta2V5cyI6InRydWUifSwic3BlYyI6eyJrYWZrYSI6eyJsaXN0ZW5lcnMiOlt7Im5hbWUiOiJwbGFpbiIsInBvcnQiOjkwOTIsInRscyI6ZmFsc2UsInR5cGUiOiJpbnRlcm5hbCJ9XX19LCJwb29scyI6eyJkdWFsIjp7InJlcGxpY2FzIjozLCJyb2xlcyI6WyJjb250cm9sbGVyIiwiYnJva2VyIl0sInN0b3JhZ2UiOnsic2l6ZSI6IjFHaSIsInR5cGUiOiJwZXJzaXN0ZW50LWNsYWltIn19fX0=
+  ca.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJtekNDQVVHZ0F3SUJBZ0lPQVp0MjJxZ0ExUzNiWm5GRlNBRXdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1DMHhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkZqQVVCZ05WQkFNTURXTnNkWE4wWlhJdFkyRWdkakF3V1RBVEJnY3Foa2pPUFFJQkJnZ3Foa2pPUFFNQkJ3TkMKQUFTZlFBMi94QjI5SC9zK3A1eDBIMTI2ZmViQjZmc3JCT29Cc2NNSzRMdDJydTkzalh6dWtGRk9vb0dXWGVFUwpsa0Fxank1ZjdPbkg5WmJLMUJtOTBOVWVvMFV3UXpBT0JnTlZIUThCQWY4RUJBTUNBUVl3SFFZRFZSME9CQllFCkZOVXQyMlp4UlVnQkMxd2JaZ0lFUDlUcUlhalpNQklHQTFVZEV3RUIvd1FJTUFZQkFmOENBUUF3Q2dZSUtvWkkKemowRUF3SURTQUF3UlFJaEFOUFBrS3RiV3ZSMXk0SkxFKzVEcEpadWJhbzA4OU5CZmVLb0pZbTVDWXlxQWlCVQpsa2tQcmZuSFBpQXdTbU00WGY2MVRLSnJUa0I2OXFzc2dka0krSGIraVE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
+  cluster-operator.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUIxekNDQVg2Z0F3SUJBZ0lPQVp0MjJxZ0FlZlpSTi90TTBvZ3dDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1EQXhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkdUQVhCZ05WQkFNTUVHTnNkWE4wWlhJdGIzQmxjbUYwYjNJd1dUQVRCZ2NxaGtqT1BRSUJCZ2dxaGtqT1BRTUIKQndOQ0FBUUh5U3lqcWF6di8wTjNoc1FwdjNLendZMXh2NVE2S0NmakhDTC95MUFieW9JSElSMVZFdUxpUHptTwpnaWZlQ1J6ZXZpYUg2TzJhZ1JOSFFtVEpXWlpibzM4d2ZUQWZCZ05WSFNNRUdEQVdnQlRWTGR0bWNVVklBUXRjCkcyWUNCRC9VNmlHbzJUQU9CZ05WSFE4QkFmOEVCQU1DQjRBd0hRWURWUjBsQkJZd0ZBWUlLd1lCQlFVSEF3RUcKQ0NzR0FRVUZCd01DTUIwR0ExVWREZ1FXQkJSNTlsRTMrMHpTaUd3ZEpHeW51UE10Tk42YjR6QU1CZ05WSFJNQgpBZjhFQWpBQU1Bb0dDQ3FHU000OUJBTUNBMGNBTUVRQ0lCS2xqcVgyM0ZiRzR4L08xTFZNRkxnKzRoMXJGN1NECnNZVXRHVy9McUpKeEFpQUJYY2FKV2llaXAzTldRN1B0azdGbVUwRGhYQ0NsSW9UMk9WcWtCSllhdlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
+  cluster-operator.key: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCk1JR0hBZ0VBTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEJHMHdhd0lCQVFRZ3JwL1pjUlB3Um5lVU9ETWwKM1lHYkpVemtlYm96OUxOTVBwVUxXUmgwUFdlaFJBTkNBQVFIeVN5anFhenYvME4zaHNRcHYzS3p3WTF4djVRNgpLQ2ZqSENML3kxQWJ5b0lISVIxVkV1TGlQem1PZ2lmZUNSemV2aWFINk8yYWdSTkhRbVRKV1paYgotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCg==
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: 53988e32939f376ad161e8327043dc9d
+    strimzi.io/cluster-ca-cert-generation: '0'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: strimzi
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: strimzi
+    strimzi.io/kind: Kafka
+    strimzi.io/name: strimzi
+  name: my-cluster-cluster-operator-certs
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-8
+status: null
+---
+apiVersion: v1
+data:
+  ca.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJtekNDQVVHZ0F3SUJBZ0lPQVp0MjJxZ0ExUzNiWm5GRlNBRXdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1DMHhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkZqQVVCZ05WQkFNTURXTnNkWE4wWlhJdFkyRWdkakF3V1RBVEJnY3Foa2pPUFFJQkJnZ3Foa2pPUFFNQkJ3TkMKQUFTZlFBMi94QjI5SC9zK3A1eDBIMTI2ZmViQjZmc3JCT29Cc2NNSzRMdDJydTkzalh6dWtGRk9vb0dXWGVFUwpsa0Fxank1ZjdPbkg5WmJLMUJtOTBOVWVvMFV3UXpBT0JnTlZIUThCQWY4RUJBTUNBUVl3SFFZRFZSME9CQllFCkZOVXQyMlp4UlVnQkMxd2JaZ0lFUDlUcUlhalpNQklHQTFVZEV3RUIvd1FJTUFZQkFmOENBUUF3Q2dZSUtvWkkKemowRUF3SURTQUF3UlFJaEFOUFBrS3RiV3ZSMXk0SkxFKzVEcEpadWJhbzA4OU5CZmVLb0pZbTVDWXlxQWlCVQpsa2tQcmZuSFBpQXdTbU00WGY2MVRLSnJUa0I2OXFzc2dka0krSGIraVE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
+  my-cluster-dual-0.pem: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCk1JR0hBZ0VBTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEJHMHdhd0lCQVFRZ2l1ZS9KUSt2ZkxMZ29xbnAKMkZ3cVpBdE1GaStIUU1jdHZ3MjNYWWxOMjV5aFJBTkNBQVJKMmUrWDRrYlNSeUFGVm1ncWdnQnFpVUZ3ZVNoYwpRYVN6UmxncU16bDYxTFdnWWhMd2dIR1BXVVV0RzMrUUo1alowNUo4TGhrT1NNNzBoTXM1L0pDbwotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCi0tLS0tQkVHSU4gQ0VSVElGSUNBVEUtLS0tLQpNSUlEMWpDQ0EzdWdBd0lCQWdJT0FadDIycWdBMzNYeFY2REFacDR3Q2dZSUtvWkl6ajBFQXdJd0xURVRNQkVHCkExVUVDZ3dLYVc4dWMzUnlhVzE2YVRFV01CUUdBMVVFQXd3TlkyeDFjM1JsY2kxallTQjJNREFlRncweU5URXkKTXpFeU16VTFNREJhRncweU56QXhNREV3TURBd01EQmFNREF4RXpBUkJnTlZCQW9NQ21sdkxuTjBjbWx0ZW1reApHVEFYQmdOVkJBTU1FRzE1TFdOc2RYTjBaWEl0YTJGbWEyRXdXVEFUQmdjcWhrak9QUUlCQmdncWhrak9QUU1CCkJ3TkNBQVJKMmUrWDRrYlNSeUFGVm1ncWdnQnFpVUZ3ZVNoY1FhU3pSbGdxTXpsNjFMV2dZaEx3Z0hHUFdVVXQKRzMrUUo1alowNUo4TGhrT1NNNzBoTXM1L0pDb280SUNlakNDQW5Zd0h3WURWUjBqQkJnd0ZvQVUxUzNiWm5GRgpTQUVMWEJ0bUFnUS8xT29ocU5rd2dnSDFCZ05WSFJFRWdnSHNNSUlCNklJMmJYa3RZMngxYzNSbGNpMWtkV0ZzCkxUQXViWGt0WTJ4MWMzUmxjaTFyWVdacllTMWljbTlyWlhKekxuTjBjbVZoYlhNdWMzWmpna1J0ZVMxamJIVnoKZEdWeUxXUjFZV3d0TUM1dGVTMWpiSFZ6ZEdWeUxXdGhabXRoTFdKeWIydGxjbk11YzNSeVpXRnRjeTV6ZG1NdQpZMngxYzNSbGNpNXNiMk5oYklJYWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWIyOTBjM1J5WVhDQ0ltMTVMV05zCmRYTjBaWEl0YTJGbWEyRXRZbTl2ZEhOMGNtRndMbk4wY21WaGJYT0NKbTE1TFdOc2RYTjBaWEl0YTJGbWEyRXQKWW05dmRITjBjbUZ3TG5OMGNtVmhiWE11YzNaamdqUnRlUzFqYkhWemRHVnlMV3RoWm10aExXSnZiM1J6ZEhKaApjQzV6ZEhKbFlXMXpMbk4yWXk1amJIVnpkR1Z5TG14dlkyRnNnaGh0ZVMxamJIVnpkR1Z5TFd0aFptdGhMV0p5CmIydGxjbk9DSUcxNUxXTnNkWE4wWlhJdGEyRm1hMkV0WW5KdmEyVnljeTV6ZEhKbFlXMXpnaVJ0ZVMxamJIVnoKZEdWeUxXdGhabXRoTFdKeWIydGxjbk11YzNSeVpXRnRjeTV6ZG1PQ01tMTVMV05zZFhOMFpYSXRhMkZtYTJFdApZbkp2YTJWeWN5NXpkSEpsWVcxekxuTjJZeTVqYkhWemRHVnlMbXh2WTJGc2dqUnViMlJsTFRBdWIzUjBiR0V0CmFXUXViWGt0WTJ4MWMzUmxjaTFyWVdacllTMWljbTlyWlhKekxuTjBjbVZoYlhNdWMzWmpNQTRHQTFVZER3RUIKL3dRRUF3SUhnREFkQmdOVkhTVUVGakFVQmdnckJnRUZCUWNEQVFZSUt3WUJCUVVIQXdJd0hRWURWUjBPQkJZRQpGTjkxOFZlZ3dHYWUwOGZYQklBdVcxSkt4QlkwTUF3R0ExVWRFd0VCL3dRQ01BQXdDZ1lJS29aSXpqMEVBd0lEClNRQXdSZ0loQUtCbjlhcG9KTFJMNUw2ZjltSjNjSkROaFBLZExQQ2s5bGlkMVFmTVZ5MGFBaUVBbzdYT1dibW0Kbk0wUVUxVmZPa0svWmQzY1Bwa0xCYkRIUE5tT2dUQ01FSVk9Ci0tLS0tRU5EIENFUlRJRklDQVRFLS0tLS0K
+  my-cluster-dual-1.pem: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCk1JR0hBZ0VBTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEJHMHdhd0lCQVFRZy9IUGZVUUh1NnJIMnAxYjIKTHd1TGpqdzhuN3FMRHMvRlZJV0VVeEdLZklHaFJBTkNBQVRaY3dneVc0OXlYeituaWM5d3NNMDUzc0xOSTNzTQpheC9KWXRNV2RlajR6MnJ3QTcrSExUcTB0YXBzNzZ0dTdXVDBDS2RvTzk3RFpQeGVQNW5vYmwrUwotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCi0tLS0tQkVHSU4gQ0VSVElGSUNBVEUtLS0tLQpNSUlEMURDQ0EzdWdBd0lCQWdJT0FadDIycWdBaGd2OEMzQlpEOWt3Q2dZSUtvWkl6ajBFQXdJd0xURVRNQkVHCkExVUVDZ3dLYVc4dWMzUnlhVzE2YVRFV01CUUdBMVVFQXd3TlkyeDFjM1JsY2kxallTQjJNREFlRncweU5URXkKTXpFeU16VTFNREJhRncweU56QXhNREV3TURBd01EQmFNREF4RXpBUkJnTlZCQW9NQ21sdkxuTjBjbWx0ZW1reApHVEFYQmdOVkJBTU1FRzE1TFdOc2RYTjBaWEl0YTJGbWEyRXdXVEFUQmdjcWhrak9QUUlCQmdncWhrak9QUU1CCkJ3TkNBQVRaY3dneVc0OXlYeituaWM5d3NNMDUzc0xOSTNzTWF4L0pZdE1XZGVqNHoycndBNytITFRxMHRhcHMKNzZ0dTdXVDBDS2RvTzk3RFpQeGVQNW5vYmwrU280SUNlakNDQW5Zd0h3WURWUjBqQkJnd0ZvQVUxUzNiWm5GRgpTQUVMWEJ0bUFnUS8xT29ocU5rd2dnSDFCZ05WSFJFRWdnSHNNSUlCNklJMmJYa3RZMngxYzNSbGNpMWtkV0ZzCkxURXViWGt0WTJ4MWMzUmxjaTFyWVdacllTMWljbTlyWlhKekxuTjBjbVZoYlhNdWMzWmpna1J0ZVMxamJIVnoKZEdWeUxXUjFZV3d0TVM1dGVTMWpiSFZ6ZEdWeUxXdGhabXRoTFdKeWIydGxjbk11YzNSeVpXRnRjeTV6ZG1NdQpZMngxYzNSbGNpNXNiMk5oYklJYWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWIyOTBjM1J5WVhDQ0ltMTVMV05zCmRYTjBaWEl0YTJGbWEyRXRZbTl2ZEhOMGNtRndMbk4wY21WaGJYT0NKbTE1TFdOc2RYTjBaWEl0YTJGbWEyRXQKWW05dmRITjBjbUZ3TG5OMGNtVmhiWE11YzNaamdqUnRlUzFqYkhWemRHVnlMV3RoWm10aExXSnZiM1J6ZEhKaApjQzV6ZEhKbFlXMXpMbk4yWXk1amJIVnpkR1Z5TG14dlkyRnNnaGh0ZVMxamJIVnpkR1Z5TFd0aFptdGhMV0p5CmIydGxjbk9DSUcxNUxXTnNkWE4wWlhJdGEyRm1hMkV0WW5KdmEyVnljeTV6ZEhKbFlXMXpnaVJ0ZVMxamJIVnoKZEdWeUxXdGhabXRoTFdKeWIydGxjbk11YzNSeVpXRnRjeTV6ZG1PQ01tMTVMV05zZFhOMFpYSXRhMkZtYTJFdApZbkp2YTJWeWN5NXpkSEpsWVcxekxuTjJZeTVqYkhWemRHVnlMbXh2WTJGc2dqUnViMlJsTFRFdWIzUjBiR0V0CmFXUXViWGt0WTJ4MWMzUmxjaTFyWVdacllTMWljbTlyWlhKekxuTjBjbVZoYlhNdWMzWmpNQTRHQTFVZER3RUIKL3dRRUF3SUhnREFkQmdOVkhTVUVGakFVQmdnckJnRUZCUWNEQVFZSUt3WUJCUVVIQXdJd0hRWURWUjBPQkJZRQpGSVlML0F0d1dRL1o3ZDhUaFluVllJdkdCUlM0TUF3R0ExVWRFd0VCL3dRQ01BQXdDZ1lJS29aSXpqMEVBd0lEClJ3QXdSQUlnWi9URzViMGRCcXEwbDJZUGNra1hmWnBqUWVQeWkrd3hpam1LeEt3eEJMNENJQ29WN2dHZDlic0wKN0t6T2FzZVYzdUQ5aVkwcXhDbzNPcXF2ZjM4TzB0TGIKLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=
+  my-cluster-dual-2.pem: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCk1JR0hBZ0VBTUJNR0J5cUdTTTQ5QWdFR0NDcUdTTTQ5QXdFSEJHMHdhd0lCQVFRZ0wzRHo1SDU5dlhRS2RTeHAKd1BDS2E1Q1ViTEJ1Y2ZvRzVVVmdIYWJINWtLaFJBTkNBQVNqNENHMW1FU1pEVWJlOWlOK3FGSmFZMHZFbXV0QQpjZ0tGRkFoYjIyVkJRbEFnMHlhM24xQWZGalk0Sk1vUlV4SEVidVUxYVVEdmM2SUtFM0taL09KdgotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCi0tLS0tQkVHSU4gQ0VSVElGSUNBVEUtLS0tLQpNSUlEMWpDQ0EzdWdBd0lCQWdJT0FadDIycWdBUnVzOHRKbE9rclF3Q2dZSUtvWkl6ajBFQXdJd0xURVRNQkVHCkExVUVDZ3dLYVc4dWMzUnlhVzE2YVRFV01CUUdBMVVFQXd3TlkyeDFjM1JsY2kxallTQjJNREFlRncweU5URXkKTXpFeU16VTFNREJhRncweU56QXhNREV3TURBd01EQmFNREF4RXpBUkJnTlZCQW9NQ21sdkxuTjBjbWx0ZW1reApHVEFYQmdOVkJBTU1FRzE1TFdOc2RYTjBaWEl0YTJGbWEyRXdXVEFUQmdjcWhrak9QUUlCQmdncWhrak9QUU1CCkJ3TkNBQVNqNENHMW1FU1pEVWJlOWlOK3FGSmFZMHZFbXV0QWNnS0ZGQWhiMjJWQlFsQWcweWEzbjFBZkZqWTQKSk1vUlV4SEVidVUxYVVEdmM2SUtFM0taL09Kdm80SUNlakNDQW5Zd0h3WURWUjBqQkJnd0ZvQVUxUzNiWm5GRgpTQUVMWEJ0bUFnUS8xT29ocU5rd2dnSDFCZ05WSFJFRWdnSHNNSUlCNklJMmJYa3RZMngxYzNSbGNpMWtkV0ZzCkxUSXViWGt0WTJ4MWMzUmxjaTFyWVdacllTMWljbTlyWlhKekxuTjBjbVZoYlhNdWMzWmpna1J0ZVMxamJIVnoKZEdWeUxXUjFZV3d0TWk1dGVTMWpiSFZ6ZEdWeUxXdGhabXRoTFdKeWIydGxjbk11YzNSeVpXRnRjeTV6ZG1NdQpZMngxYzNSbGNpNXNiMk5oYklJYWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWIyOTBjM1J5WVhDQ0ltMTVMV05zCmRYTjBaWEl0YTJGbWEyRXRZbTl2ZEhOMGNtRndMbk4wY21WaGJYT0NKbTE1TFdOc2RYTjBaWEl0YTJGbWEyRXQKWW05dmRITjBjbUZ3TG5OMGNtVmhiWE11YzNaamdqUnRlUzFqYkhWemRHVnlMV3RoWm10aExXSnZiM1J6ZEhKaApjQzV6ZEhKbFlXMXpMbk4yWXk1amJIVnpkR1Z5TG14dlkyRnNnaGh0ZVMxamJIVnpkR1Z5TFd0aFptdGhMV0p5CmIydGxjbk9DSUcxNUxXTnNkWE4wWlhJdGEyRm1hMkV0WW5KdmEyVnljeTV6ZEhKbFlXMXpnaVJ0ZVMxamJIVnoKZEdWeUxXdGhabXRoTFdKeWIydGxjbk11YzNSeVpXRnRjeTV6ZG1PQ01tMTVMV05zZFhOMFpYSXRhMkZtYTJFdApZbkp2YTJWeWN5NXpkSEpsWVcxekxuTjJZeTVqYkhWemRHVnlMbXh2WTJGc2dqUnViMlJsTFRJdWIzUjBiR0V0CmFXUXViWGt0WTJ4MWMzUmxjaTFyWVdacllTMWljbTlyWlhKekxuTjBjbVZoYlhNdWMzWmpNQTRHQTFVZER3RUIKL3dRRUF3SUhnREFkQmdOVkhTVUVGakFVQmdnckJnRUZCUWNEQVFZSUt3WUJCUVVIQXdJd0hRWURWUjBPQkJZRQpGRWJyUExTWlRwSzBTNE9NVEhjU3Y1eW1kTGhyTUF3R0ExVWRFd0VCL3dRQ01BQXdDZ1lJS29aSXpqMEVBd0lEClNRQXdSZ0loQUxxWVFtaWxuZ2tGTkEvYWp1M2NBaE5FbUpMcExLWVR0YXdBckh2dDRGSTRBaUVBeUYzSE56MUsKYm5NczlWRm1QMmxuaTJXR1l1TlNNWWdxSEE2dVhrVVQrTk09Ci0tLS0tRU5EIENFUlRJRklDQVRFLS0tLS0K
+  recovery.json: eyJjbHVzdGVyIjoibXktY2x1c3RlciIsImRlcGFydGluZyI6W10sImhhc1Bvb2xzIjp0cnVlLCJtYW5pZmVzdCI6eyJhcGlWZXJzaW9uIjoia2Fma2Euc3RyaW16aS5pby92MSIsImtpbmQiOiJLYWZrYSIsIm1ldGFkYXRhIjp7ImFubm90YXRpb25zIjp7Im90dGxhLmlvL2lzb2xhdGUta2V5cyI6InRydWUifSwibmFtZSI6Im15LWNsdXN0ZXIiLCJuYW1lc3BhY2UiOiJzdHJlYW1zIn0sInNwZWMiOnsia2Fma2EiOnsibGlzdGVuZXJzIjpbeyJuYW1lIjoicGxhaW4iLCJwb3J0Ijo5MDkyLCJ0bHMiOmZhbHNlLCJ0eXBlIjoiaW50ZXJuYWwifV19fX0sIm5hbWVzcGFjZSI6InN0cmVhbXMiLCJwb29scyI6eyJkdWFsIjp7ImNsYWltcyI6W3siYXBpVmVyc2lvbiI6InYxIiwia2luZCI6IlBlcnNpc3RlbnRWb2x1bWVDbGFpbSIsIm1ldGFkYXRhIjp7ImFubm90YXRpb25zIjp7Im90dGxhLmlvL2NsdXN0ZXItaWQiOiJieHdzSG54VlRBNmREeTl2Q2p5YkVRIiwib3R0bGEuaW8vZm91bmRlZC13aXRoLXRyYXNoIjoidHJ1ZSJ9LCJsYWJlbHMiOnsiYXBwLmt1YmVybmV0ZXMuaW8vbWFuYWdlZC1ieSI6Im90dGxhLW9wZXJhdG9yIiwiYXBwLmt1YmVybmV0ZXMuaW8vbmFtZSI6ImthZmthIiwiYXBwLmt1YmVybmV0ZXMuaW8vcGFydC1vZiI6InN0cmltemktbXktY2x1c3RlciIsInN0cmltemkuaW8vY2x1c3RlciI6Im15LWNsdXN0ZXIiLCJzdHJpbXppLmlvL2NvbXBvbmVudC10eXBlIjoia2Fma2EiLCJzdHJpbXppLmlvL2tpbmQiOiJLYWZrYSIsInN0cmltemkuaW8vbmFtZSI6Im15LWNsdXN0ZXIta2Fma2EiLCJzdHJpbXppLmlvL3Bvb2wtbmFtZSI6ImR1YWwifSwibmFtZSI6ImRhdGEifSwic3BlYyI6eyJhY2Nlc3NNb2RlcyI6WyJSZWFkV3JpdGVPbmNlIl0sInJlc291cmNlcyI6eyJyZXF1ZXN0cyI6eyJzdG9yYWdlIjoiMUdpIn19LCJ2b2x1bWVNb2RlIjoiRmlsZXN5c3RlbSJ9fV0sIm1hbmlmZXN0Ijp7ImFwaVZlcnNpb24iOiJrYWZrYS5zdHJpbXppLmlvL3YxIiwia2luZCI6IkthZmthTm9kZVBvb2wiLCJtZXRhZGF0YSI6eyJsYWJlbHMiOnsic3RyaW16aS5pby9jbHVzdGVyIjoibXktY2x1c3RlciJ9LCJuYW1lIjoiZHVhbCIsIm5hbWVzcGFjZSI6InN0cmVhbXMifSwic3BlYyI6eyJyZXBsaWNhcyI6Mywicm9sZXMiOlsiY29udHJvbGxlciIsImJyb2tlciJdLCJzdG9yYWdlIjp7ImRlbGV0ZUNsYWltIjpmYWxzZSwic2l6ZSI6IjFHaSIsInR5cGUiOiJwZXJzaXN0ZW50LWNsYWltIn19fSwibm9kZXMiOnsibXktY2x1c3Rlci1kdWFsLTAiOjAsIm15LWNsdXN0ZXItZHVhbC0xIjoxLCJteS1jbHVzdGVyLWR1YWwtMiI6Mn19fX0=
+kind: Secret
+metadata:
+  annotations:
+    kubernetes.io/description: Do not delete this Secret. It stops operators that do not support ottla.io/isolate-keys from giving every pod all of these keys. If the Kafka reports it as foreign, upgrade the operator. To end the isolation under the earlier operator instead, remove metadata.ownerReferences here.
+    ottla.io/applied: 2c23a24180a6e00cd03dc92ebd514fad
+    ottla.io/issued-under: '{"my-cluster-dual-0":0,"my-cluster-dual-1":0,"my-cluster-dual-2":0}'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: my-cluster-dual-node-certs
+  namespace: streams
+  ownerReferences:
+  - apiVersion: v1
+    kind: Secret
+    name: my-cluster-dual-node-passwords
+    uid: uid-20
+  - apiVersion: v1
+    kind: Secret
+    name: my-cluster-dual-node-keys
+    uid: uid-21
+  - apiVersion: v1
+    kind: ConfigMap
+    name: my-cluster-dual-config
+    uid: uid-2
+  uid: uid-7
+status: null
+---
+apiVersion: v1
+data:
+  ca.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJtekNDQVVHZ0F3SUJBZ0lPQVp0MjJxZ0ExUzNiWm5GRlNBRXdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1DMHhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkZqQVVCZ05WQkFNTURXTnNkWE4wWlhJdFkyRWdkakF3V1RBVEJnY3Foa2pPUFFJQkJnZ3Foa2pPUFFNQkJ3TkMKQUFTZlFBMi94QjI5SC9zK3A1eDBIMTI2ZmViQjZmc3JCT29Cc2NNSzRMdDJydTkzalh6dWtGRk9vb0dXWGVFUwpsa0Fxank1ZjdPbkg5WmJLMUJtOTBOVWVvMFV3UXpBT0JnTlZIUThCQWY4RUJBTUNBUVl3SFFZRFZSME9CQllFCkZOVXQyMlp4UlVnQkMxd2JaZ0lFUDlUcUlhalpNQklHQTFVZEV3RUIvd1FJTUFZQkFmOENBUUF3Q2dZSUtvWkkKemowRUF3SURTQUF3UlFJaEFOUFBrS3RiV3ZSMXk0SkxFKzVEcEpadWJhbzA4OU5CZmVLb0pZbTVDWXlxQWlCVQpsa2tQcmZuSFBpQXdTbU00WGY2MVRLSnJUa0I2OXFzc2dka0krSGIraVE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
+  my-cluster-dual-0.pem: LS0tLS1CRUdJTiBFTkNSWVBURUQgUFJJVkFURSBLRVktLS0tLQpNSUh6TUY0R0NTcUdTSWIzRFFFRkRUQlJNREFHQ1NxR1NJYjNEUUVGRERBakJCREJvcEJFTEMvSStEUHNvYjFBCkp0WnBBZ0VCTUF3R0NDcUdTSWIzRFFJSkJRQXdIUVlKWUlaSUFXVURCQUVxQkJDZTl5NlFGWDJDbXk0V2xhVEwKU2o0cUJJR1EwcXRiUlMwNGllNW1oY2VuZXNFb2NDNnBzVlh3MWRzQ0I3N1Z6V3puRzB6OUxpTDNYczBRQi9LbApYUjdKSVJId1BHajNkUTIvOE55dHRhQ3FLK1FWZEhtU2pYZFlPKzdLdVpPLzRkYzdPRUdNMVM1OGd2d2N6NDdKCkdLUUlwM0hnaTBoYXY1bHFDZDhvT2JiSFhkT0lEcVhzRUtNcVd6Wm5MbmlCaXh1cytKNDJ0Q1RtYzdUYmNKSFoKWFRkYmZvQkcKLS0tLS1FTkQgRU5DUllQVEVEIFBSSVZBVEUgS0VZLS0tLS0KLS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUQxakNDQTN1Z0F3SUJBZ0lPQVp0MjJxZ0EzM1h4VjZEQVpwNHdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1EQXhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkdUQVhCZ05WQkFNTUVHMTVMV05zZFhOMFpYSXRhMkZtYTJFd1dUQVRCZ2NxaGtqT1BRSUJCZ2dxaGtqT1BRTUIKQndOQ0FBUkoyZStYNGtiU1J5QUZWbWdxZ2dCcWlVRndlU2hjUWFTelJsZ3FNemw2MUxXZ1loTHdnSEdQV1VVdApHMytRSjVqWjA1SjhMaGtPU003MGhNczUvSkNvbzRJQ2VqQ0NBbll3SHdZRFZSMGpCQmd3Rm9BVTFTM2JabkZGClNBRUxYQnRtQWdRLzFPb2hxTmt3Z2dIMUJnTlZIUkVFZ2dIc01JSUI2SUkyYlhrdFkyeDFjM1JsY2kxa2RXRnMKTFRBdWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWNtOXJaWEp6TG5OMGNtVmhiWE11YzNaamdrUnRlUzFqYkhWegpkR1Z5TFdSMVlXd3RNQzV0ZVMxamJIVnpkR1Z5TFd0aFptdGhMV0p5YjJ0bGNuTXVjM1J5WldGdGN5NXpkbU11ClkyeDFjM1JsY2k1c2IyTmhiSUlhYlhrdFkyeDFjM1JsY2kxcllXWnJZUzFpYjI5MGMzUnlZWENDSW0xNUxXTnMKZFhOMFpYSXRhMkZtYTJFdFltOXZkSE4wY21Gd0xuTjBjbVZoYlhPQ0ptMTVMV05zZFhOMFpYSXRhMkZtYTJFdApZbTl2ZEhOMGNtRndMbk4wY21WaGJYTXVjM1pqZ2pSdGVTMWpiSFZ6ZEdWeUxXdGhabXRoTFdKdmIzUnpkSEpoCmNDNXpkSEpsWVcxekxuTjJZeTVqYkhWemRHVnlMbXh2WTJGc2doaHRlUzFqYkhWemRHVnlMV3RoWm10aExXSnkKYjJ0bGNuT0NJRzE1TFdOc2RYTjBaWEl0YTJGbWEyRXRZbkp2YTJWeWN5NXpkSEpsWVcxemdpUnRlUzFqYkhWegpkR1Z5TFd0aFptdGhMV0p5YjJ0bGNuTXVjM1J5WldGdGN5NXpkbU9DTW0xNUxXTnNkWE4wWlhJdGEyRm1hMkV0ClluSnZhMlZ5Y3k1emRISmxZVzF6TG5OMll5NWpiSFZ6ZEdWeUxteHZZMkZzZ2pSdWIyUmxMVEF1YjNSMGJHRXQKYVdRdWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWNtOXJaWEp6TG5OMGNtVmhiWE11YzNaak1BNEdBMVVkRHdFQgovd1FFQXdJSGdEQWRCZ05WSFNVRUZqQVVCZ2dyQmdFRkJRY0RBUVlJS3dZQkJRVUhBd0l3SFFZRFZSME9CQllFCkZOOTE4VmVnd0dhZTA4ZlhCSUF1VzFKS3hCWTBNQXdHQTFVZEV3RUIvd1FDTUFBd0NnWUlLb1pJemowRUF3SUQKU1FBd1JnSWhBS0JuOWFwb0pMUkw1TDZmOW1KM2NKRE5oUEtkTFBDazlsaWQxUWZNVnkwYUFpRUFvN1hPV2JtbQpuTTBRVTFWZk9rSy9aZDNjUHBrTEJiREhQTm1PZ1RDTUVJWT0KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=
+  my-cluster-dual-1.pem: LS0tLS1CRUdJTiBFTkNSWVBURUQgUFJJVkFURSBLRVktLS0tLQpNSUh6TUY0R0NTcUdTSWIzRFFFRkRUQlJNREFHQ1NxR1NJYjNEUUVGRERBakJCQUpsVGIrTWhUb2s0QU82bjJjCmJTcWtBZ0VCTUF3R0NDcUdTSWIzRFFJSkJRQXdIUVlKWUlaSUFXVURCQUVxQkJCWVpiVnFROW93cnBhejJreFcKWFdaMEJJR1FSOVExdVlmTWk3QmNpaHppZmpyL0tZZTRZNE1CMnJuMHErZlRaNkdORkVZRWhhWWNzRk9uUVRDTApEK0VUTXFEZkZocGpmM2IvOUw3c3c5YUpWZTR5KzVsZzNSWkVuVUtFYmV1VmVqM0pwMjE2NS9MV1FtNTNwSjFoCkxWNytDUzYrSk9ReWtDUWpxZWwrZjNwMkJuai9kZGNuM3ZaU3BMUnk5RHFDclBxWGRHeFl6UmZsTDY3NFVzQ1oKVmlSOWFqNHkKLS0tLS1FTkQgRU5DUllQVEVEIFBSSVZBVEUgS0VZLS0tLS0KLS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUQxRENDQTN1Z0F3SUJBZ0lPQVp0MjJxZ0FoZ3Y4QzNCWkQ5a3dDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1EQXhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkdUQVhCZ05WQkFNTUVHMTVMV05zZFhOMFpYSXRhMkZtYTJFd1dUQVRCZ2NxaGtqT1BRSUJCZ2dxaGtqT1BRTUIKQndOQ0FBVFpjd2d5VzQ5eVh6K25pYzl3c00wNTNzTE5JM3NNYXgvSll0TVdkZWo0ejJyd0E3K0hMVHEwdGFwcwo3NnR1N1dUMENLZG9POTdEWlB4ZVA1bm9ibCtTbzRJQ2VqQ0NBbll3SHdZRFZSMGpCQmd3Rm9BVTFTM2JabkZGClNBRUxYQnRtQWdRLzFPb2hxTmt3Z2dIMUJnTlZIUkVFZ2dIc01JSUI2SUkyYlhrdFkyeDFjM1JsY2kxa2RXRnMKTFRFdWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWNtOXJaWEp6TG5OMGNtVmhiWE11YzNaamdrUnRlUzFqYkhWegpkR1Z5TFdSMVlXd3RNUzV0ZVMxamJIVnpkR1Z5TFd0aFptdGhMV0p5YjJ0bGNuTXVjM1J5WldGdGN5NXpkbU11ClkyeDFjM1JsY2k1c2IyTmhiSUlhYlhrdFkyeDFjM1JsY2kxcllXWnJZUzFpYjI5MGMzUnlZWENDSW0xNUxXTnMKZFhOMFpYSXRhMkZtYTJFdFltOXZkSE4wY21Gd0xuTjBjbVZoYlhPQ0ptMTVMV05zZFhOMFpYSXRhMkZtYTJFdApZbTl2ZEhOMGNtRndMbk4wY21WaGJYTXVjM1pqZ2pSdGVTMWpiSFZ6ZEdWeUxXdGhabXRoTFdKdmIzUnpkSEpoCmNDNXpkSEpsWVcxekxuTjJZeTVqYkhWemRHVnlMbXh2WTJGc2doaHRlUzFqYkhWemRHVnlMV3RoWm10aExXSnkKYjJ0bGNuT0NJRzE1TFdOc2RYTjBaWEl0YTJGbWEyRXRZbkp2YTJWeWN5NXpkSEpsWVcxemdpUnRlUzFqYkhWegpkR1Z5TFd0aFptdGhMV0p5YjJ0bGNuTXVjM1J5WldGdGN5NXpkbU9DTW0xNUxXTnNkWE4wWlhJdGEyRm1hMkV0ClluSnZhMlZ5Y3k1emRISmxZVzF6TG5OMll5NWpiSFZ6ZEdWeUxteHZZMkZzZ2pSdWIyUmxMVEV1YjNSMGJHRXQKYVdRdWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWNtOXJaWEp6TG5OMGNtVmhiWE11YzNaak1BNEdBMVVkRHdFQgovd1FFQXdJSGdEQWRCZ05WSFNVRUZqQVVCZ2dyQmdFRkJRY0RBUVlJS3dZQkJRVUhBd0l3SFFZRFZSME9CQllFCkZJWUwvQXR3V1EvWjdkOFRoWW5WWUl2R0JSUzRNQXdHQTFVZEV3RUIvd1FDTUFBd0NnWUlLb1pJemowRUF3SUQKUndBd1JBSWdaL1RHNWIwZEJxcTBsMllQY2trWGZacGpRZVB5aSt3eGlqbUt4S3d4Qkw0Q0lDb1Y3Z0dkOWJzTAo3S3pPYXNlVjN1RDlpWTBxeENvM09xcXZmMzhPMHRMYgotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
+  my-cluster-dual-2.pem: LS0tLS1CRUdJTiBFTkNSWVBURUQgUFJJVkFURSBLRVktLS0tLQpNSUh6TUY0R0NTcUdTSWIzRFFFRkRUQlJNREFHQ1NxR1NJYjNEUUVGRERBakJCQkt5QmMxRDhiRFNOVnl3Z2pjCjZFRGlBZ0VCTUF3R0NDcUdTSWIzRFFJSkJRQXdIUVlKWUlaSUFXVURCQUVxQkJCNFkyNzRUZTBKSjl5NjkxNGYKVUlwM0JJR1FNNkV4UzVhT0hVMXlrd2JHQm95UlcxQ0ZpWFJucFVRWGhqdFBhMzczZ3FBbXIzRDdDemZGUTN0bwpEejB5YlhucEwyZ1dNOFRUSkxJSDRsTjlaSDdzTDhxbnUwM2hrcEFrN1FGa1doMFFvYVgrdVpIbGJvSlF6S0VZCmVsR0VMeGdhRmdxUTNxekdreCtDc1F2RzJBYmFzSUp3SXNtUlJ5ODZoQkh5Yk1qaHVhVWQrbnh0TnZ4cklDSkMKWHVURnJzV0sKLS0tLS1FTkQgRU5DUllQVEVEIFBSSVZBVEUgS0VZLS0tLS0KLS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUQxakNDQTN1Z0F3SUJBZ0lPQVp0MjJxZ0FSdXM4dEpsT2tyUXdDZ1lJS29aSXpqMEVBd0l3TFRFVE1CRUcKQTFVRUNnd0thVzh1YzNSeWFXMTZhVEVXTUJRR0ExVUVBd3dOWTJ4MWMzUmxjaTFqWVNCMk1EQWVGdzB5TlRFeQpNekV5TXpVMU1EQmFGdzB5TnpBeE1ERXdNREF3TURCYU1EQXhFekFSQmdOVkJBb01DbWx2TG5OMGNtbHRlbWt4CkdUQVhCZ05WQkFNTUVHMTVMV05zZFhOMFpYSXRhMkZtYTJFd1dUQVRCZ2NxaGtqT1BRSUJCZ2dxaGtqT1BRTUIKQndOQ0FBU2o0Q0cxbUVTWkRVYmU5aU4rcUZKYVkwdkVtdXRBY2dLRkZBaGIyMlZCUWxBZzB5YTNuMUFmRmpZNApKTW9SVXhIRWJ1VTFhVUR2YzZJS0UzS1ovT0p2bzRJQ2VqQ0NBbll3SHdZRFZSMGpCQmd3Rm9BVTFTM2JabkZGClNBRUxYQnRtQWdRLzFPb2hxTmt3Z2dIMUJnTlZIUkVFZ2dIc01JSUI2SUkyYlhrdFkyeDFjM1JsY2kxa2RXRnMKTFRJdWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWNtOXJaWEp6TG5OMGNtVmhiWE11YzNaamdrUnRlUzFqYkhWegpkR1Z5TFdSMVlXd3RNaTV0ZVMxamJIVnpkR1Z5TFd0aFptdGhMV0p5YjJ0bGNuTXVjM1J5WldGdGN5NXpkbU11ClkyeDFjM1JsY2k1c2IyTmhiSUlhYlhrdFkyeDFjM1JsY2kxcllXWnJZUzFpYjI5MGMzUnlZWENDSW0xNUxXTnMKZFhOMFpYSXRhMkZtYTJFdFltOXZkSE4wY21Gd0xuTjBjbVZoYlhPQ0ptMTVMV05zZFhOMFpYSXRhMkZtYTJFdApZbTl2ZEhOMGNtRndMbk4wY21WaGJYTXVjM1pqZ2pSdGVTMWpiSFZ6ZEdWeUxXdGhabXRoTFdKdmIzUnpkSEpoCmNDNXpkSEpsWVcxekxuTjJZeTVqYkhWemRHVnlMbXh2WTJGc2doaHRlUzFqYkhWemRHVnlMV3RoWm10aExXSnkKYjJ0bGNuT0NJRzE1TFdOc2RYTjBaWEl0YTJGbWEyRXRZbkp2YTJWeWN5NXpkSEpsWVcxemdpUnRlUzFqYkhWegpkR1Z5TFd0aFptdGhMV0p5YjJ0bGNuTXVjM1J5WldGdGN5NXpkbU9DTW0xNUxXTnNkWE4wWlhJdGEyRm1hMkV0ClluSnZhMlZ5Y3k1emRISmxZVzF6TG5OMll5NWpiSFZ6ZEdWeUxteHZZMkZzZ2pSdWIyUmxMVEl1YjNSMGJHRXQKYVdRdWJYa3RZMngxYzNSbGNpMXJZV1pyWVMxaWNtOXJaWEp6TG5OMGNtVmhiWE11YzNaak1BNEdBMVVkRHdFQgovd1FFQXdJSGdEQWRCZ05WSFNVRUZqQVVCZ2dyQmdFRkJRY0RBUVlJS3dZQkJRVUhBd0l3SFFZRFZSME9CQllFCkZFYnJQTFNaVHBLMFM0T01USGNTdjV5bWRMaHJNQXdHQTFVZEV3RUIvd1FDTUFBd0NnWUlLb1pJemowRUF3SUQKU1FBd1JnSWhBTHFZUW1pbG5na0ZOQS9hanUzY0FoTkVtSkxwTEtZVHRhd0FySHZ0NEZJNEFpRUF5RjNITnoxSwpibk1zOVZGbVAybG5pMldHWXVOU01ZZ3FIQTZ1WGtVVCtOTT0KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=
+  recovery.json: eyJjbHVzdGVyIjoibXktY2x1c3RlciIsImRlcGFydGluZyI6W10sImhhc1Bvb2xzIjp0cnVlLCJtYW5pZmVzdCI6eyJhcGlWZXJzaW9uIjoia2Fma2Euc3RyaW16aS5pby92MSIsImtpbmQiOiJLYWZrYSIsIm1ldGFkYXRhIjp7ImFubm90YXRpb25zIjp7Im90dGxhLmlvL2lzb2xhdGUta2V5cyI6InRydWUifSwibmFtZSI6Im15LWNsdXN0ZXIiLCJuYW1lc3BhY2UiOiJzdHJlYW1zIn0sInNwZWMiOnsia2Fma2EiOnsibGlzdGVuZXJzIjpbeyJuYW1lIjoicGxhaW4iLCJwb3J0Ijo5MDkyLCJ0bHMiOmZhbHNlLCJ0eXBlIjoiaW50ZXJuYWwifV19fX0sIm5hbWVzcGFjZSI6InN0cmVhbXMiLCJwb29scyI6eyJkdWFsIjp7ImNsYWltcyI6W3siYXBpVmVyc2lvbiI6InYxIiwia2luZCI6IlBlcnNpc3RlbnRWb2x1bWVDbGFpbSIsIm1ldGFkYXRhIjp7ImFubm90YXRpb25zIjp7Im90dGxhLmlvL2NsdXN0ZXItaWQiOiJieHdzSG54VlRBNmREeTl2Q2p5YkVRIiwib3R0bGEuaW8vZm91bmRlZC13aXRoLXRyYXNoIjoidHJ1ZSJ9LCJsYWJlbHMiOnsiYXBwLmt1YmVybmV0ZXMuaW8vbWFuYWdlZC1ieSI6Im90dGxhLW9wZXJhdG9yIiwiYXBwLmt1YmVybmV0ZXMuaW8vbmFtZSI6ImthZmthIiwiYXBwLmt1YmVybmV0ZXMuaW8vcGFydC1vZiI6InN0cmltemktbXktY2x1c3RlciIsInN0cmltemkuaW8vY2x1c3RlciI6Im15LWNsdXN0ZXIiLCJzdHJpbXppLmlvL2NvbXBvbmVudC10eXBlIjoia2Fma2EiLCJzdHJpbXppLmlvL2tpbmQiOiJLYWZrYSIsInN0cmltemkuaW8vbmFtZSI6Im15LWNsdXN0ZXIta2Fma2EiLCJzdHJpbXppLmlvL3Bvb2wtbmFtZSI6ImR1YWwifSwibmFtZSI6ImRhdGEifSwic3BlYyI6eyJhY2Nlc3NNb2RlcyI6WyJSZWFkV3JpdGVPbmNlIl0sInJlc291cmNlcyI6eyJyZXF1ZXN0cyI6eyJzdG9yYWdlIjoiMUdpIn19LCJ2b2x1bWVNb2RlIjoiRmlsZXN5c3RlbSJ9fV0sIm1hbmlmZXN0Ijp7ImFwaVZlcnNpb24iOiJrYWZrYS5zdHJpbXppLmlvL3YxIiwia2luZCI6IkthZmthTm9kZVBvb2wiLCJtZXRhZGF0YSI6eyJsYWJlbHMiOnsic3RyaW16aS5pby9jbHVzdGVyIjoibXktY2x1c3RlciJ9LCJuYW1lIjoiZHVhbCIsIm5hbWVzcGFjZSI6InN0cmVhbXMifSwic3BlYyI6eyJyZXBsaWNhcyI6Mywicm9sZXMiOlsiY29udHJvbGxlciIsImJyb2tlciJdLCJzdG9yYWdlIjp7ImRlbGV0ZUNsYWltIjpmYWxzZSwic2l6ZSI6IjFHaSIsInR5cGUiOiJwZXJzaXN0ZW50LWNsYWltIn19fSwibm9kZXMiOnsibXktY2x1c3Rlci1kdWFsLTAiOjAsIm15LWNsdXN0ZXItZHVhbC0xIjoxLCJteS1jbHVzdGVyLWR1YWwtMiI6Mn19fX0=
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: 0b5bb72adfaa02efeef9929c70a4c373
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: my-cluster-dual-node-keys
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-21
+---
+apiVersion: v1
+data:
+  my-cluster-dual-0: dXU3eXZLUEQxbGFtNHFCbkFYQ0hZSXAybHByVWpyWUs=
+  my-cluster-dual-1: ZGtRdnhaSWxFNDFsOUVCcEQ0dU9URjhqZDBMUENoNEs=
+  my-cluster-dual-2: WHhxUGpoYmRYWVVhVDVobXZBMUFnSnY2WjRYcjFlV3U=
+  seed: a0xBcWVkVTFnOFR2VVNHRFFzRmI0d0xBUlBUWEdFTFM=
+kind: Secret
+metadata:
+  annotations:
+    ottla.io/applied: d1a9c4664f04310cbdcb3363d49e4889
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: my-cluster-dual-node-passwords
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-20
+---
+apiVersion: v1
+kind: Service
+metadata:
+  annotations:
+    ottla.io/applied: 50221adf607bb4ef9911e75dbe5ae670
+    strimzi.io/discovery: '[{"auth":"none","port":9092,"protocol":"kafka","tls":false}]'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/discovery: 'true'
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  name: my-cluster-kafka-bootstrap
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-10
+spec:
+  ports:
+  - name: tcp-replication
+    port: 9091
+    protocol: TCP
+    targetPort: 9091
+  - name: tcp-clients
+    port: 9092
+    protocol: TCP
+    targetPort: 9092
+  selector:
+    strimzi.io/broker-role: 'true'
+    strimzi.io/cluster: my-cluster
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  type: ClusterIP
+---
+apiVersion: v1
+kind: Service
+metadata:
+  annotations:
+    ottla.io/applied: f8e4df6e21d94316457802b5baf87e73
+    ottla.io/releases: '{"current":{"image":"localhost/ottla/broker:1.0.0","version":"1.0.0"}}'
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  name: my-cluster-kafka-brokers
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-9
+spec:
+  clusterIP: None
+  ports:
+  - name: tcp-ctrlplane
+    port: 9090
+    protocol: TCP
+    targetPort: 9090
+  - name: tcp-replication
+    port: 9091
+    protocol: TCP
+    targetPort: 9091
+  - name: tcp-clients
+    port: 9092
+    protocol: TCP
+    targetPort: 9092
+  publishNotReadyAddresses: true
+  selector:
+    strimzi.io/cluster: my-cluster
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  type: ClusterIP
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  annotations:
+    ottla.io/applied: 9748e61b00224d613b9e65c04eb85f02
+  generation: 1
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  name: my-cluster-network-policy-kafka
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-11
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchLabels:
+          strimzi.io/cluster: my-cluster
+          strimzi.io/kind: Kafka
+          strimzi.io/name: my-cluster-kafka
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: ottla
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: ottla-operator
+    ports:
+    - port: 9090
+      protocol: TCP
+  - from:
+    - podSelector:
+        matchLabels:
+          strimzi.io/cluster: my-cluster
+          strimzi.io/kind: Kafka
+          strimzi.io/name: my-cluster-kafka
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: ottla
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: ottla-operator
+    ports:
+    - port: 9091
+      protocol: TCP
+  - ports:
+    - port: 9092
+      protocol: TCP
+  - ports:
+    - port: 9404
+      protocol: TCP
+  podSelector:
+    matchLabels:
+      strimzi.io/cluster: my-cluster
+      strimzi.io/kind: Kafka
+      strimzi.io/name: my-cluster-kafka
+  policyTypes:
+  - Ingress
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  annotations:
+    ottla.io/applied: 53fd8cc9fe91fb2709b003d5f8bc3682
+  generation: 4
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+  name: my-cluster-kafka
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-12
+spec:
+  minAvailable: 2
+  selector:
+    matchExpressions:
+    - key: ottla.io/caught-up
+      operator: Exists
+    matchLabels:
+      strimzi.io/cluster: my-cluster
+      strimzi.io/kind: Kafka
+      strimzi.io/name: my-cluster-kafka
+status: null
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  annotations:
+    ottla.io/applied: 1fab7387842da7cd701a46e1b778c3ca
+    ottla.io/cluster-id: bxwsHnxVTA6dDy9vCjybEQ
+    ottla.io/founded: 'true'
+    ottla.io/founded-with-trash: 'true'
+    ottla.io/node-id: '0'
+    strimzi.io/delete-claim: 'false'
+  generation: 1
+  labels:
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: data-my-cluster-dual-0
+  namespace: streams
+  uid: uid-14
+spec:
+  accessModes:
+  - ReadWriteOnce
+  resources:
+    requests:
+      storage: 1Gi
+  volumeMode: Filesystem
+  volumeName: pv
+status: null
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  annotations:
+    ottla.io/applied: 1dccdb9a1325170a4196b8832c8b0a78
+    ottla.io/cluster-id: bxwsHnxVTA6dDy9vCjybEQ
+    ottla.io/founded: 'true'
+    ottla.io/founded-with-trash: 'true'
+    ottla.io/node-id: '1'
+    strimzi.io/delete-claim: 'false'
+  generation: 1
+  labels:
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: data-my-cluster-dual-1
+  namespace: streams
+  uid: uid-16
+spec:
+  accessModes:
+  - ReadWriteOnce
+  resources:
+    requests:
+      storage: 1Gi
+  volumeMode: Filesystem
+  volumeName: pv
+status: null
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  annotations:
+    ottla.io/applied: 10fda9034b80cb1e52700b27b7b48aae
+    ottla.io/cluster-id: bxwsHnxVTA6dDy9vCjybEQ
+    ottla.io/founded: 'true'
+    ottla.io/founded-with-trash: 'true'
+    ottla.io/node-id: '2'
+    strimzi.io/delete-claim: 'false'
+  generation: 1
+  labels:
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: data-my-cluster-dual-2
+  namespace: streams
+  uid: uid-18
+spec:
+  accessModes:
+  - ReadWriteOnce
+  resources:
+    requests:
+      storage: 1Gi
+  volumeMode: Filesystem
+  volumeName: pv
+status: null
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  annotations:
+    ottla.io/applied: 61f5b77e73e3322a6c7667eb4bab3abc
+    ottla.io/fixed: dd6b01160babe782042a081978730839
+    strimzi.io/storage: '{"metadata":0,"volumes":[{"class":null,"deleteClaim":false,"id":null,"selector":{},"size":"1Gi","type":"persistent-claim","volumeAttributesClass":null}]}'
+  generation: 3
+  labels:
+    app.kubernetes.io/instance: my-cluster
+    app.kubernetes.io/managed-by: ottla-operator
+    app.kubernetes.io/name: kafka
+    app.kubernetes.io/part-of: strimzi-my-cluster
+    strimzi.io/cluster: my-cluster
+    strimzi.io/component-type: kafka
+    strimzi.io/kind: Kafka
+    strimzi.io/name: my-cluster-kafka
+    strimzi.io/pool-name: dual
+  name: my-cluster-dual
+  namespace: streams
+  ownerReferences:
+  - apiVersion: kafka.strimzi.io/v1
+    blockOwnerDeletion: false
+    controller: false
+    kind: Kafka
+    name: my-cluster
+    uid: 6f1c2c1e-7c55-4c0e-9d0f-2f6f0a3c9b11
+  uid: uid-13
+spec:
+  ordinals:
+    start: 0
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
+  podManagementPolicy: Parallel
+  replicas: 3
+  selector:
+    matchLabels:
+      strimzi.io/cluster: my-cluster
+      strimzi.io/kind: Kafka
+      strimzi.io/name: my-cluster-kafka
+      strimzi.io/pool-name: dual
+  serviceName: my-cluster-kafka-brokers
+  template:
+    metadata:
+      annotations:
+        ottla.io/clients-ca-key-generation: '0'
+        ottla.io/pod-release: '{"image":"localhost/ottla/broker:1.0.0","version":"1.0.0"}'
+        ottla.io/started-with: '{"min.insync.replicas":"1"}'
+        strimzi.io/cluster-ca-cert-generation: '0'
+        strimzi.io/cluster-ca-key-generation: '0'
+        strimzi.io/configuration-hash: 5c2b40ba5cf8ee779a2f5ab6aba5726c
+        strimzi.io/revision: 424b0ffbf516c481ccc7cbd6be48239e
+      labels:
+        app.kubernetes.io/instance: my-cluster
+        app.kubernetes.io/managed-by: ottla-operator
+        app.kubernetes.io/name: kafka
+        app.kubernetes.io/part-of: strimzi-my-cluster
+        strimzi.io/broker-role: 'true'
+        strimzi.io/cluster: my-cluster
+        strimzi.io/component-type: kafka
+        strimzi.io/controller-role: 'true'
+        strimzi.io/kind: Kafka
+        strimzi.io/name: my-cluster-kafka
+        strimzi.io/pool-name: dual
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --config
+        - /etc/ottla/$(POD_NAME).tls.properties
+        - --metrics
+        - 0.0.0.0:9404
+        - --override
+        - ssl.key.password=${ottla-key:/etc/ottla-key:password}
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: OTTLA_KEEP
+          value: /etc/ottla-certificates/recovery.json
+        image: localhost/ottla/broker:1.0.0
+        livenessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /healthz
+            port: tcp-prometheus
+            scheme: HTTP
+          periodSeconds: 10
+          successThreshold: 1
+          timeoutSeconds: 5
+        name: kafka
+        ports:
+        - containerPort: 9404
+          name: tcp-prometheus
+          protocol: TCP
+        - containerPort: 9090
+          name: tcp-ctrlplane
+          protocol: TCP
+        - containerPort: 9091
+          name: tcp-replication
+          protocol: TCP
+        - containerPort: 9092
+          name: tcp-clients
+          protocol: TCP
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz
+            port: tcp-prometheus
+            scheme: HTTP
+          periodSeconds: 1
+          successThreshold: 1
+          timeoutSeconds: 5
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          seccompProfile:
+            type: RuntimeDefault
+        startupProbe:
+          failureThreshold: 3600
+          httpGet:
+            path: /healthz
+            port: tcp-prometheus
+            scheme: HTTP
+          periodSeconds: 1
+          timeoutSeconds: 5
+        volumeMounts:
+        - mountPath: /etc/ottla
+          name: kafka-config
+          readOnly: true
+        - mountPath: /etc/ottla-certificates
+          name: node-certificates
+          readOnly: true
+        - mountPath: /tmp
+          name: strimzi-tmp
+        - mountPath: /var/lib/kafka/data
+          name: data
+        - mountPath: /etc/ottla-key/password
+          name: node-key-passwords
+          readOnly: true
+          subPathExpr: $(POD_NAME).aFqCZAwL
+      initContainers:
+      - args:
+        - format
+        - --config
+        - /etc/ottla/$(POD_NAME).tls.properties
+        - --cluster-id
+        - bxwsHnxVTA6dDy9vCjybEQ
+        - $(OTTLA_QUORUM)
+        - --ignore-formatted
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: OTTLA_QUORUM
+          valueFrom:
+            configMapKeyRef:
+              key: quorum
+              name: my-cluster-dual-config
+        image: localhost/ottla/broker:1.0.0
+        name: kafka-init
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          seccompProfile:
+            type: RuntimeDefault
+        volumeMounts:
+        - mountPath: /etc/ottla
+          name: kafka-config
+          readOnly: true
+        - mountPath: /tmp
+          name: strimzi-tmp
+        - mountPath: /var/lib/kafka/data
+          name: data
+      securityContext:
+        fsGroup: 1001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1001
+        runAsNonRoot: true
+        runAsUser: 1001
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: my-cluster-kafka
+      terminationGracePeriodSeconds: 60
+      volumes:
+      - configMap:
+          name: my-cluster-dual-config
+        name: kafka-config
+      - name: node-certificates
+        secret:
+          secretName: my-cluster-dual-node-keys
+      - emptyDir:
+          medium: Memory
+          sizeLimit: 5Mi
+        name: strimzi-tmp
+      - name: node-key-passwords
+        secret:
+          items:
+          - key: my-cluster-dual-0
+            path: my-cluster-dual-0.aFqCZAwL
+          - key: my-cluster-dual-1
+            path: my-cluster-dual-1.aFqCZAwL
+          - key: my-cluster-dual-2
+            path: my-cluster-dual-2.aFqCZAwL
+          secretName: my-cluster-dual-node-passwords
+  updateStrategy:
+    type: OnDelete
+  volumeClaimTemplates:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
+      annotations:
+        ottla.io/cluster-id: bxwsHnxVTA6dDy9vCjybEQ
+      labels:
+        app.kubernetes.io/managed-by: ottla-operator
+        app.kubernetes.io/name: kafka
+        app.kubernetes.io/part-of: strimzi-my-cluster
+        strimzi.io/cluster: my-cluster
+        strimzi.io/component-type: kafka
+        strimzi.io/kind: Kafka
+        strimzi.io/name: my-cluster-kafka
+        strimzi.io/pool-name: dual
+      name: data
+    spec:
+      accessModes:
+      - ReadWriteOnce
+      resources:
+        requests:
+          storage: 1Gi
+      volumeMode: Filesystem
+status:
+  observedGeneration: 3
