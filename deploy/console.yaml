@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 spec:
   podSelector:
     matchLabels:
@@ -29,7 +29,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 ---
 # The operator writes into this Secret how the console reaches each cluster and registry.
 apiVersion: v1
@@ -40,7 +40,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 type: Opaque
 ---
 apiVersion: v1
@@ -51,7 +51,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 data:
   console.properties: |
     kubernetes.allow.changes.without.authorization=false
@@ -70,7 +70,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 rules:
   - apiGroups: [""]
     resources: [secrets]
@@ -85,7 +85,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkas, kafkanodepools, kafkatopics, kafkausers, kafkarebalances, kafkaconnects, kafkamirrormaker2s, kafkaconnectors]
@@ -116,7 +116,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -134,7 +134,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -152,7 +152,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 spec:
   type: ClusterIP
   selector:
@@ -171,7 +171,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ottla-console
     app.kubernetes.io/component: console
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 spec:
   # Sessions are in memory.
   replicas: 1
@@ -183,7 +183,7 @@ spec:
       labels:
         app.kubernetes.io/name: ottla-console
         app.kubernetes.io/component: console
-        app.kubernetes.io/version: "1.0.0"
+        app.kubernetes.io/version: "1.1.0"
       annotations:
         ottla.io/configuration-hash: d70ae2103e066788b55fd65b6f33209f660085f18c83add9f427af981024d6f5
     spec:
@@ -199,7 +199,7 @@ spec:
             name: ottla-console
       containers:
         - name: console
-          image: localhost/ottla/http:1.0.0
+          image: localhost/ottla/http:1.1.0
           command: [/ottla-console, --config-file, /etc/ottla/config/console.properties]
           ports:
             - name: http

@@ -9,7 +9,7 @@ metadata:
     app: ottla
     app.kubernetes.io/component: cluster-operator
     app.kubernetes.io/name: ottla-operator
-    app.kubernetes.io/version: 1.0.0
+    app.kubernetes.io/version: 1.1.0
     component: cluster-operator
 spec:
   namespaceSelector:
@@ -44,7 +44,7 @@ metadata:
     app: ottla
     app.kubernetes.io/component: cluster-operator
     app.kubernetes.io/name: ottla-operator
-    app.kubernetes.io/version: 1.0.0
+    app.kubernetes.io/version: 1.1.0
     component: cluster-operator
 spec:
   selector:
@@ -69,7 +69,7 @@ metadata:
     app: ottla
     app.kubernetes.io/component: cluster-operator
     app.kubernetes.io/name: ottla-operator
-    app.kubernetes.io/version: 1.0.0
+    app.kubernetes.io/version: 1.1.0
     component: cluster-operator
 spec:
   groups:

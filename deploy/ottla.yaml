@@ -17,7 +17,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -29,7 +29,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 data:
   log4j2.properties: |
     # The operator applies changes to this file without a restart. For example:
@@ -45,7 +45,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 rules:
   # Topics are not deleted with their KafkaTopics when the definition is deleted. Outdated definitions are reported.
   - apiGroups: [apiextensions.k8s.io]
@@ -66,7 +66,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 rules:
   # The rack of a broker is a label of its node. Kubernetes 1.35 and later copy zone and region to pods, other labels are read.
   # Clients of listeners of type nodeport are told the address of the node.
@@ -87,7 +87,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -106,7 +106,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -126,7 +126,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 rules:
   # What users write.
   - apiGroups: [kafka.strimzi.io]
@@ -264,7 +264,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -284,7 +284,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -304,7 +304,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -324,7 +324,7 @@ metadata:
     component: cluster-operator
     app.kubernetes.io/name: ottla-operator
     app.kubernetes.io/component: cluster-operator
-    app.kubernetes.io/version: "1.0.0"
+    app.kubernetes.io/version: "1.1.0"
 spec:
   replicas: 1
   selector:
@@ -340,7 +340,7 @@ spec:
         component: cluster-operator
         app.kubernetes.io/name: ottla-operator
         app.kubernetes.io/component: cluster-operator
-        app.kubernetes.io/version: "1.0.0"
+        app.kubernetes.io/version: "1.1.0"
     spec:
       serviceAccountName: ottla-cluster-operator
       enableServiceLinks: true
@@ -355,7 +355,7 @@ spec:
             optional: true
       containers:
         - name: operator
-          image: localhost/ottla/operator:1.0.0
+          image: localhost/ottla/operator:1.1.0
           ports:
             - name: http
               containerPort: 8080
@@ -374,13 +374,13 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: OTTLA_BROKER_IMAGE
-              value: localhost/ottla/broker:1.0.0
+              value: localhost/ottla/broker:1.1.0
             - name: OTTLA_CONNECT_IMAGE
-              value: localhost/ottla/connect:1.0.0
+              value: localhost/ottla/connect:1.1.0
             - name: OTTLA_MIRROR_IMAGE
-              value: localhost/ottla/mirror:1.0.0
+              value: localhost/ottla/mirror:1.1.0
             - name: OTTLA_HTTP_IMAGE
-              value: localhost/ottla/http:1.0.0
+              value: localhost/ottla/http:1.1.0
             - name: STRIMZI_LOG_LEVEL
               value: "info"
             - name: OTTLA_LOG_CONFIGURATION

@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    ottla.io/release: 1.0.0
+    ottla.io/release: 1.1.0
   labels:
     app: strimzi
     strimzi.io/crd-install: 'true'

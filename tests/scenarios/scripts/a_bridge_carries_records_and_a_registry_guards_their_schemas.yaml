@@ -17,7 +17,7 @@ kafka/my-cluster:
     certificates: …
     name: secure
   observedGeneration: 1
-  operatorLastSuccessfulVersion: 1.0.0
+  operatorLastSuccessfulVersion: 1.1.0
   phase: Ready
   readyBrokers: 1/1
   registeredNodeIds:

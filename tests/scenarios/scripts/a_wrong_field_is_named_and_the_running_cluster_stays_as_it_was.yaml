@@ -20,7 +20,7 @@ kafka/my-cluster:
     bootstrapServers: …
     name: plain
   observedGeneration: 4
-  operatorLastSuccessfulVersion: 1.0.0
+  operatorLastSuccessfulVersion: 1.1.0
   phase: Rejected
   readyBrokers: 1/1
   registeredNodeIds:

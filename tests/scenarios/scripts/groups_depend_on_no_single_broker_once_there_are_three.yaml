@@ -13,7 +13,7 @@ kafka/my-cluster:
     bootstrapServers: …
     name: plain
   observedGeneration: 1
-  operatorLastSuccessfulVersion: 1.0.0
+  operatorLastSuccessfulVersion: 1.1.0
   phase: Ready
   readyBrokers: 3/3
   registeredNodeIds:

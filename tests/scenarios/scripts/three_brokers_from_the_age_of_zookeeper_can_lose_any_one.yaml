@@ -30,7 +30,7 @@ kafka/my-cluster:
     certificates: …
     name: tls
   observedGeneration: 1
-  operatorLastSuccessfulVersion: 1.0.0
+  operatorLastSuccessfulVersion: 1.1.0
   phase: Ready
   readyBrokers: 3/3
   registeredNodeIds:

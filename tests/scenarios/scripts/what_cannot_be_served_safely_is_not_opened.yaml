@@ -22,7 +22,7 @@ kafka/my-cluster:
   kafkaVersion: 4.4.0
   listeners: []
   observedGeneration: 3
-  operatorLastSuccessfulVersion: 1.0.0
+  operatorLastSuccessfulVersion: 1.1.0
   phase: No open listener
   readyBrokers: 0/1
   registeredNodeIds:
