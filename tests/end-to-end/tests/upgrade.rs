@@ -90,23 +90,16 @@ fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
     assert_eq!(condition(&held, "RestartPending").or(condition(&held, "Restarting")), None);
 
     let held_version = held["status"]["release"].as_str().unwrap();
-    // The annotation cannot choose between two builds of one version, so such a cluster follows the operator.
-    let is_same_version = held_version == VERSION;
     let await_release = |version: &str, release: &Release| {
         cluster.await_nodes(4, release);
         namespace.wait(&kafka(), &format!("at {version}"), |found| found["status"]["release"] == version).unwrap();
     };
     records += cluster.under_load(|| {
-        choose(if is_same_version { "follow" } else { VERSION });
+        choose(VERSION);
         await_release(VERSION, &current);
     });
     records += cluster.under_load(|| {
-        if is_same_version {
-            change_operator(namespace, &earlier, &[]);
-            cluster.roll_to(&earlier);
-        } else {
-            choose(held_version);
-        }
+        choose(held_version);
         await_release(held_version, &earlier);
     });
     println!("\na held cluster grew without a restart, was upgraded and went back: {records} records arrived once");
@@ -115,33 +108,28 @@ fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
 
 #[test]
 #[ignore = "a long run, which compiles the earlier release"]
-fn an_earlier_operator_leaves_isolated_keys_alone_until_the_owner_gives_them_up() {
-    const PLAIN: &str = "my-cluster-dual-role-node-certs";
+fn keys_that_the_earlier_release_has_isolated_are_taken_over() {
     let (earlier, current) = releases();
     let cluster = Cluster::create("isolated", &earlier);
     let namespace = &cluster.namespace;
+    let before = uids(namespace);
     namespace.ask(&["annotate", &kafka(), "ottla.io/isolate-keys=true"]).unwrap();
-    change_operator(namespace, &current, UPGRADE);
-    cluster.await_nodes(3, &current);
+    let has_restarted = |_: &Value| uids(namespace).is_disjoint(&before);
+    namespace.wait(&kafka(), "restarted with isolated keys", has_restarted).unwrap();
+    cluster.await_nodes(3, &earlier);
     await_names(namespace);
-    let template = || namespace.get(STATEFUL_SET).unwrap()["spec"]["template"].take();
-    let before = (template(), uids(namespace));
-    assert!(!before.0.to_string().contains(PLAIN));
+    let passwords = || namespace.get("secret/my-cluster-dual-role-node-passwords").unwrap()["data"].take();
+    let old_passwords = passwords();
 
     let records = cluster.under_load(|| {
-        change_operator(namespace, &earlier, &[]);
-        let refusal = format!("Secret {PLAIN} exists and does not belong to this resource");
-        namespace.wait(&kafka(), "refused", |found| found["status"].to_string().contains(&refusal)).unwrap();
-        cluster.await_records();
+        change_operator(namespace, &current, UPGRADE);
+        cluster.roll_to(&current);
+        cluster.await_nodes(3, &current);
     });
-    assert_eq!((template(), uids(namespace)), before);
-
-    namespace.patch(&format!("secret/{PLAIN}"), &json!({"metadata": {"ownerReferences": null}})).unwrap();
-    namespace.ask(&["annotate", &kafka(), "ottla.io/isolate-keys-"]).unwrap();
-    cluster.roll_to(&earlier);
-    cluster.await_nodes(3, &earlier);
-    assert!(template().to_string().contains(PLAIN));
-    println!("\na rollback of the operator kept the keys isolated: {records} records arrived once");
+    assert_eq!(passwords(), old_passwords);
+    let plain = namespace.get("secret/my-cluster-dual-role-node-certs").unwrap();
+    assert_eq!(plain["metadata"]["ownerReferences"][0]["kind"], "Kafka");
+    println!("\nisolated keys were taken over: {records} records arrived once");
     namespace.remove().unwrap();
 }
 

@@ -3,7 +3,6 @@
 use anyhow::Result;
 
 use super::programs::ignored_tests;
-use super::upgrade::{RELEASES, UNOPTIMIZED, built};
 use super::{Finding, listen};
 use crate::packages;
 
@@ -12,10 +11,8 @@ const FIGURE: &str = "migration: ";
 
 pub(super) fn run(only: &str) -> Result<Finding> {
     packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
-    let [.., release] = RELEASES;
-    let (_, programs) = built(release, UNOPTIMIZED)?;
     let mut command = ignored_tests("ottla-test-local", "--test migration")?;
-    command.args(["--test-threads=1", only]).env("OTTLA_EARLIER_PROGRAMS", programs);
+    command.args(["--test-threads=1", only]);
     let (lines, failure) = listen(&mut command, "migration", "the migrations", |line| line.contains(FIGURE))?;
     let figures: Vec<&str> = lines.iter().filter_map(|line| Some(line.split_once(FIGURE)?.1)).collect();
     let finding = Finding::new("migration", "Kafka 2.8 and 4.3".to_owned(), figures.join("; "), failure);

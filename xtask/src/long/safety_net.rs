@@ -4,7 +4,6 @@ use anyhow::Result;
 
 use super::kubernetes::start_with_nodes;
 use super::programs::ignored_tests;
-use super::upgrade::{RELEASES, UNOPTIMIZED, built};
 use super::{Finding, listen};
 use crate::kubernetes::variant::Variant;
 use crate::{kubernetes, packages};
@@ -14,10 +13,8 @@ const FIGURE: &str = "safety-net: ";
 
 pub(super) fn run() -> Result<Finding> {
     packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE, &[packages::KCAT]].concat())?;
-    let [.., release] = RELEASES;
-    let (_, programs) = built(release, UNOPTIMIZED)?;
     let mut command = ignored_tests("ottla-test-cluster", "--test safety_net")?;
-    command.arg("--test-threads=1").env("OTTLA_EARLIER_PROGRAMS", programs);
+    command.arg("--test-threads=1");
     let (lines, mut failure) =
         listen(&mut command, "safety-net", "the trash and the trail", |line| line.contains(FIGURE))?;
     // Kubernetes starts last, because it would disturb the figures.
@@ -25,7 +22,7 @@ pub(super) fn run() -> Result<Finding> {
         failure = grow_volume()?;
     }
     let figures: Vec<&str> = lines.iter().filter_map(|line| Some(line.split_once(FIGURE)?.1)).collect();
-    Ok(Finding::new("safety-net", format!("back to {release}"), figures.join("; "), failure))
+    Ok(Finding::new("safety-net", String::new(), figures.join("; "), failure))
 }
 
 /// Returns the test's failure, if any.

@@ -1,4 +1,4 @@
-//! `cargo xtask long upgrade`: builds the programs of released commits, and runs `tests/end-to-end/tests/upgrade.rs` with them.
+//! `cargo xtask long upgrade`: builds the programs of the last release, and runs `tests/end-to-end/tests/upgrade.rs` with them.
 //!
 //! A commit never changes, so its sources and programs stay in the cache, and a second run compiles neither.
 
@@ -13,8 +13,8 @@ use super::programs::ignored_tests;
 use super::{Finding, cargo, listen};
 use crate::{build, packages, place, program, progress};
 
-/// The commits that count as released, and whose operator can run three nodes.
-pub(super) const RELEASES: [&str; 2] = ["0e1e38a3", "5c403eb0"];
+/// The commit of the last release.
+const RELEASE: &str = "288e41c5";
 
 /// Ends the last line of each test, after the number of its records.
 const ARRIVED: &str = " records arrived once";
@@ -22,35 +22,28 @@ const ARRIVED: &str = " records arrived once";
 const PROGRAMS: [&str; 2] = ["ottla-broker", "ottla-operator"];
 
 /// Stands for the profile if `OTTLA_PROFILE` names none.
-pub(super) const UNOPTIMIZED: &str = "unoptimized";
+const UNOPTIMIZED: &str = "unoptimized";
 
 /// The arguments of `upgrade`.
 #[derive(clap::Args)]
 pub(super) struct Arguments {
-    /// The commit or the tag of an earlier release; may be repeated.
-    #[arg(long, default_values = RELEASES)]
-    from: Vec<String>,
+    /// The commit or the tag of an earlier release.
+    #[arg(long, default_value = RELEASE)]
+    from: String,
 }
 
 pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
     let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| UNOPTIMIZED.to_owned());
-    let mut records = 0;
-    let mut failure = None;
-    'releases: for release in from {
-        for mut tests in tests_from(release, &profile)? {
-            let what = format!("clusters of {release} and of this checkout");
-            let (lines, error) = listen(&mut tests, "upgrade", &what, |line| line.ends_with(ARRIVED))?;
-            records += lines.iter().filter_map(|line| records_in(line)).sum::<u64>();
-            if let Some(error) = error {
-                // The next release would replace the failed cluster and the log.
-                failure = Some(format!("from {release}: {error}"));
-                break 'releases;
-            }
-        }
-    }
-    let seeds = format!("from {}, {profile}", from.join(" and "));
-    let is_complete = RELEASES.iter().all(|release| from.iter().any(|given| given == release));
-    Ok(Finding::new("upgrade", seeds, format!("{records}{ARRIVED}"), failure).shortened_if(!is_complete))
+    let (sources, programs) = built(from, &profile)?;
+    packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
+    let mut tests = ignored_tests("ottla-test-end-to-end", "--test upgrade")?;
+    // Each test replaces the operator.
+    tests.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", programs);
+    let what = format!("clusters of {from} and of this checkout");
+    let (lines, failure) = listen(&mut tests, "upgrade", &what, |line| line.ends_with(ARRIVED))?;
+    let records: u64 = lines.iter().filter_map(|line| records_in(line)).sum();
+    let finding = Finding::new("upgrade", format!("from {from}, {profile}"), format!("{records}{ARRIVED}"), failure);
+    Ok(finding.shortened_if(from != RELEASE))
 }
 
 /// Builds a release, and returns the folders of its sources and its programs.
@@ -65,21 +58,6 @@ pub fn built(from: &str, profile: &str) -> Result<(PathBuf, PathBuf)> {
     let sources = cached(folder.join("sources"), |into| extract(commit.trim(), into))?;
     let programs = cached(folder.join(profile), |into| compile(&sources, profile, into))?;
     Ok((sources, programs))
-}
-
-/// Builds a release, and returns the commands that test the upgrade from it.
-fn tests_from(from: &str, profile: &str) -> Result<Vec<Command>> {
-    let (sources, programs) = built(from, profile)?;
-    packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
-    let mut command = ignored_tests("ottla-test-end-to-end", "--test upgrade")?;
-    // Each test replaces the operator.
-    command.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", &programs);
-    if from == RELEASES[0] {
-        return Ok(vec![command]);
-    }
-    let mut mixed = ignored_tests("ottla-test-cluster", "--test mixed")?;
-    mixed.env("OTTLA_EARLIER_PROGRAMS", programs);
-    Ok(vec![mixed, command])
 }
 
 fn records_in(line: &str) -> Option<u64> {

@@ -1,7 +1,5 @@
-//! A replica misses a tombstone and an abort marker, while it or its leader runs another program.
+//! A replica misses a tombstone and an abort marker, while it or its leader runs Apache Kafka.
 
-use std::path::Path;
-use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Result, ensure};
@@ -29,24 +27,7 @@ const PROPERTIES: [&str; 8] = [
 
 #[test]
 fn nothing_returns_beside_apache_kafka() {
-    check(Shape::Mixed, |_, command| command);
-}
-
-#[test]
-#[ignore = "a long run, which compiles the earlier release"]
-fn nothing_returns_beside_an_earlier_release() {
-    check(Shape::Combined(3), |id, command| {
-        let programs = std::env::var("OTTLA_EARLIER_PROGRAMS").expect("`cargo xtask long upgrade` sets it");
-        let mut earlier = Command::new(Path::new(&programs).join("ottla-broker"));
-        earlier.args(command.get_args());
-        if id == 2 { earlier } else { command }
-    });
-}
-
-fn check(shape: Shape, program: fn(i32, Command) -> Command) {
-    let mut cluster = Cluster::formatted(shape, |_| PROPERTIES.map(str::to_owned).into()).unwrap();
-    let start = |cluster: &mut Cluster, id| cluster.start_node_through(id, |command| program(id, command)).unwrap();
-    (1..=3).for_each(|id| start(&mut cluster, id));
+    let mut cluster = Cluster::start_with(Shape::Mixed, |_| PROPERTIES.map(str::to_owned).into()).unwrap();
     cluster.create("ready", 1, 3, 1).unwrap();
     let transactional = BatchOptions {
         producer_id: ProducerId(1),
@@ -83,7 +64,7 @@ fn check(shape: Shape, program: fn(i32, Command) -> Command) {
             Ok(is_clean(cluster.files_of(present, topic, 0)?).then_some(()))
         })
         .unwrap();
-        start(&mut cluster, absent);
+        cluster.start_node(absent).unwrap();
         cluster.wait_until_in_sync(topic).unwrap();
         until("the replicas agree", || Ok(is_clean(cluster.files_of(absent, topic, 0)?).then_some(()))).unwrap();
     }

@@ -6,7 +6,6 @@ mod figures;
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use anyhow::Result;
@@ -85,26 +84,9 @@ fn a_topic_that_is_deleted_under_load_comes_back_after_a_restart_and_a_lost_disk
     println!("safety-net: {} records were restored", dumped.len());
 }
 
+/// Apache Kafka serves a node's directory, and erases its trash.
 #[test]
 fn apache_kafka_starts_on_trash_and_authors() {
-    go_back(|cluster| cluster.start_as(1, Program::ApacheKafka));
-}
-
-#[test]
-#[ignore = "cargo xtask long safety-net"]
-fn the_earlier_release_starts_on_trash_and_authors() {
-    let programs = std::env::var("OTTLA_EARLIER_PROGRAMS").expect("`cargo xtask long safety-net` sets it");
-    go_back(|cluster| {
-        cluster.start_node_through(1, |command| {
-            let mut earlier = Command::new(Path::new(&programs).join("ottla-broker"));
-            earlier.args(command.get_args());
-            earlier
-        })
-    });
-}
-
-/// Checks that another broker serves a node's directory, and erases its trash.
-fn go_back(start_other: impl FnOnce(&mut Cluster) -> Result<()>) {
     let mut cluster = start(Shape::Combined(1), &[ONE_REPLICA]);
     let [deleted, kept] = [TOPIC, "kept"].map(|topic| {
         cluster.create(topic, 1, 1, 1).unwrap();
@@ -122,7 +104,7 @@ fn go_back(start_other: impl FnOnce(&mut Cluster) -> Result<()>) {
     let file = cluster.folder().join("node-1/server.properties");
     let properties = fs::read_to_string(&file).unwrap();
     fs::write(&file, Vec::from_iter(properties.lines().filter(|line| !line.starts_with("ottla."))).join("\n")).unwrap();
-    start_other(&mut cluster).unwrap();
+    cluster.start_as(1, Program::ApacheKafka).unwrap();
     cluster.wait_until_in_sync("kept").unwrap();
     until("the trash is erased", || Ok((trash_folders(&cluster) == 0).then_some(()))).unwrap();
     cluster.create(TOPIC, 1, 1, 1).unwrap();

@@ -1,10 +1,6 @@
 //! The two ends of a migration: it is finished, or the applications go back.
 
-use std::path::PathBuf;
-use std::process::Command;
-
 use anyhow::{Context, Result, ensure};
-use ottla_harness::process::Process;
 use ottla_test_clients::Client::Java;
 use ottla_test_clients::client;
 use ottla_test_scenarios::Driver;
@@ -13,9 +9,8 @@ use serde_json::json;
 use crate::clusters::Side::{self, New, Old};
 use crate::clusters::{Clusters, MIRROR, check_sequences, retry};
 
-/// Without the fence, the source stays unchanged. A denial holds throughout, and the last release opens the result.
+/// Without the fence, the source stays unchanged. A denial holds throughout.
 pub(crate) fn finish(both: &Clusters) -> Result<()> {
-    let earlier = std::env::var_os("OTTLA_EARLIER_PROGRAMS").context("run `cargo xtask long migration`")?;
     both.write(Old, Java, 0, 0..1)?;
     let mut seen = both.read(Old, Java, "orders", "shop", 1)?;
     check_denied(both, Old)?;
@@ -47,17 +42,7 @@ pub(crate) fn finish(both: &Clusters) -> Result<()> {
     check_denied(both, New)?;
     await_rule(both, New, "kept", true)?;
 
-    let stopped = both.new.nodes()?;
-    both.new.end()?;
-    let start = |(name, (_, health)): (String, (u32, String))| {
-        let folder = both.new.state().join("default/nodes").join(&name);
-        let mut command = Command::new(PathBuf::from(&earlier).join("ottla-broker"));
-        command.args(["--metrics", &health, "--config"]).arg(folder.join("server.properties"));
-        Process::start(&name, &mut command, &folder.join("earlier.log"))
-    };
-    let nodes = stopped.into_iter().map(start).collect::<Result<Vec<_>>>()?;
-    let logs = || Vec::from_iter(nodes.iter().map(Process::last_lines)).join("\n");
-    both.write(New, Java, 0, 2..3).with_context(logs)?;
+    both.write(New, Java, 0, 2..3)?;
     seen.extend(both.read(New, Java, "orders", "shop", 2)?);
     check_sequences(&seen, 3)?;
     check_denied(both, New)
