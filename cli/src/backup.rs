@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, Subcommand};
+use ottla_backup::expiry::Refusal;
 use ottla_backup::store::Store;
-use ottla_backup::undelete::Verdict;
+use ottla_backup::undelete::{LossKind, Verdict};
 use ottla_backup::{Cluster, Outcome, Progress, create, restore, single};
 use ottla_client::Timestamp;
 use serde_json::json;
@@ -40,11 +41,11 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Back up records, offsets, settings, ACLs, quotas and users, and delete expired backups.
+    /// Back up records, offsets, settings, ACLs, quotas and users.
     Create {
-        /// How far back a restore must remain possible.
-        #[arg(long, value_name = "DURATION", value_parser = values::duration, default_value = "7d")]
-        keep: Duration,
+        /// Delete the backups that no restore within this time needs, such as 7d [default: keep all].
+        #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+        keep: Option<Duration>,
         /// Copy all records again, as after `verify` has found damage.
         #[arg(long)]
         full: bool,
@@ -84,9 +85,8 @@ pub(crate) struct RestoreArguments {
     /// Do not restore the offsets of that topic's groups, which may then keep running.
     #[arg(long, requires = "topic")]
     skip_groups: bool,
-    /// Restore that topic even if something is missing.
-    #[arg(long, requires = "topic")]
-    accept_loss: bool,
+    #[command(flatten)]
+    consent: trash::Consent,
     #[command(flatten)]
     options: StoreOptions,
     #[command(flatten)]
@@ -107,6 +107,7 @@ pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Res
     match action {
         Action::Create { keep, full, transaction_wait, allow_hidden_topics, target } => {
             let transaction_wait = transaction_wait.unwrap_or(create::TRANSACTION_WAIT);
+            let keep = keep.unwrap_or(Duration::MAX);
             let cluster = cluster(state, &target)?;
             let wanted =
                 create::Options { keep, is_full: full, transaction_wait, allows_hidden_topics: allow_hidden_topics };
@@ -135,7 +136,7 @@ pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Res
 
 /// Runs `ottla restore`.
 pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<()> {
-    let RestoreArguments { to, source, topic_config, topic, new_name, skip_groups, accept_loss, options, target } =
+    let RestoreArguments { to, source, topic_config, topic, new_name, skip_groups, consent, options, target } =
         arguments;
     let wanted = restore::Options {
         source,
@@ -143,6 +144,7 @@ pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<(
         topic_config: values::settings(&topic_config)?,
         own_keys: Vec::new(),
         is_annotated: false,
+        accepts_expired_records: consent.accepts(LossKind::ExpiredRecords),
     };
     let cluster = cluster(state, &target)?;
     if let Some(topic) = topic {
@@ -154,7 +156,7 @@ pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<(
             config: wanted.topic_config,
             skips_groups: skip_groups,
         };
-        let consent = |verdict: &Verdict| trash::check(verdict, accept_loss);
+        let consent = |verdict: &Verdict| consent.check(verdict, "--topic-config");
         let outcome = options.with_store(Unit::Bytes, async |store, progress| {
             Box::pin(single::restore(&cluster, store, &wanted, &consent, progress)).await
         });
@@ -163,11 +165,20 @@ pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<(
     }
     let outcome = options
         .with_store(Unit::Bytes, async |store, progress| restore::restore(&cluster, store, &wanted, progress).await);
-    options.report(&outcome?);
+    options.report(&outcome.map_err(with_remedy)?);
     options
         .output
         .remark("the empty topic __ottla_restore-… keeps this restore from being repeated; you may delete it");
     Ok(())
+}
+
+/// Adds the options that end a refusal to restore expired records.
+fn with_remedy(error: anyhow::Error) -> anyhow::Error {
+    let Some(refusal) = error.downcast_ref::<Refusal>() else { return error };
+    anyhow!(
+        "{refusal}\nhint: `--topic-config {}` keeps them, and `--accept-loss expired-records` lets them go",
+        refusal.settings.join(" --topic-config ")
+    )
 }
 
 impl StoreOptions {

@@ -2,8 +2,9 @@
 
 use anyhow::{Result, bail};
 use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use ottla_backup::Cluster;
-use ottla_backup::undelete::{self, Deleted, Loss, Obstacle, Verdict};
+use ottla_backup::undelete::{self, Deleted, Loss, LossKind, Obstacle, Verdict};
 use ottla_vocabulary::{NodeId, Timestamp, TopicId, Uuid};
 use serde_json::json;
 
@@ -45,12 +46,19 @@ pub(crate) struct Restore {
     /// Do not use the copies of these brokers, separated by commas.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     exclude_brokers: Vec<i32>,
-    /// Restore the topic even if something is missing.
-    #[arg(long)]
-    accept_loss: bool,
+    #[command(flatten)]
+    consent: Consent,
     /// Only check whether the topic can be restored.
     #[arg(long)]
     dry_run: bool,
+}
+
+/// The losses that the user accepts in a restore.
+#[derive(Debug, Args)]
+pub(crate) struct Consent {
+    /// Restore despite these kinds of loss, separated by commas. A refusal names those that it has found.
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = loss_kind())]
+    accept_loss: Vec<LossKind>,
 }
 
 /// Options of `ottla topics purge`.
@@ -90,7 +98,7 @@ pub(super) async fn restore(cluster: &Cluster, arguments: Restore, output: Outpu
         bail!("several deleted topics have this name; choose one with --id");
     };
     let plan = Box::pin(undelete::plan(cluster, deleted.id, &options)).await?;
-    check(&plan.verdict, arguments.accept_loss)?;
+    arguments.consent.check(&plan.verdict, "--config")?;
     // Some warnings need action before the topic is opened.
     warn(&plan.verdict.warnings);
     let (sentence, warnings) = if arguments.dry_run {
@@ -138,29 +146,47 @@ pub(super) async fn purge(cluster: &Cluster, arguments: Purge, output: Output) -
     Ok(())
 }
 
-/// Prints the findings and fails, unless the restore can run and the user has accepted its losses.
-pub(crate) fn check(verdict: &Verdict, accepts_loss: bool) -> Result<()> {
-    if verdict.obstacles.is_empty() && (accepts_loss || verdict.losses.is_empty()) {
-        return Ok(());
+impl Consent {
+    pub(crate) fn accepts(&self, kind: LossKind) -> bool {
+        self.accept_loss.contains(&kind)
     }
-    warn(&verdict.warnings);
-    for loss in &verdict.losses {
-        let is_open = matches!(loss, Loss::OpenTransaction { .. });
-        let hint = if is_open { "; --include-open-transactions restores it" } else { "" };
-        print_error(&one_line(&format!("loss: {loss}{hint}")));
+
+    /// Prints the findings and fails, unless the restore can run and its losses are accepted. `config_option` is the
+    /// command's option for a topic's settings.
+    pub(crate) fn check(&self, verdict: &Verdict, config_option: &str) -> Result<()> {
+        if verdict.obstacles.is_empty() && verdict.is_covered_by(&self.accept_loss) {
+            return Ok(());
+        }
+        warn(&verdict.warnings);
+        for loss in &verdict.losses {
+            let hint = match loss {
+                Loss::OpenTransaction { .. } => "; --include-open-transactions restores it".to_owned(),
+                Loss::Expired { key, .. } => format!("; `{config_option} {key}=-1` keeps them"),
+                _ => String::new(),
+            };
+            print_error(&one_line(&format!("loss: {loss}{hint}")));
+        }
+        for obstacle in &verdict.obstacles {
+            let hint = match obstacle {
+                Obstacle::NameTaken(_) => "; choose another name with --as",
+                Obstacle::RunningGroup(_) => ", or pass --skip-groups",
+                Obstacle::OtherRestore(_) | Obstacle::NoRoom { .. } | Obstacle::Refused(_) => "",
+            };
+            print_error(&one_line(&format!("obstacle: {obstacle}{hint}")));
+        }
+        if verdict.obstacles.is_empty() {
+            bail!(
+                "the restore would be incomplete, so nothing was changed; `--accept-loss {}` restores the rest",
+                verdict.loss_names()
+            );
+        }
+        bail!("the topic cannot be restored yet; nothing was changed")
     }
-    for obstacle in &verdict.obstacles {
-        let hint = match obstacle {
-            Obstacle::NameTaken(_) => "; choose another name with --as",
-            Obstacle::RunningGroup(_) => ", or pass --skip-groups",
-            Obstacle::OtherRestore(_) | Obstacle::NoRoom { .. } | Obstacle::Refused(_) => "",
-        };
-        print_error(&one_line(&format!("obstacle: {obstacle}{hint}")));
-    }
-    if verdict.obstacles.is_empty() {
-        bail!("the restore would be incomplete, so nothing was changed; --accept-loss restores the rest");
-    }
-    bail!("the topic cannot be restored yet; nothing was changed")
+}
+
+fn loss_kind() -> impl TypedValueParser<Value = LossKind> {
+    let find = |name: String| LossKind::ALL.into_iter().find(|kind| kind.name() == name).expect("the name is listed");
+    PossibleValuesParser::new(LossKind::ALL.map(LossKind::name)).map(find)
 }
 
 impl Selection {

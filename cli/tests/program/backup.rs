@@ -357,3 +357,14 @@ fn a_diskless_topic_is_restored_with_its_setting_only_where_that_can_work() {
     assert_eq!(records(&shell, "t"), expected);
     shell.run("echo open | ottla produce t");
 }
+
+#[test]
+fn no_backup_expires_unless_the_command_says_how_long_to_keep_them() {
+    let store = tempfile::tempdir().unwrap();
+    let (shell, _broker) = Shell::with_broker(&[]);
+    attach(&shell, &store);
+    // A backup's name is its time.
+    shell.run(&format!("{BACKUP} && cd store/backups/*/manifests && newest=$(ls) && cp $newest 1 && cp $newest 2"));
+    shell.run(&format!("{BACKUP} && test -e store/backups/*/manifests/1"));
+    shell.run(&format!("{BACKUP} --keep 7d && test ! -e store/backups/*/manifests/1"));
+}

@@ -4,7 +4,8 @@ use std::cell::Cell;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
+use ottla_backup::expiry::Refusal;
 use ottla_backup::store::Store;
 use ottla_backup::{Cluster, create, restore};
 use ottla_client::{Settings, Tls};
@@ -48,6 +49,8 @@ enum Task {
         topic_config: Vec<String>,
         #[arg(long, value_delimiter = ',')]
         own_keys: Vec<String>,
+        #[arg(long)]
+        accept_expired_records: bool,
     },
 }
 
@@ -76,11 +79,28 @@ pub(crate) fn run(Arguments { store, bootstrap, certificates, task }: Arguments)
             };
             runtime.block_on(create::create(&cluster, &store, options, &progress))?
         }
-        Task::Restore { to_ms, source, topic_config, own_keys } => {
+        Task::Restore { to_ms, source, topic_config, own_keys, accept_expired_records } => {
             let topic_config = topic_config.as_chunks().0.iter().cloned().map(|[key, value]| (key, value)).collect();
-            let options = restore::Options { source, time: to_ms, topic_config, own_keys, is_annotated: true };
-            runtime.block_on(restore::restore(&cluster, &store, &options, &progress))?
+            let options = restore::Options {
+                source,
+                time: to_ms,
+                topic_config,
+                own_keys,
+                is_annotated: true,
+                accepts_expired_records: accept_expired_records,
+            };
+            runtime.block_on(restore::restore(&cluster, &store, &options, &progress)).map_err(with_remedy)?
         }
     };
     Ok([vec![outcome.summary], outcome.warnings, store.warnings].concat().join("; "))
+}
+
+/// Adds the annotations that end a refusal to restore expired records.
+fn with_remedy(error: anyhow::Error) -> anyhow::Error {
+    let Some(refusal) = error.downcast_ref::<Refusal>() else { return error };
+    anyhow!(
+        "{refusal}; to keep the records, add {} to the annotation ottla.io/restore-topic-config, or else set \
+         ottla.io/restore-accept-loss to expired-records",
+        refusal.settings.join(" ")
+    )
 }

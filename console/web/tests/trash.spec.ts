@@ -122,7 +122,7 @@ test("an incomplete restore needs consent to its own losses", async ({ journey, 
   });
   await journey.step("until its loss is accepted", async () => {
     await journey.dialog.getByLabel("Accept these losses").check();
-    await expect(journey.dialog).toContainText("--accept-loss");
+    await expect(journey.dialog).toContainText("--accept-loss=open-transactions");
     await button.click();
     await expect(page.getByTestId("restore").filter({ hasText: "ledger" })).toContainText("Restored");
   });

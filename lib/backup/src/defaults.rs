@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use ottla_archive::manifest::{Config, Manifest};
-use ottla_client::admin::configs::ResourceType;
-use ottla_client::{Admin, ConfigSource, ErrorCode};
+use ottla_client::{Admin, ConfigSource};
 
-use crate::metadata::unless;
+use crate::expiry::broker_config;
 use crate::some_of;
 
 /// The brokers' settings that decide what is kept, and that neither a topic nor a running cluster can change.
@@ -28,10 +27,9 @@ pub(crate) async fn inherited(admin: &mut Admin, topic: &str) -> Result<Config> 
 
 /// Returns one broker's values of the keys that a restore cannot set.
 pub(crate) async fn fixed(admin: &mut Admin) -> Result<Config> {
-    let broker = admin.cluster().await?.brokers.into_iter().next().context("the cluster has no brokers")?;
-    let all = admin.config(ResourceType::Broker, &broker.to_string()).await;
-    let mut all = unless(ErrorCode::ClusterAuthorizationFailed, all)?;
-    Ok(FIXED_KEYS.into_iter().filter_map(|key| Some((key.to_owned(), all.remove(key)?.value?))).collect())
+    let mut config = broker_config(admin).await?;
+    config.retain(|key, _| FIXED_KEYS.contains(&key.as_str()));
+    Ok(config)
 }
 
 /// Returns the warnings for a restore into a cluster with these settings.
@@ -45,8 +43,7 @@ pub(crate) fn differences(plan: &Manifest, inherited: &Config, fixed: &Config, n
     }
     let mut warnings = Vec::from_iter(overrides.into_iter().map(|((key, value), topics)| {
         format!(
-            "{key}={value} was set on {}, because this cluster's default ({}) would keep other records; add it to their \
-             KafkaTopics, if they have any",
+            "{key}={value} was set on {}, because this cluster's default ({}) would keep other records",
             some_of(&topics),
             inherited.get(&key).map_or("which differs between brokers", String::as_str)
         )

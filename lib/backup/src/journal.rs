@@ -1,22 +1,29 @@
-//! Reads the commits of transactions from `__consumer_offsets`, because no request tells which transaction has made a commit.
+//! Reads `__consumer_offsets`, because no request tells which transaction has made a commit, or whether a deleted topic had any.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use anyhow::Result;
 use ottla_archive::journal::{Entry, Journal};
 use ottla_archive::manifest::{Commit, Log, Topic, Topics};
-use ottla_client::Admin;
+use ottla_archive::trash::Deleted;
+use ottla_client::admin::members::PartitionName;
 use ottla_client::admin::transactions::TransactionFilter;
 use ottla_client::authorization::Operation;
+use ottla_client::relay::Relay;
 use ottla_client::wire::{GroupRecordKey, GroupRecordValue, Union};
+use ottla_client::{Admin, Edge, Isolation, NodeId, OffsetQuery};
 use ottla_records::{BatchView, Decompressor};
 
 use crate::source::Source;
+use crate::{Cluster, PARALLEL, now};
 
 pub(crate) const TOPIC: &str = "__consumer_offsets";
 /// Bounds the memory for a decompressed batch. A coordinator writes about a megabyte at most.
 const RECORDS_BYTES_MAX: usize = 64 << 20;
+/// The size of a fetch that searches for a topic's commits.
+const FETCH_BYTES: usize = 1 << 20;
 /// The states of a transactional id in which no marker is pending.
 const COMPLETED_STATES: [&str; 4] = ["CompleteAbort", "CompleteCommit", "Empty", "Ongoing"];
 
@@ -74,6 +81,43 @@ pub(crate) async fn read(
     };
     let scanned = source.scan(offsets, visit).await?;
     Ok(scanned.is_some_and(|log| log.gap_end == 0 || journal.entries.is_empty()))
+}
+
+/// Returns whether the coordinators that have saved nothing in the trash are proven to have had no offsets in the topic.
+/// An offset leaves its commit in their logs, or the tombstone that the deletion has caused.
+pub(crate) async fn lacks_no_offsets(cluster: &Cluster, admin: &mut Admin, deleted: &Deleted) -> Result<bool> {
+    let (Some(missing), Some(topic)) = (deleted.missing_coordinators(), admin.topic(TOPIC).await?) else {
+        return Ok(false);
+    };
+    let is_led = |number: &i32| topic.partitions.get(*number as usize).is_some_and(|one| one.leader != NodeId::NONE);
+    if !missing.iter().all(is_led) {
+        return Ok(false);
+    }
+    let tombstone_ms = admin.topic_config(TOPIC).await?.remove("delete.retention.ms").and_then(|entry| entry.value);
+    let tombstone_ms: i64 = tombstone_ms.and_then(|text| text.parse().ok()).unwrap_or(0);
+    let names = Vec::from_iter(missing.into_iter().map(|number| (TOPIC.to_owned(), number)));
+    let ends = Box::pin(admin.offsets(&names, OffsetQuery::Edge(Edge::End))).await?;
+    let topic_id = &topic.id.to_string();
+    let is_proven = Cell::new(ends.len() == names.len());
+    let work = async |relay: &mut Relay, (name, end): (&PartitionName, &ottla_client::Offset)| {
+        let isolation = Isolation::ReadUncommitted;
+        let mut source = Source { relay, name, topic_id, fetch_bytes_max: FETCH_BYTES, isolation };
+        let visit = |batch: &BatchView<'_>| {
+            let is_marker = batch.header().attributes.is_control();
+            if !is_marker && commits(batch)?.iter().any(|(_, commit)| commit.topic == deleted.name) {
+                is_proven.set(false);
+            }
+            Ok(())
+        };
+        let scanned = source.scan(0..end.0, visit).await?;
+        let has_tombstones = now().saturating_sub(deleted.deleted_at) < tombstone_ms;
+        if !scanned.is_some_and(|log| has_tombstones || (log.start == 0 && log.gap_end == 0)) {
+            is_proven.set(false);
+        }
+        Ok(())
+    };
+    cluster.for_each(PARALLEL, ends.iter().take_while(|_| is_proven.get()), work).await?;
+    Ok(is_proven.get())
 }
 
 /// Returns the commits in a batch, each with its group.

@@ -3,7 +3,7 @@
 //! [`store`] names and checks the objects. [`create`] takes a backup: `copy` uploads the partitions that `source` reads,
 //! `tail` adds the records behind open transactions, `journal` reads the offsets of transactions, and `lease` lets runs
 //! overlap and resume. [`restore`] fills a new cluster: `import` writes the records, `defaults` compares the retention,
-//! `pins` protects it from KafkaTopics, and `marker` holds the state.
+//! [`expiry`] refuses records that it would delete, `pins` protects it from KafkaTopics, and `marker` holds the state.
 //! `metadata` reads and writes everything but records. The format and the rules are in `ottla-archive`.
 //!
 //! One topic returns to a running cluster from a backup through [`single`], or from the brokers' `trash` through
@@ -13,6 +13,7 @@ mod cluster;
 mod copy;
 pub mod create;
 mod defaults;
+pub mod expiry;
 mod import;
 mod journal;
 mod lease;

@@ -1,8 +1,8 @@
 //! Tells the topic operator which settings of a restore the KafkaTopics must not undo.
 //!
 //! A pin is a default of all brokers, so only an administrator can set it. Its name says everything, because brokers hide the
-//! values of unknown keys. `ottla.restored.KEY:VALUE` keeps this value if a KafkaTopic omits the key, and with `:always`
-//! even if it has another. Tools split lists of keys at commas, so the value has `_` in their place.
+//! values of unknown keys. `ottla.restored.KEY:VALUE:always` keeps this value even if a KafkaTopic has another.
+//! Tools split lists of keys at commas, so the value has `_` in their place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,24 +16,19 @@ use crate::metadata::unless;
 
 pub(crate) const PREFIX: &str = "ottla.restored.";
 pub(crate) const VALUE: &str = "true";
+const SUFFIX: &str = ":always";
 
-/// Returns the pins that the original had, and those for the topics' overrides and for the retention in `topic_config`.
-pub(crate) fn wanted(plan: &Manifest, topic_config: &Config, inherited: &Config, now: i64) -> BTreeSet<String> {
+/// Returns the pins that the original had, and those for the retention in `topic_config`.
+pub(crate) fn wanted(plan: &Manifest, topic_config: &Config) -> BTreeSet<String> {
     let saved = plan.metadata.configs.iter().flat_map(|(_, _, config)| config.keys());
-    let mut pins = BTreeSet::from_iter(saved.filter(|key| key.starts_with(PREFIX)).cloned());
-    let overridden = plan.topics.values().flat_map(|topic| topic.overrides(inherited, now));
-    pins.extend(overridden.map(|(key, value)| if_omitted(&key, &value)));
+    let mut pins = BTreeSet::from_iter(saved.filter(|key| key.starts_with(PREFIX) && key.ends_with(SUFFIX)).cloned());
     let retention = topic_config.iter().filter(|(key, _)| KEYS.contains(&key.as_str()));
     pins.extend(retention.map(|(key, value)| always(key, value)));
     pins
 }
 
 pub(crate) fn always(key: &str, value: &str) -> String {
-    if_omitted(key, value) + ":always"
-}
-
-fn if_omitted(key: &str, value: &str) -> String {
-    format!("{PREFIX}{key}:{}", value.replace(' ', "").replace(',', "_"))
+    format!("{PREFIX}{key}:{}{SUFFIX}", value.replace(' ', "").replace(',', "_"))
 }
 
 /// Replaces the cluster's pins. Returns a warning if the user may not do so.
@@ -47,8 +42,8 @@ pub(crate) async fn set(admin: &mut Admin, pins: &BTreeSet<String>) -> Result<Op
     }
     match admin.alter_config((ResourceType::Broker, ""), &changes, Effect::Apply).await {
         Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => Ok(Some(
-            "the user may not change the brokers' defaults, so KafkaTopics will replace the restored retention; add it to \
-             them before you apply them"
+            "the user may not change the brokers' defaults, so a retention in a KafkaTopic will replace the restored one; \
+             check the KafkaTopics before you apply them"
                 .to_owned(),
         )),
         altered => Ok(altered.map(|()| None)?),

@@ -37,6 +37,8 @@ pub struct Options {
     pub own_keys: Vec<String>,
     /// True if the Kafka resource's annotations already protect the restored retention. No pins are needed then.
     pub is_annotated: bool,
+    /// True if retention may delete restored records at once.
+    pub accepts_expired_records: bool,
 }
 
 /// One run of a restore.
@@ -76,13 +78,13 @@ pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progre
         lease.release().await.ok();
     }
     match outcome {
-        Err(error) => Err(Box::pin(expiry(admin, archive)).await.unwrap_or(error)),
+        Err(error) => Err(Box::pin(expired_backup(admin, archive)).await.unwrap_or(error)),
         outcome => outcome,
     }
 }
 
 /// Returns the error for an unfinished restore whose backup has expired, if the cluster has one.
-async fn expiry(admin: &mut Admin, archive: &Archive<'_>) -> Option<anyhow::Error> {
+async fn expired_backup(admin: &mut Admin, archive: &Archive<'_>) -> Option<anyhow::Error> {
     let marker = Marker::observe(admin).await.ok()??;
     let oldest = *archive.times().await.ok()?.first()?;
     (!marker.is_finished && marker.source == archive.cluster && marker.time < oldest).then(|| {
@@ -123,7 +125,12 @@ impl Run<'_> {
                 }
             }
             Some(_) => check_closed(admin, &plan).await?,
-            None => warnings.extend(retry(async || begin(admin, &plan, options).await).await?),
+            None => {}
+        }
+        // The last run decides the retention, so one that continues is checked too.
+        let expiring = crate::expiry::check(&plan, &options.topic_config, options.accepts_expired_records, now())?;
+        if found.is_none() {
+            warnings.extend(retry(async || begin(admin, &plan, options).await).await?);
         }
         let mut bytes = 0;
         if found.is_none_or(|found| !found.is_written) {
@@ -136,7 +143,7 @@ impl Run<'_> {
             retry(async || Ok(admin.alter_topic_config(&marker.topic(), &written).await?)).await?;
         }
         // These warnings need action, and a Job's message is cut off at its end.
-        let warnings = [Box::pin(finish(admin, &plan, &marker, options)).await?, warnings].concat();
+        let warnings = [expiring, Box::pin(finish(admin, &plan, &marker, options)).await?, warnings].concat();
         self.needs_backup.set(false);
         let summary = format!("restored cluster {} as of {} ({})", marker.source, shown(plan.time), contents(&plan));
         Ok(Outcome { time: plan.time, bytes, summary, warnings })
@@ -153,7 +160,7 @@ impl Run<'_> {
         for (id, group) in &plan.groups_after(&transactions, &ends) {
             retry(async || metadata::write_group(admin, id, group).await).await?;
         }
-        let repeating = plan.repeating_groups(&transactions);
+        let repeating = plan.repeating_groups(&transactions, None);
         if !repeating.is_empty() {
             warnings.push(format!(
                 "these groups may repeat their last transactions, which the backup cannot prove to be whole: {}",
@@ -239,7 +246,7 @@ async fn begin(admin: &mut Admin, plan: &Manifest, options: &Options) -> Result<
     // Topics inherit the brokers' defaults, such as their retention.
     let mut warnings = Box::pin(metadata::write_configs(admin, &plan.metadata)).await?;
     if !options.is_annotated {
-        let mut wanted = pins::wanted(plan, &options.topic_config, &Config::new(), now());
+        let mut wanted = pins::wanted(plan, &options.topic_config);
         wanted.extend(IMPORTING.map(|(key, value)| pins::always(key, value)));
         Box::pin(pins::set(admin, &wanted)).await?;
     }
@@ -273,7 +280,7 @@ async fn finish(admin: &mut Admin, plan: &Manifest, marker: &Marker, options: &O
     let now = now();
     let mut warnings = defaults::differences(plan, &inherited, &fixed, now);
     if !options.is_annotated {
-        let wanted = pins::wanted(plan, &options.topic_config, &inherited, now);
+        let wanted = pins::wanted(plan, &options.topic_config);
         warnings.extend(retry(async || pins::set(admin, &wanted).await).await?);
     }
     for (name, topic) in &plan.topics {

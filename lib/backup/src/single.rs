@@ -71,8 +71,11 @@ async fn run(
     let expected = Offsets::from_iter(own.map(|(name, log)| (name, Offset(log.end))));
     let groups = groups_at(&plan, &transactions, options, &expected);
     let mut verdict = target.examine(admin, &groups).await?;
-    let repeating = plan.repeating_groups(&transactions).into_iter().filter(|id| groups.contains_key(*id));
-    verdict.losses.extend(repeating.cloned().map(Loss::PendingOffsets));
+    if !options.skips_groups {
+        let repeating = plan.repeating_groups(&transactions, Some(&options.topic));
+        verdict.losses.extend(repeating.into_iter().cloned().map(Loss::PendingOffsets));
+    }
+    verdict.losses.extend(target.wanted.topic.expiry(&options.config, now()));
     verdict.warnings.extend_from_slice(&plan.warnings);
     consent(&verdict)?;
     if let Some(obstacle) = verdict.obstacles.pop() {
@@ -86,9 +89,11 @@ async fn run(
     let filling = async {
         let inherited = retry(async || defaults::inherited(admin, &options.name).await).await?;
         let overrides = target.wanted.topic.overrides(&inherited, now());
-        warnings.extend(overrides.iter().map(|(key, value)| {
-            format!("{key}={value} was set, because this cluster's default differs; add it to the KafkaTopic, if there is one")
-        }));
+        warnings.extend(
+            overrides
+                .iter()
+                .map(|(key, value)| format!("{key}={value} was set, because this cluster's default differs")),
+        );
         target.add_settings(admin, overrides).await?;
         let ends = target.ends(admin).await?;
         let only = Some((options.topic.as_str(), options.name.as_str()));

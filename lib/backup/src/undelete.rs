@@ -5,18 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use ottla_archive::expiry::Retention;
 pub use ottla_archive::manifest::Group;
+use ottla_archive::manifest::{Chunk, Config};
 use ottla_archive::salvage::Salvage;
 use ottla_archive::trash::Replica;
 pub use ottla_archive::trash::{Deleted, Options, Plan, Trash};
-pub use ottla_archive::verdict::{Loss, Obstacle, Verdict};
+pub use ottla_archive::verdict::{Loss, LossKind, Obstacle, Verdict};
 use ottla_client::relay::{Relay, TrashRequest};
-use ottla_client::{Admin, ClientError, ErrorCode, NodeId, Offsets, TopicId};
+use ottla_client::{Admin, ClientError, ErrorCode, NodeId, Offset, Offsets, TopicId};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::{retry, retry_if};
+use crate::expiry::broker_config;
 use crate::target::Target;
-use crate::{Cluster, Outcome, PARALLEL, Progress, import, now, some_of, trash};
+use crate::{Cluster, Outcome, PARALLEL, Progress, import, journal, now, some_of, trash};
 
 /// The time for which a restore keeps its source from expiring. It lets a person continue after an interruption.
 const PIN: Duration = Duration::from_secs(3600);
@@ -61,9 +64,18 @@ pub async fn plan(cluster: &Cluster, id: TopicId, options: &Options) -> Result<P
     plan.verdict.obstacles.extend(found.obstacles);
     plan.verdict.losses.extend(found.losses);
     plan.verdict.warnings.extend(found.warnings.into_iter().chain(silence(&silent)));
-    if !options.skips_groups {
-        plan.verdict.losses.extend(Box::pin(share_groups(admin)).await);
+    // An error proves nothing, so the loss stays.
+    if plan.verdict.losses.contains(&Loss::Offsets)
+        && Box::pin(journal::lacks_no_offsets(cluster, admin, &plan.deleted)).await.unwrap_or(false)
+    {
+        plan.verdict.losses.retain(|loss| *loss != Loss::Offsets);
     }
+    if !options.skips_groups {
+        plan.verdict.losses.extend(Box::pin(share_groups(admin, &plan.deleted)).await);
+    }
+    let retention = Retention::new(&target.wanted.topic.config, &retry(async || broker_config(admin).await).await?);
+    let expiring = Box::pin(expiry(cluster, &plan, retention, &options.config)).await?;
+    plan.verdict.losses.extend(expiring);
     Ok(plan)
 }
 
@@ -137,19 +149,39 @@ async fn describe(cluster: &Cluster, id: TopicId) -> Result<Trash> {
     }
 }
 
-/// Returns a loss unless the cluster has no share groups. The deletion has erased which of them had read the topic.
-async fn share_groups(admin: &mut Admin) -> Option<Loss> {
+/// Returns a loss if a share group may have read the topic.
+async fn share_groups(admin: &mut Admin, deleted: &Deleted) -> Option<Loss> {
     let candidates = match retry(async || Ok(admin.groups().await?)).await {
         Ok(mut groups) => {
-            groups.retain(|_, group| group.kind == "share");
+            groups.retain(|id, group| group.kind == "share" && !deleted.unrelated_share_groups.contains(id));
             if groups.is_empty() {
                 return None;
             }
-            format!("the cluster has {}", some_of(&Vec::from_iter(groups.into_keys())))
+            some_of(&Vec::from_iter(groups.into_keys()))
         }
         Err(error) => format!("cannot list them: {error}"),
     };
     Some(Loss::ShareGroups(candidates))
+}
+
+/// Returns the losses that retention would cause. It removes a log from its start, so each partition's first record decides.
+async fn expiry(cluster: &Cluster, plan: &Plan, retention: Retention, chosen: &Config) -> Result<Vec<Loss>> {
+    let has_expired = Cell::new(false);
+    let work = async |relay: &mut Relay, copy: (&i32, &Replica)| -> Result<()> {
+        let mut salvage = Salvage::new(copy.1, Offset::ZERO);
+        while let Some(offset) = salvage.position() {
+            let (imports, _) = read(relay, plan, copy, offset, &mut salvage).await?;
+            if let Some(time) = imports.first().and_then(|batch| Chunk::describe("", 0, batch).first_time) {
+                has_expired.set(has_expired.get() || retention.has_expired(time, now()));
+                break;
+            }
+        }
+        Ok(())
+    };
+    let undecided = plan.chosen.iter().take_while(|_| retention.ms.is_some() && !has_expired.get());
+    cluster.for_each(PARALLEL, undecided, work).await?;
+    let bytes = plan.chosen.values().map(|copy| copy.bytes).max().unwrap_or(0);
+    Ok(retention.losses(has_expired.get(), bytes, chosen))
 }
 
 /// Imports the records into partitions that have reached `ends`. Returns the bytes that it has read.
@@ -160,15 +192,7 @@ async fn copy(cluster: &Cluster, plan: &Plan, ends: &Offsets, progress: Progress
         let name = (plan.name.clone(), *number);
         let mut salvage = Salvage::new(replica, *ends.get(&name).context("a leader did not report its offsets")?);
         while let Some(offset) = salvage.position() {
-            let request = TrashRequest::Read {
-                topic: plan.deleted.id,
-                partition: *number,
-                directory: &replica.directory,
-                offset,
-            };
-            let (imports, bytes) = read(relay, &plan.name, replica.broker, request, &mut salvage)
-                .await
-                .with_context(|| format!("cannot read the copy of partition {number} on broker {}", replica.broker))?;
+            let (imports, bytes) = read(relay, plan, (number, replica), offset, &mut salvage).await?;
             import::send(relay, &name, &Vec::from_iter(imports.into_iter().map(Arc::new))).await?;
             done.set(done.get() + bytes);
             // The total lacks the segments in tiered storage.
@@ -180,23 +204,25 @@ async fn copy(cluster: &Cluster, plan: &Plan, ends: &Offsets, progress: Progress
     Ok(done.get())
 }
 
-/// Reads once from a copy, across a restart of its broker. Returns the imports for `topic`, and the bytes that were read.
+/// Reads once from the copy of a partition, across a restart of its broker. Returns the imports, and the bytes that were read.
 async fn read(
     relay: &mut Relay,
-    topic: &str,
-    broker: NodeId,
-    request: TrashRequest<'_>,
+    plan: &Plan,
+    (partition, replica): (&i32, &Replica),
+    offset: Offset,
     salvage: &mut Salvage<'_>,
 ) -> Result<(Vec<Vec<u8>>, u64)> {
     let may_pass = |error: &ClientError| {
         error.is_retriable() && !matches!(error.code(), Some(ErrorCode::UnknownTopicId | ErrorCode::CorruptMessage))
     };
-    let mut is_stale = relay.topic(topic).is_err();
+    let Replica { broker, directory, .. } = replica;
+    let request = TrashRequest::Read { topic: plan.deleted.id, partition: *partition, directory, offset };
+    let mut is_stale = relay.topic(&plan.name).is_err();
     retry_if(may_pass, async || {
         if std::mem::replace(&mut is_stale, true) {
-            relay.refresh(&[topic]).await?;
+            relay.refresh(&[&plan.name]).await?;
         }
-        let mut link = relay.lend(broker);
+        let mut link = relay.lend(*broker);
         let found =
             link.call_trash(request, |response| (salvage.on_response(response), response.trash_records.len())).await;
         relay.take_back(link);
@@ -204,6 +230,7 @@ async fn read(
         Ok((imports?, bytes as u64))
     })
     .await
+    .with_context(|| format!("cannot read the copy of partition {partition} on broker {broker}"))
 }
 
 /// Renews a pin. Returns an error once no broker has the topic.

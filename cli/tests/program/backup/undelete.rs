@@ -108,9 +108,8 @@ fn every_kind_of_topic_comes_back_as_it_was() {
     }
     assert_eq!(offsets(), committed);
     shell.run("echo more | ottla produce orders && ottla compare-replicas orders ledger diskless");
-    let local = "ottla topics restore tiered --as local --skip-tiered";
-    shell.fails(local, "without its records in tiered storage");
-    shell.run(&format!("{local} --accept-loss"));
+    let said = shell.run("ottla topics restore tiered --as local --skip-tiered 2>&1");
+    assert!(said.contains("without its records in tiered storage"), "{said}");
     assert_eq!(shell.cells("ottla topics offsets local", "logEndOffset"), "2048");
     assert_ne!(shell.cells("ottla topics offsets local", "logStartOffset"), "0");
     shell.run("ottla topics purge tiered");
@@ -140,7 +139,7 @@ fn a_stale_copy_needs_consent_and_a_purge_names_absent_brokers() {
     delete(&shell, "orders");
     shell.fails("ottla topics restore orders", "loss: the replication factor is 2 instead of 3");
     shell.fails("ottla topics describe orders", "there is no topic");
-    shell.run("ottla topics restore orders --accept-loss");
+    shell.run("ottla topics restore orders --accept-loss replicas");
     assert_eq!(cluster.partitions("orders").unwrap()[0].replicas.len(), 2);
     assert_eq!(state(&shell, "orders"), expected);
 
@@ -150,7 +149,8 @@ fn a_stale_copy_needs_consent_and_a_purge_names_absent_brokers() {
     let is_found = || shell.run(&format!("! {stale} 2>&1")).contains("only a stale copy, which ends at offset 3");
     until("the broker has moved its copy to the trash", || Ok(is_found().then_some(()))).unwrap();
     shell.fails("ottla topics describe stale", "there is no topic");
-    shell.run(&format!("{stale} --accept-loss"));
+    shell.fails(&format!("{stale} --accept-loss replicas"), "`--accept-loss stale-copies`");
+    shell.run(&format!("{stale} --accept-loss stale-copies"));
     assert_eq!(shell.cells("ottla topics offsets stale", "logEndOffset"), "3; 0; 0");
     cluster.end_node(4).unwrap();
     shell.fails("ottla topics purge orders", "may have more copies: 4");
@@ -171,13 +171,13 @@ fn open_transactions_and_running_groups_stop_a_restore() {
         while member.next().await.unwrap().is_empty() {}
         member
     }));
-    shell.fails("ottla topics restore ledger --accept-loss", "group billing must have no members");
-    shell.run("ottla topics restore ledger --accept-loss --skip-groups --dry-run");
+    shell.fails("ottla topics restore ledger --accept-loss open-transactions", "group billing must have no members");
+    shell.run("ottla topics restore ledger --accept-loss open-transactions --skip-groups --dry-run");
     shell.fails("ottla topics describe ledger", "there is no topic");
     shell.run("ottla topics restore ledger --as all --skip-groups --include-open-transactions");
     assert_eq!(records(&shell, "all").lines().count(), 4);
     runtime.block_on(member.leave()).unwrap();
-    shell.run("ottla topics restore ledger --accept-loss");
+    shell.run("ottla topics restore ledger --accept-loss open-transactions");
     assert_eq!(records(&shell, "ledger").lines().count(), 2);
     assert_eq!(shell.run("ottla consume ledger --group billing -n 1"), "2\n");
 }
@@ -250,19 +250,63 @@ fn a_producer_that_writes_just_before_the_closing_keeps_its_topic() {
 }
 
 #[test]
-fn a_restore_without_the_state_of_share_groups_needs_consent() {
+fn only_the_share_groups_that_have_read_a_topic_need_consent() {
     let (shell, _broker) = Shell::with_broker(&[TRASH[0], TRASH[1], "share.coordinator.state.topic.num.partitions=1"]);
-    shell.run("seq 3 | ottla produce orders");
+    shell.run("seq 3 | ottla produce orders && echo 1 | ottla produce unrelated");
     Runtime::new().unwrap().block_on(Box::pin(async {
         let mut admin = Admin::connect(std::slice::from_ref(&shell.bootstrap), Settings::default()).await.unwrap();
         admin.set_offsets_of_group("queue", true, &[(("orders".to_owned(), 0), Offset(1))].into()).await.unwrap();
     }));
+    delete(&shell, "unrelated");
+    shell.run("ottla topics restore unrelated");
     delete(&shell, "orders");
     shell.fails("ottla topics restore orders", "loss: the trash lacks the state of share groups");
     shell.fails("ottla topics describe orders", "there is no topic");
     shell.run("ottla topics restore orders --skip-groups --dry-run");
-    let said = shell.run("ottla topics restore orders --accept-loss 2>&1");
-    assert_eq!(said.matches("the state of share groups (the cluster has queue)").count(), 1, "{said}");
+    let said = shell.run("ottla topics restore orders --accept-loss share-groups 2>&1");
+    assert_eq!(said.matches("the state of share groups (queue)").count(), 1, "{said}");
+}
+
+#[test]
+fn a_coordinator_that_has_saved_nothing_is_a_loss_only_if_it_had_offsets() {
+    let (shell, _broker) = Shell::with_broker(&TRASH);
+    shell.run("seq 3 | ottla produce read && seq 3 | ottla produce unread && ottla consume read --group billing -n 1");
+    for topic in ["read", "unread"] {
+        delete(&shell, topic);
+        shell.run(&format!("ottla topics restore {topic} --dry-run"));
+    }
+    // This is the state after a coordinator was killed around the deletion.
+    shell.run("rm data/__ottla_trash-*/ottla-offsets-0");
+    shell.run("ottla topics restore unread");
+    shell.fails("ottla topics restore read", "`--accept-loss missing-offsets`");
+}
+
+#[test]
+fn no_restore_writes_expired_records_without_a_retention_or_consent() {
+    let store = tempfile::tempdir().unwrap();
+    // Retention does not run during the test.
+    let settings = [TRASH[0], TRASH[1], "log.retention.hours=48", "log.initial.task.delay.ms=3600000"];
+    let [(old, _old_broker), (new, _new_broker)] = [(); 2].map(|()| Shell::with_broker(&settings));
+    attach(&old, &store);
+    attach(&new, &store);
+    old.run("seq 3 | ottla produce recent --timestamp 1d");
+    old.run(&format!("seq 3 | ottla produce orders --timestamp 3d --accept-loss expired-records && {BACKUP}"));
+    delete(&old, "orders");
+    let single = format!("{RESTORE} --topic orders");
+    for (number, (restore, option)) in
+        [("ottla topics restore orders", "--config"), (&single, "--topic-config")].iter().enumerate()
+    {
+        old.fails(restore, &format!("`{option} retention.ms=-1` keeps them"));
+        old.fails(&format!("{restore} --accept-loss replicas"), "`--accept-loss expired-records`");
+        old.fails("ottla topics describe orders", "there is no topic");
+        old.run(&format!("{restore} --as kept-{number} {option} retention.ms=-1"));
+        let said = old.run(&format!("{restore} --as lost-{number} --accept-loss expired-records 2>&1"));
+        assert!(said.contains("beyond its retention.ms=172800000"), "{said}");
+    }
+    new.fails(RESTORE, "may delete at once: orders; nothing was changed");
+    assert_eq!(new.cells("ottla topics list", "topic"), "");
+    let said = new.run(&format!("{RESTORE} --accept-loss expired-records 2>&1"));
+    assert!(said.contains("may delete at once: orders"), "{said}");
 }
 
 #[test]

@@ -26,6 +26,9 @@ pub(super) struct RestoreInput {
     name: String,
     skips_groups: bool,
     includes_open_transactions: bool,
+    /// True if the restored topic has no limit on the age or the size of its records.
+    #[serde(default)]
+    keeps_expired_records: bool,
     /// The `losses` of the preview to which the visitor consents.
     accepted_losses: Option<String>,
 }
@@ -37,6 +40,7 @@ pub(super) struct RestoreDetails {
     /// A hash of the losses, if there are any.
     losses: Option<String>,
     has_open_transactions: bool,
+    has_expired_records: bool,
 }
 
 pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
@@ -58,6 +62,7 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
         name: Some(name.to_owned()),
         skips_groups: input.skips_groups,
         includes_open_transactions: input.includes_open_transactions,
+        config: input.settings().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         ..Options::default()
     };
     let planning = thread::run(call, "plan the restore", move |cluster| async move {
@@ -81,12 +86,20 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
     Ok(preview.done(format!("The restore of topic {name} has begun."), details))
 }
 
+impl RestoreInput {
+    /// Returns the settings that replace those of the deleted topic.
+    fn settings(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        [("retention.ms", "-1"), ("retention.bytes", "-1")].into_iter().filter(|_| self.keeps_expired_records)
+    }
+}
+
 fn details(losses: &[Loss]) -> RestoreDetails {
     let mut hasher = DefaultHasher::new();
     format!("{losses:?}").hash(&mut hasher);
     RestoreDetails {
         losses: (!losses.is_empty()).then(|| format!("{:x}", hasher.finish())),
         has_open_transactions: losses.iter().any(|loss| matches!(loss, Loss::OpenTransaction { .. })),
+        has_expired_records: losses.iter().any(|loss| matches!(loss, Loss::Expired { .. })),
     }
 }
 
@@ -95,7 +108,8 @@ fn command(plan: &Plan, input: &RestoreInput, is_accepted: bool) -> String {
     options.extend((plan.name != plan.deleted.name).then(|| format!("--as={}", plan.name)));
     options.extend(input.skips_groups.then(|| "--skip-groups".to_owned()));
     options.extend(input.includes_open_transactions.then(|| "--include-open-transactions".to_owned()));
-    options.extend(is_accepted.then(|| "--accept-loss".to_owned()));
+    options.extend(input.settings().map(|(key, value)| format!("--config={key}={value}")));
+    options.extend(is_accepted.then(|| format!("--accept-loss={}", plan.verdict.loss_names())));
     topic_command("restore", &plan.deleted.name, options)
 }
 

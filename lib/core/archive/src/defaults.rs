@@ -2,10 +2,10 @@
 
 use crate::manifest::{Config, Topic};
 
-const POLICY: &str = "cleanup.policy";
+pub(crate) const POLICY: &str = "cleanup.policy";
 const TOMBSTONE_MS: &str = "delete.retention.ms";
-const RETENTION_BYTES: &str = "retention.bytes";
-const RETENTION_MS: &str = "retention.ms";
+pub(crate) const RETENTION_BYTES: &str = "retention.bytes";
+pub(crate) const RETENTION_MS: &str = "retention.ms";
 
 /// The keys that decide which records a topic keeps.
 pub const KEYS: [&str; 7] = [

@@ -48,7 +48,8 @@ pub struct Entry {
 struct Replay<'a> {
     /// The commits that count, each with its group, the oldest first.
     commits: Vec<(&'a String, &'a Commit)>,
-    repeating: BTreeSet<&'a String>,
+    /// The groups that do not get a commit, each with the commit's topic.
+    repeating: BTreeSet<(&'a String, &'a String)>,
 }
 
 impl Journal {
@@ -137,9 +138,12 @@ impl Manifest {
         groups
     }
 
-    /// Returns the groups that do not get the offsets of a transaction although it may be restored.
-    pub fn repeating_groups(&self, transactions: &Transactions) -> Vec<&String> {
-        Vec::from_iter(self.replay(transactions).repeating)
+    /// Returns the groups that do not get the offsets of a transaction although it may be restored. `only` selects
+    /// the offsets in one topic.
+    pub fn repeating_groups(&self, transactions: &Transactions, only: Option<&str>) -> Vec<&String> {
+        let repeating = self.replay(transactions).repeating.into_iter();
+        let selected = repeating.filter(|(_, topic)| only.is_none_or(|only| only == *topic));
+        Vec::from_iter(BTreeSet::from_iter(selected.map(|(id, _)| id)))
     }
 
     /// Moves the groups to the beginning wherever their offsets refer to other records than the backup has.
@@ -166,7 +170,7 @@ impl Manifest {
                     if !entry.is_transactional() || !stopped.contains(&key) {
                         replay.commits.push((id, commit));
                     } else if transactions.include(index, &entry.header()) {
-                        replay.repeating.insert(id);
+                        replay.repeating.insert((id, &commit.topic));
                     }
                 }
             }

@@ -6,13 +6,14 @@
 //! topics the original's retention. [`document`] adds a checksum to a manifest.
 //!
 //! A deleted topic can also come from the brokers' [`trash`], whose batches [`salvage`] selects. For both sources,
-//! [`verdict`] decides whether one topic can be restored into a running cluster.
+//! [`verdict`] decides whether one topic can be restored into a running cluster, and [`expiry`] whether its records would stay.
 //!
 //! Offsets and times are plain integers here, as in the stored JSON. Times are milliseconds since the Unix epoch.
 
 pub mod cut;
 pub mod defaults;
 pub mod document;
+pub mod expiry;
 pub mod journal;
 pub mod manifest;
 pub mod point;

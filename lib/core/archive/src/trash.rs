@@ -56,6 +56,8 @@ pub struct Deleted {
     /// The latest commit of each group and partition, with its time.
     commits: BTreeMap<(String, i32), (i64, Commit)>,
     pending_groups: BTreeSet<String>,
+    /// The share groups that had no state in the topic. Any other may have read it.
+    pub unrelated_share_groups: BTreeSet<String>,
     /// The brokers that have erased copies to free a volume.
     evicted_by: BTreeSet<NodeId>,
 }
@@ -156,6 +158,12 @@ impl Deleted {
         self.has_all_offsets() && self.copies.len() == self.partitions && self.copies.values().all(are_all)
     }
 
+    /// Returns the partitions of `__consumer_offsets` whose offsets are not in the trash, unless their number is unknown.
+    pub fn missing_coordinators(&self) -> Option<Vec<i32>> {
+        let numbers = 0..self.coordinators?.min(PARTITIONS_MAX);
+        Some(numbers.filter(|number| !self.saved_coordinators.contains(number)).collect())
+    }
+
     /// Returns a warning if brokers have erased copies early.
     pub fn eviction(&self) -> Option<String> {
         let brokers = Vec::from_iter(self.evicted_by.iter().map(NodeId::to_string)).join(", ");
@@ -229,7 +237,10 @@ impl Deleted {
         }
         for saved in &topic.offsets {
             let key = (saved.group_id.to_string(), saved.partition_index);
-            if saved.is_pending {
+            // The coordinators list such a group without a partition.
+            if saved.partition_index < 0 {
+                self.unrelated_share_groups.insert(key.0);
+            } else if saved.is_pending {
                 self.pending_groups.insert(key.0);
             } else if self.commits.get(&key).is_none_or(|(time, _)| *time < saved.committed_at_ms) {
                 let metadata = saved.metadata.to_string();
@@ -240,7 +251,7 @@ impl Deleted {
     }
 
     fn has_all_offsets(&self) -> bool {
-        self.coordinators.is_some_and(|count| (0..count).all(|number| self.saved_coordinators.contains(&number)))
+        self.missing_coordinators().is_some_and(|missing| missing.is_empty())
     }
 
     fn plan_groups(&self, plan: &mut Plan) {

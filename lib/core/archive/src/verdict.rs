@@ -3,7 +3,7 @@
 //! The source, which is the trash or a backup, adds its own losses. The messages name no option, because commands and the
 //! console show them alike.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::NodeId;
 
@@ -18,7 +18,7 @@ pub const PENDING: &str = "pending";
 pub struct Verdict {
     /// The reasons why it cannot run.
     pub obstacles: Vec<Obstacle>,
-    /// The losses, which need the user's consent.
+    /// The losses. Those with a [`Loss::kind`] need the user's consent.
     pub losses: Vec<Loss>,
     /// Remarks that need no consent.
     pub warnings: Vec<String>,
@@ -114,6 +114,32 @@ pub enum Loss {
         /// The factor of the existing topic, or else the number of brokers.
         new: usize,
     },
+    /// The records exceed a limit of the topic's retention.
+    #[error("the topic has records beyond its {key}={limit}, which brokers may delete at once")]
+    Expired {
+        /// The limit's key.
+        key: &'static str,
+        /// Its value.
+        limit: i64,
+        /// True if the user has given that value for the restore.
+        is_chosen: bool,
+    },
+}
+
+/// A class of losses that the user accepts together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[expect(missing_docs, reason = "`Loss::kind` assigns the losses")]
+pub enum LossKind {
+    ExpiredRecords,
+    MissingPartitions,
+    StaleCopies,
+    OpenTransactions,
+    UnfinishedSource,
+    MissingOffsets,
+    PendingOffsets,
+    ShareGroups,
+    Settings,
+    Replicas,
 }
 
 /// The topic that a restore makes.
@@ -155,6 +181,70 @@ pub struct Destination {
     pub room: BTreeMap<NodeId, u64>,
     /// The groups that get offsets, and have members.
     pub running_groups: Vec<String>,
+}
+
+impl Verdict {
+    /// Returns whether every loss that needs consent has one of these kinds.
+    pub fn is_covered_by(&self, accepted: &[LossKind]) -> bool {
+        self.losses.iter().filter_map(Loss::kind).all(|kind| accepted.contains(&kind))
+    }
+
+    /// Returns the names of the kinds that need consent, separated by commas.
+    pub fn loss_names(&self) -> String {
+        let kinds = BTreeSet::from_iter(self.losses.iter().filter_map(Loss::kind));
+        Vec::from_iter(kinds.into_iter().map(LossKind::name)).join(",")
+    }
+}
+
+impl Loss {
+    /// Returns the kind that the user must accept, or `None` if an option of the restore has asked for this loss.
+    pub fn kind(&self) -> Option<LossKind> {
+        Some(match self {
+            Loss::Tiered { .. } | Loss::Expired { is_chosen: true, .. } => return None,
+            Loss::Expired { .. } => LossKind::ExpiredRecords,
+            Loss::Partition(_) => LossKind::MissingPartitions,
+            Loss::StaleCopy { .. } => LossKind::StaleCopies,
+            Loss::OpenTransaction { .. } => LossKind::OpenTransactions,
+            Loss::Unfinished => LossKind::UnfinishedSource,
+            Loss::Offsets => LossKind::MissingOffsets,
+            Loss::PendingOffsets(_) => LossKind::PendingOffsets,
+            Loss::ShareGroups(_) => LossKind::ShareGroups,
+            Loss::Settings => LossKind::Settings,
+            Loss::Replicas { .. } => LossKind::Replicas,
+        })
+    }
+}
+
+impl LossKind {
+    /// All kinds.
+    pub const ALL: [LossKind; 10] = [
+        LossKind::ExpiredRecords,
+        LossKind::MissingPartitions,
+        LossKind::StaleCopies,
+        LossKind::OpenTransactions,
+        LossKind::UnfinishedSource,
+        LossKind::MissingOffsets,
+        LossKind::PendingOffsets,
+        LossKind::ShareGroups,
+        LossKind::Settings,
+        LossKind::Replicas,
+    ];
+
+    /// Returns the name that users write.
+    pub fn name(self) -> &'static str {
+        match self {
+            LossKind::ExpiredRecords => "expired-records",
+            LossKind::MissingPartitions => "missing-partitions",
+            LossKind::StaleCopies => "stale-copies",
+            LossKind::OpenTransactions => "open-transactions",
+            LossKind::UnfinishedSource => "unfinished-source",
+            LossKind::MissingOffsets => "missing-offsets",
+            LossKind::PendingOffsets => "pending-offsets",
+            LossKind::ShareGroups => "share-groups",
+            LossKind::Settings => "settings",
+            LossKind::Replicas => "replicas",
+        }
+    }
 }
 
 impl Wanted {
@@ -201,8 +291,8 @@ impl Wanted {
             Vec::from_iter(KEYS.into_iter().filter(|key| existing.config.get(*key) != self.topic.config.get(*key)));
         if !changed.is_empty() {
             warnings.push(format!(
-                "the restore changes {} of the existing topic {}; if a KafkaTopic defines it, make the same change there, or \
-                 its values return and may delete records",
+                "the restore changes {} of the existing topic {}; if a KafkaTopic sets other values, change them there \
+                 too, or they return and may delete records",
                 changed.join(", "),
                 self.name
             ));

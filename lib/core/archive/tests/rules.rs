@@ -3,8 +3,10 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 use ottla_archive::cut::Markers;
+use ottla_archive::expiry::Retention;
 use ottla_archive::journal::{Entry, Journal};
-use ottla_archive::manifest::{Chunk, Commit, Group, Log, Manifest, Topic};
+use ottla_archive::manifest::{Chunk, Commit, Config, Group, Log, Manifest, Topic};
+use ottla_archive::verdict::Verdict;
 use ottla_archive::{document, point, retain};
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, BatchView, Decompressor, batches, import};
 use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -196,7 +198,9 @@ fn check_group(bounds: &Journal, journal: &str, data: &str, expected: &str) {
     batches(&log(data)).for_each(|batch| markers.on_batch(0, &Log::default(), batch.unwrap().header()));
     let transactions = markers.decide();
     let groups = plan.groups_after(&transactions, &[(("t".into(), 0), Offset(14))].into());
-    let warning = if plan.repeating_groups(&transactions).is_empty() { "" } else { ", repeats" };
+    let warning = if plan.repeating_groups(&transactions, Some("t")).is_empty() { "" } else { ", repeats" };
+    assert_eq!(plan.repeating_groups(&transactions, None), plan.repeating_groups(&transactions, Some("t")));
+    assert!(plan.repeating_groups(&transactions, Some("other")).is_empty());
     assert_eq!(format!("{}{warning}", groups["g"].commits[0].offset), expected);
 }
 
@@ -225,6 +229,30 @@ fn the_group_of_an_older_producer_repeats_a_transaction_that_may_be_split() {
     check_group(&bounds(0, 3), two, two, "11");
     check_group(&Journal { completed: [b'a'.into()].into(), ..bounds(0, 2) }, two, two, "11");
     check_group(&Journal { completed: [b'a'.into()].into(), ..bounds(0, 1) }, two, two, "7, repeats");
+}
+
+#[test]
+fn records_beyond_a_limit_need_consent_unless_the_user_has_chosen_it() {
+    let config = |text: &str| -> Config {
+        text.split(' ').filter_map(|pair| pair.split_once('=')).map(|(key, value)| (key.into(), value.into())).collect()
+    };
+    // The only record is 999 ms old, and its partition has 10 bytes.
+    for (inherited, own, chosen, losses, names) in [
+        ("retention.ms=999 retention.bytes=10", "", "", 0, ""),
+        ("retention.ms=998", "", "", 1, "expired-records"),
+        ("retention.ms=998", "retention.ms=-1", "", 0, ""),
+        ("retention.ms=998 cleanup.policy=compact", "", "", 0, ""),
+        ("retention.ms=998 cleanup.policy=compact", "cleanup.policy=compact,delete", "", 1, "expired-records"),
+        ("retention.ms=-1", "retention.ms=5", "retention.ms=5", 1, ""),
+        ("retention.bytes=9", "retention.ms=5", "retention.ms=5", 2, "expired-records"),
+    ] {
+        let saved = backup("old", 0, &[(10, 1)], ("g", 0)).topics["t"].clone();
+        let topic = Topic { effective: config(inherited), config: config(own), ..saved };
+        let verdict = Verdict { losses: topic.expiry(&config(chosen), 1000), ..Verdict::default() };
+        assert_eq!((verdict.losses.len(), verdict.loss_names().as_str()), (losses, names), "{inherited}, {own}");
+    }
+    let inherited = Retention::new(&Config::new(), &config("log.retention.hours=168 log.retention.minutes=2"));
+    assert_eq!(inherited, Retention { ms: Some(120_000), bytes: None });
 }
 
 #[test]

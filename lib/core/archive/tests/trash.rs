@@ -5,7 +5,7 @@
 use ottla_archive::manifest::Topic;
 use ottla_archive::salvage::Salvage;
 use ottla_archive::trash::{Options, Plan, Trash};
-use ottla_archive::verdict::{Destination, Existing, Loss, Obstacle, PENDING, Wanted};
+use ottla_archive::verdict::{Destination, Existing, Loss, LossKind, Obstacle, PENDING, Wanted};
 use ottla_records::control::control_batch;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, ControlRecordType, import};
 use ottla_vocabulary::{NodeId, Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -94,6 +94,8 @@ fn missing_parts_are_losses_and_no_group_passes_the_end() {
     };
     let found = plan([report], &Options::default());
     assert_eq!(found.verdict.losses, [Loss::Partition(1), Loss::Offsets, Loss::PendingOffsets("g".to_owned())]);
+    assert_eq!(found.verdict.loss_names(), "missing-partitions,missing-offsets,pending-offsets");
+    assert!(!found.verdict.is_covered_by(&[LossKind::MissingOffsets, LossKind::PendingOffsets]));
     assert_eq!(found.groups["g"].commits[0].offset, 5);
     assert!(found.verdict.warnings.concat().ends_with("ottla.trash.disk.used.percent.max: 0"));
 }

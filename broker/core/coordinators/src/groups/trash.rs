@@ -20,6 +20,14 @@ impl HostedShard {
         let unsaved = trash.unsaved(partition.index(), coordinator.led_since);
         let mut by_topic: BTreeMap<TopicId, Vec<TrashedOffset<'_>>> =
             unsaved.iter().filter(|(id, _)| is_trashed(id)).map(|(id, _)| (*id, Vec::new())).collect();
+        // The state of share groups is not saved. An entry without a partition tells a restore that a group had none.
+        for (id, offsets) in &mut by_topic {
+            offsets.extend(self.shard.share_groups_without(*id).map(|group| TrashedOffset {
+                group_id: group.as_str().into(),
+                partition_index: -1,
+                ..TrashedOffset::default()
+            }));
+        }
         for (group, (topic, index), committed, is_pending) in self.shard.all_offsets() {
             let id = match committed.topic_id.0.is_zero() {
                 true => unsaved.iter().find(|(_, name)| name == topic).map(|(id, _)| *id),

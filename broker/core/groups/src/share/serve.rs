@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use ottla_vocabulary::{Duration, GroupId, MemberId, Now, TopicName};
+use ottla_vocabulary::{Duration, GroupId, MemberId, Now, TopicId, TopicName};
 use ottla_waiting::clipped;
 use ottla_wire::ErrorCode;
 
@@ -96,6 +96,14 @@ impl<To> Shard<To> {
             draft.remove_member(member, Cause::SessionTimeout);
             None
         });
+    }
+
+    /// Returns the share groups that have no state in a topic.
+    pub fn share_groups_without(&self, topic: TopicId) -> impl Iterator<Item = &GroupId> {
+        self.shares
+            .iter()
+            .filter(move |(_, group)| !group.stored.inventory().names.contains_key(&topic))
+            .map(|(id, _)| id)
     }
 
     /// Returns the appends that remove deleted topics from all share groups.

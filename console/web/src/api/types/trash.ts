@@ -16,12 +16,16 @@ export type RestoreDetails = {
 /**
  * A hash of the losses, if there are any.
  */
-losses: string | null, hasOpenTransactions: boolean, };
+losses: string | null, hasOpenTransactions: boolean, hasExpiredRecords: boolean, };
 
 /**
  * The input of `trash/restore`.
  */
 export type RestoreInput = { id: string, name: string, skipsGroups: boolean, includesOpenTransactions: boolean,
+/**
+ * True if the restored topic has no limit on the age or the size of its records.
+ */
+keepsExpiredRecords: boolean,
 /**
  * The `losses` of the preview to which the visitor consents.
  */

@@ -24,15 +24,30 @@ export function Restore({ topic, onClose }: { topic: DeletedRow; onClose: () => 
   const [name, setName] = useState(topic.name);
   const [skipsGroups, setSkipsGroups] = useState(false);
   const [includesOpenTransactions, setIncludesOpenTransactions] = useState(false);
+  const [keepsExpiredRecords, setKeepsExpiredRecords] = useState(false);
   const [acceptedLosses, setAcceptedLosses] = useState<string | null>(null);
-  const input: RestoreInput = { id: topic.id, name, skipsGroups, includesOpenTransactions, acceptedLosses };
-  const choices = ({ losses, hasOpenTransactions }: RestoreDetails) => (
+  const input: RestoreInput = {
+    id: topic.id,
+    name,
+    skipsGroups,
+    includesOpenTransactions,
+    keepsExpiredRecords,
+    acceptedLosses,
+  };
+  const choices = ({ losses, hasOpenTransactions, hasExpiredRecords }: RestoreDetails) => (
     <>
       {(hasOpenTransactions || includesOpenTransactions) && (
         <Checkbox
           label="Treat open transactions as committed"
           checked={includesOpenTransactions}
           onChange={setIncludesOpenTransactions}
+        />
+      )}
+      {(hasExpiredRecords || keepsExpiredRecords) && (
+        <Checkbox
+          label="Keep all messages, with unlimited retention"
+          checked={keepsExpiredRecords}
+          onChange={setKeepsExpiredRecords}
         />
       )}
       {losses && (
