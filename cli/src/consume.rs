@@ -1,7 +1,9 @@
 //! `ottla consume`: prints the records of topics, one per line.
 
 mod content;
+mod end;
 mod format;
+mod group;
 mod printer;
 mod sources;
 mod span;
@@ -12,17 +14,13 @@ use std::io::{BufWriter, IsTerminal, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
-use ottla_client::{
-    Admin, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation, OffsetQuery,
-    Offsets, Record, Start,
-};
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_client::{Admin, Consumer, ConsumerSettings, Edge, Isolation, Record, Start};
+use ottla_vocabulary::Timestamp;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{FileType, fstat};
-use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clusters::{self, Target};
 use crate::delimiter::Delimiter;
@@ -49,16 +47,13 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Print Avro and Protobuf as JSON", "ottla consume orders --end --decode"),
     ("Lay out each record as with kcat", r"ottla consume orders --end -f '%p:%o %k=%s\n'"),
     ("Print the last ten minutes with details", "ottla consume orders --end --since 10m --print timestamp,key,headers"),
-    ("Leave out aborted and open transactions", "ottla consume orders --end --isolation-level read_committed"),
+    ("Include aborted and open transactions", "ottla consume orders --end --isolation-level read_uncommitted"),
     (
         "Read as a member of a group, which remembers how far it got",
         "ottla consume orders --group billing --max-messages 2",
     ),
     ("The same with the newer group protocol", "ottla consume orders --group audit --group-protocol consumer -n 2"),
 ];
-
-/// The interval at which a member with `--end` checks its positions. No record announces that it was assigned an exhausted partition.
-const END_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Options of `ottla consume`.
 #[derive(Debug, Args)]
@@ -101,8 +96,15 @@ pub(crate) struct Arguments {
     /// The protocol of the group.
     #[arg(long, value_enum, value_name = "PROTOCOL", default_value = "classic", requires = "group")]
     group_protocol: Protocol,
+    /// Leave the group's offsets as they are. `enable.auto.commit=false` in --command-config does the same.
+    #[arg(long, requires = "group")]
+    no_commit: bool,
+    /// Go on despite these kinds of loss, separated by commas: let a group commit the records that a filter leaves out, or
+    /// end at an open transaction, without the records behind it.
+    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
+    accept_loss: Vec<Loss>,
     /// Whether records of open and aborted transactions are read.
-    #[arg(long, short, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
+    #[arg(long, short, value_enum, value_name = "LEVEL", default_value = "read_committed")]
     isolation_level: IsolationLevel,
     #[arg(long, hide = true, conflicts_with = "isolation_level")]
     read_committed: bool,
@@ -164,6 +166,13 @@ impl From<IsolationLevel> for Isolation {
     }
 }
 
+/// A loss that needs consent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Loss {
+    FilteredRecords,
+    BlockedRecords,
+}
+
 /// Kafka's `group.protocol`.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Protocol {
@@ -179,8 +188,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let span = arguments.span()?;
     let topic = arguments.topics.named().next().unwrap_or_default();
     let (addresses, connection) = arguments.target.connection(state, topic)?;
-    let isolation = if arguments.read_committed { Isolation::ReadCommitted } else { arguments.isolation_level.into() };
-    let settings = ConsumerSettings { connection, isolation, ..Default::default() };
+    let settings = ConsumerSettings { connection, isolation: arguments.isolation(), ..Default::default() };
     if arguments.count == Some(0) {
         print_error("note: a count of 0 reads nothing; leave it out to read all records");
     }
@@ -201,7 +209,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     };
     clusters::runtime()?.block_on(async {
         match &arguments.group {
-            Some(group) => Box::pin(share((&addresses, settings), group, arguments, &mut printer)).await,
+            Some(group) => Box::pin(group::share((&addresses, settings), group, arguments, &mut printer)).await,
             None => tokio::select! {
                 done = Box::pin(read((&addresses, settings), span, arguments, &mut printer)) => done,
                 () = reader_leaves() => Ok(()),
@@ -264,6 +272,17 @@ impl Arguments {
         Ok(span)
     }
 
+    fn isolation(&self) -> Isolation {
+        if self.read_committed { Isolation::ReadCommitted } else { self.isolation_level.into() }
+    }
+
+    /// Returns how long to wait for open transactions, if they would make the command end early.
+    fn transaction_wait(&self) -> Option<Duration> {
+        let is_committed = self.isolation() == Isolation::ReadCommitted;
+        let waits = is_committed && self.stops_at_end() && !self.accept_loss.contains(&Loss::BlockedRecords);
+        waits.then(|| self.timeout_ms.map_or(end::WAIT_MAX, Duration::from_millis))
+    }
+
     fn stops_at_end(&self) -> bool {
         self.end || self.until.is_some() || self.offset.iter().any(|span| span.stop.is_some())
     }
@@ -271,114 +290,6 @@ impl Arguments {
     /// Returns whether a person sees standard error, and wants notes there.
     fn is_watched(&self) -> bool {
         !self.quiet && std::io::stderr().is_terminal()
-    }
-}
-
-/// Prints records as a member of a group. Then commits the offsets of the printed records and leaves the group.
-async fn share<W: Write>(
-    (addresses, consumer): (&[String], ConsumerSettings),
-    group: &str,
-    arguments: &Arguments,
-    printer: &mut Printer<'_, W>,
-) -> Result<()> {
-    let mut terminated = signal(SignalKind::terminate())?;
-    let topics = &arguments.topics;
-    let mut admin = Admin::connect(addresses, consumer.connection.clone()).await?;
-    let mut goal = None;
-    if arguments.end {
-        let partitions = Box::pin(topics.partitions(&mut admin, &[])).await?;
-        let firsts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;
-        let mut ends = admin.visible_offsets(&partitions, OffsetQuery::Edge(Edge::End), consumer.isolation).await?;
-        ends.retain(|name, end| firsts.get(name).is_none_or(|first| first < end));
-        goal = Some(Goal { admin, ends });
-    } else {
-        // Otherwise a member would wait silently for a misspelled topic.
-        for topic in topics.named() {
-            if admin.topic(topic).await?.is_none() {
-                print_error(&format!("there is no topic {topic} yet; waiting for it"));
-            }
-        }
-        if Box::pin(topics.resolve(&mut admin)).await?.is_empty() {
-            print_error(&format!("no topic matches {topics} yet; waiting for one"));
-        }
-    }
-    if arguments.is_watched() {
-        let until = if arguments.end { "up to its end" } else { "until Ctrl-C" };
-        printer.printed.suspend(|| print_error(&format!("joining group {group}, and reading {topics} {until}")));
-    }
-    let protocol = match arguments.group_protocol {
-        Protocol::Classic => GroupProtocol::Classic,
-        Protocol::Consumer => GroupProtocol::Consumer,
-    };
-    let mut resets = script::resets(addresses, &consumer);
-    let settings = script::with_properties(GroupSettings { consumer, protocol, ..GroupSettings::default() });
-    let mut member = GroupConsumer::subscribe(addresses, settings, group, topics.subscription()?);
-    let interrupted = || if arguments.end { Err(anyhow!("interrupted before the end of {topics}")) } else { Ok(()) };
-    let outcome = tokio::select! {
-        outcome = print_all(&mut member, &mut resets, goal, arguments, printer) => outcome,
-        _ = tokio::signal::ctrl_c() => interrupted(),
-        _ = terminated.recv() => interrupted(),
-        () = reader_leaves() => Ok(()),
-    };
-    if let Some(unprinted) = printer.pending.first() {
-        member.stop_before(unprinted);
-    }
-    let left = tokio::select! {
-        left = member.leave() => left.map_err(Into::into),
-        // A second Ctrl-C stops waiting for an unreachable broker.
-        _ = tokio::signal::ctrl_c() => Err(anyhow!("interrupted; the offsets may not be committed")),
-    };
-    outcome.and(left)
-}
-
-async fn print_all<W: Write>(
-    member: &mut GroupConsumer,
-    resets: &mut script::Resets,
-    mut goal: Option<Goal>,
-    arguments: &Arguments,
-    printer: &mut Printer<'_, W>,
-) -> Result<()> {
-    while 0 < printer.left {
-        let next = async {
-            match &mut goal {
-                Some(goal) => goal.next(member, resets).await,
-                None => resets.next_records(member).await.map(Some),
-            }
-        };
-        let Some(records) = in_time(arguments, next).await?.flatten() else { break };
-        printer.print(records).await?;
-    }
-    Ok(())
-}
-
-/// The offsets up to which a member reads with `--end`.
-struct Goal {
-    admin: Admin,
-    /// The ends of the partitions that had records at the start.
-    ends: Offsets,
-}
-
-impl Goal {
-    /// Waits for the member's next records. Returns `None` once it has read its partitions up to their ends.
-    async fn next(&mut self, member: &mut GroupConsumer, resets: &mut script::Resets) -> Result<Option<Vec<Record>>> {
-        while !self.is_reached(member).await? {
-            if let Ok(records) = tokio::time::timeout(END_CHECK_INTERVAL, resets.next_records(member)).await {
-                return records.map(Some);
-            }
-        }
-        Ok(None)
-    }
-
-    async fn is_reached(&mut self, member: &GroupConsumer) -> Result<bool> {
-        let (own, membership) = (member.assignment(), member.membership());
-        let positions = match own.is_empty() {
-            false => member.positions(),
-            // The other members have all partitions, so their commits count.
-            true if 0 < membership.generation => self.admin.group_offsets(&membership.group).await?,
-            true => return Ok(false),
-        };
-        let mut awaited = self.ends.iter().filter(|(name, _)| own.is_empty() || own.contains(*name));
-        Ok(awaited.all(|(name, end)| positions.get(name).is_some_and(|position| end <= position)))
     }
 }
 
@@ -390,20 +301,20 @@ async fn read<W: Write>(
 ) -> Result<()> {
     let position = span.start.unwrap_or(Position::Edge(Edge::Beginning));
     let mut consumer = Box::pin(open(addresses, settings.clone(), position, arguments)).await?;
+    if let Some(wait_max) = arguments.transaction_wait() {
+        let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
+        let partitions = consumer.assignment().into_keys().collect();
+        let stop = span.stop.unwrap_or(Stop::End);
+        // A start such as `--last` counts from the end, which has moved.
+        if Box::pin(end::await_transactions(&mut admin, &partitions, stop, wait_max)).await? {
+            consumer = Box::pin(open(addresses, settings.clone(), position, arguments)).await?;
+        }
+    }
     let is_end_needed = arguments.stops_at_end() || arguments.is_watched();
     let mut ends = if is_end_needed { Some(consumer.end_offsets().await?) } else { None };
-    match (&mut ends, span.stop) {
-        (Some(ends), Some(Stop::Offset(stop))) => ends.values_mut().for_each(|end| *end = Offset(stop).min(*end)),
-        (Some(ends), Some(Stop::Time(time))) => {
-            let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
-            // The protocol gives negative times other meanings.
-            let query = OffsetQuery::Time(time.max(Timestamp(0)));
-            let stops = admin.offsets(ends.keys(), query).await?;
-            for (name, stop) in stops {
-                ends.entry(name).and_modify(|end| *end = stop.min(*end));
-            }
-        }
-        _ => {}
+    if let (Some(ends), Some(stop)) = (&mut ends, span.stop) {
+        let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
+        Box::pin(end::limit(&mut admin, ends, stop)).await?;
     }
     let mut surplus_bytes = 0;
     while 0 < printer.left {

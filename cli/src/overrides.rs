@@ -43,10 +43,11 @@ const PREFIXES: [&str; 7] = [
 ];
 
 /// The keys that are options here.
-const OPTIONS: [(&str, &str); 7] = [
+const OPTIONS: [(&str, &str); 8] = [
     ("group.id", "--group"),
     ("group.protocol", "--group-protocol"),
     ("auto.offset.reset", "--from-beginning or --new"),
+    ("enable.auto.commit", "--no-commit"),
     ("isolation.level", "--isolation-level"),
     ("transactional.id", "--transactional-id"),
     ("compression.type", "--compression-type"),

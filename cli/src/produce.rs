@@ -11,7 +11,7 @@ use std::io::{Cursor, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
 use ottla_client::{Admin, Header, NewRecord};
 use ottla_vocabulary::Timestamp;
@@ -99,12 +99,21 @@ pub(crate) struct Arguments {
     /// `timestamp` in the JSON comes first [default: now].
     #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
     timestamp: Option<Timestamp>,
+    /// Send records although the topic's retention has already passed their timestamps.
+    #[arg(long, value_enum, value_name = "KIND")]
+    accept_loss: Option<Loss>,
     #[command(flatten)]
     sending: sender::Options,
     #[command(flatten)]
     schemas: SchemaOptions,
     #[command(flatten)]
     registry: RegistryOptions,
+}
+
+/// A loss that needs consent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Loss {
+    ExpiredRecords,
 }
 
 fn header(text: &str) -> Result<Header> {
@@ -166,7 +175,8 @@ async fn send_all(
     };
     let mut input = input.map_or_else(|| chunks(std::io::stdin()), chunks);
     let mut chunks = Vec::new();
-    let mut batch = Batch::new(sender, admin).await;
+    let accepts_expired = reader.arguments.accept_loss == Some(Loss::ExpiredRecords);
+    let mut batch = Batch::new(sender, admin, accepts_expired).await;
     loop {
         let has_ended = input.recv_many(&mut chunks, CHUNKS_MAX).await == 0;
         if has_ended {

@@ -142,6 +142,10 @@ impl Content {
         }))
     }
 
+    pub(super) fn is_filtered(&self) -> bool {
+        self.filter.is_some()
+    }
+
     /// Returns a record as it is printed, or `None` if it is left out.
     ///
     /// # Errors

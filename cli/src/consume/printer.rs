@@ -67,6 +67,11 @@ pub(super) struct Printer<'a, W> {
 }
 
 impl<W: Write> Printer<'_, W> {
+    /// Returns whether a filter leaves records out.
+    pub(super) fn is_filtered(&self) -> bool {
+        self.content.as_ref().is_some_and(Content::is_filtered)
+    }
+
     /// Prints the wanted records, up to the limit or to the first that cannot be decoded.
     pub(super) async fn print(&mut self, records: Vec<Record>) -> Result<()> {
         self.pending = records;

@@ -1,15 +1,19 @@
 //! Collects the records of `ottla produce` and sends them. It names the lines that failed, and reports what the brokers
-//! do without saying so: creating the topic, and replacing timestamps.
+//! do without saying so: creating the topic, and replacing timestamps. It refuses records that have already expired.
 //!
-//! A user who may write to a topic may not be allowed to describe it, so no such question can fail the command.
+//! A user who may write to a topic may not be allowed to describe it, so no such question can fail the command. An unknown
+//! retention counts as the default.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use ottla_client::{Admin, ConfigEntry, NewRecord};
+use anyhow::{Context, Result, bail, ensure};
+use ottla_backup::expiry::{Retention, broker_config};
+use ottla_client::{Admin, NewRecord, Timestamp};
 
 use crate::print::print_error;
 use crate::sender::Sender;
+use crate::values;
 
 /// The size up to which a record is sent without asking for the topic's limit. Java's batches are as large by default.
 const SMALL_BYTES_MAX: usize = 16 << 10;
@@ -27,21 +31,32 @@ pub(super) struct Batch<'a> {
     lines: (usize, usize),
     /// True if the topic did not exist at the start, until its creation is reported.
     is_new: bool,
-    has_timestamps: bool,
+    accepts_expired: bool,
+    /// The retention that applies to the records' own timestamps, once a record has had one.
+    retention: Option<Retention>,
     /// The topic's settings, once they have been asked for. They are empty if there was no answer.
-    config: Option<BTreeMap<String, ConfigEntry>>,
+    config: Option<BTreeMap<String, String>>,
 }
 
 impl<'a> Batch<'a> {
-    pub(super) async fn new(sender: &'a mut Sender, mut admin: Option<Admin>) -> Batch<'a> {
+    pub(super) async fn new(sender: &'a mut Sender, mut admin: Option<Admin>, accepts_expired: bool) -> Batch<'a> {
         let is_new = exists(&mut admin, &sender.topic).await == Some(false);
-        Batch { sender, admin, records: Vec::new(), lines: (0, 0), is_new, has_timestamps: false, config: None }
+        Batch {
+            sender,
+            admin,
+            records: Vec::new(),
+            lines: (0, 0),
+            is_new,
+            accepts_expired,
+            retention: None,
+            config: None,
+        }
     }
 
     /// Adds the record of a line. One that may be too large is sent alone, so that no later line passes it.
     pub(super) async fn push(&mut self, record: NewRecord, line: usize) -> Result<()> {
-        if record.timestamp.is_some() && !std::mem::replace(&mut self.has_timestamps, true) {
-            self.note_replaced_timestamps().await;
+        if let Some(time) = record.timestamp {
+            self.check_age(time, line).await?;
         }
         let size = size(&record);
         let is_alone = SMALL_BYTES_MAX < size && self.may_be_too_large(size, line).await?;
@@ -76,7 +91,7 @@ impl<'a> Batch<'a> {
 
     /// Fails if the topic is known to refuse a record of this size.
     async fn may_be_too_large(&mut self, size: usize, line: usize) -> Result<bool> {
-        let limit = self.setting("max.message.bytes").await.and_then(|limit| limit.parse().ok());
+        let limit = self.config().await.get("max.message.bytes").and_then(|limit| limit.parse().ok());
         let (limit, topic) = (limit.unwrap_or(usize::MAX), &self.sender.topic);
         ensure!(
             size <= limit || self.sender.compresses,
@@ -86,19 +101,59 @@ impl<'a> Batch<'a> {
         Ok(limit.min(USUAL_BYTES_MAX) < size + OVERHEAD_BYTES)
     }
 
-    async fn note_replaced_timestamps(&mut self) {
-        if self.setting("message.timestamp.type").await.as_deref() == Some("LogAppendTime") {
-            let topic = &self.sender.topic;
-            print_error(&format!("topic {topic} replaces the timestamps: its message.timestamp.type is LogAppendTime"));
+    /// Fails if the topic would delete a record with this timestamp at once.
+    async fn check_age(&mut self, time: Timestamp, line: usize) -> Result<()> {
+        let retention = match self.retention {
+            Some(known) => known,
+            None => Box::pin(self.read_retention()).await,
+        };
+        self.retention = Some(retention);
+        if self.accepts_expired || !retention.has_expired(time.0, values::ago(Duration::ZERO).0) {
+            return Ok(());
         }
+        let is_default = self.config().await.is_empty();
+        let (topic, limit) = (&self.sender.topic, retention.ms.unwrap_or_default());
+        let finding = match (self.is_new, is_default) {
+            (true, _) => format!("the new topic {topic} would get retention.ms={limit}"),
+            (false, true) => format!("topic {topic} hides its settings, and may have retention.ms={limit}"),
+            (false, false) => format!("topic {topic} has retention.ms={limit}"),
+        };
+        let action = if self.is_new { "create" } else { "alter" };
+        bail!(
+            "line {line} has the timestamp {}, and {finding}, so brokers may delete the record at once\nhint: keep it with \
+             `ottla topics {action} {topic} --config retention.ms=-1` or `--timestamp now`, or add `--accept-loss \
+             expired-records`",
+            crate::output::cell(&values::shown(time))
+        )
     }
 
-    /// Returns a setting of the topic, if that exists and the brokers show it.
-    async fn setting(&mut self, key: &str) -> Option<String> {
-        if self.config.is_none() && !self.is_new {
-            self.config = Some(self.admin.as_mut()?.topic_config(&self.sender.topic).await.unwrap_or_default());
+    /// Returns the topic's retention, or no limit if the topic replaces timestamps.
+    async fn read_retention(&mut self) -> Retention {
+        let config = self.config().await.clone();
+        let broker = match &mut self.admin {
+            Some(admin) if config.is_empty() => broker_config(admin).await.unwrap_or_default(),
+            _ => BTreeMap::new(),
+        };
+        let timestamp_type = config.get("message.timestamp.type").or(broker.get("log.message.timestamp.type"));
+        if timestamp_type.is_some_and(|name| name == "LogAppendTime") {
+            let topic = &self.sender.topic;
+            print_error(&format!("topic {topic} replaces the timestamps: its message.timestamp.type is LogAppendTime"));
+            return Retention::default();
         }
-        self.config.as_ref()?.get(key)?.value.clone()
+        Retention::new(&config, &broker)
+    }
+
+    /// Returns the topic's settings, if it exists and the brokers show them.
+    async fn config(&mut self) -> &BTreeMap<String, String> {
+        static UNKNOWN: BTreeMap<String, String> = BTreeMap::new();
+        if self.config.is_none()
+            && !self.is_new
+            && let Some(admin) = &mut self.admin
+        {
+            let entries = admin.topic_config(&self.sender.topic).await.unwrap_or_default();
+            self.config = Some(entries.into_iter().filter_map(|(key, entry)| Some((key, entry.value?))).collect());
+        }
+        self.config.as_ref().unwrap_or(&UNKNOWN)
     }
 }
 

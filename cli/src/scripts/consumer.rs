@@ -67,9 +67,13 @@ pub(crate) fn with_properties(mut settings: GroupSettings) -> GroupSettings {
     if let Some(defaults) = DEFAULTS.get() {
         // Without a policy, the client leaves the choice to `Resets`.
         settings.consumer.reset = defaults.reset.filter(|_| defaults.starts.is_none());
-        settings.auto_commit = defaults.commits;
     }
     settings
+}
+
+/// Returns `enable.auto.commit`, if this process runs as the script.
+pub(crate) fn commits() -> Option<bool> {
+    Some(DEFAULTS.get()?.commits)
 }
 
 /// Returns the resets for a member that was started [`with_properties`].
@@ -116,10 +120,13 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let has_start = has(&["new", "since", "until", "offset", "last"]);
     let has_group = group.is_some() || has(&["group"]);
     let protocol = property("group.protocol").filter(|_| has_group && !has(&["group_protocol"]));
-    let isolation = property("isolation.level").filter(|_| !has(&["isolation_level", "read_committed"]));
+    // Kafka's default differs from that of `ottla consume`.
+    let isolation = property("isolation.level").unwrap_or_else(|| "read_uncommitted".to_owned());
     words.splice(1..1, group.as_ref().map(|id| format!("--group={id}")));
     words.splice(1..1, protocol.map(|name| format!("--group-protocol={}", name.to_lowercase())));
-    words.splice(1..1, isolation.map(|level| format!("--isolation-level={level}")));
+    if !has(&["isolation_level", "read_committed"]) {
+        words.insert(1, format!("--isolation-level={isolation}"));
+    }
     if !has_group && cluster.properties.contains("group.id") {
         print_error("note: group.id in a file has no effect; add --group to join the group and move its offsets");
     }

@@ -156,7 +156,7 @@ fn why_finds_an_open_transaction() {
     let mut open = shell.command("exec ottla produce a --transactional-id importer --transaction-timeout 10m");
     let mut open = open.stdin(Stdio::piped()).spawn().unwrap();
     open.stdin.as_mut().unwrap().write_all(b"open\n").unwrap();
-    shell.run("ottla consume a -n 2");
+    shell.run("ottla consume a -n 2 --isolation-level read_uncommitted");
     open.kill().unwrap();
     open.wait().unwrap();
     let mut consume = shell.command("exec ottla consume a --group g --isolation-level read_committed");

@@ -54,7 +54,7 @@ fn find_and_repair(shape: Shape) {
     let mut open =
         shell.command("exec ottla produce aborted --transactional-id t").stdin(Stdio::piped()).spawn().unwrap();
     open.stdin.as_mut().unwrap().write_all(b"aborted\n").unwrap();
-    shell.run("ottla consume aborted -n 1");
+    shell.run("ottla consume aborted -n 1 --isolation-level read_uncommitted");
     open.kill().unwrap();
     open.wait().unwrap();
     shell.run("echo committed | ottla produce aborted --transactional-id t");

@@ -9,7 +9,7 @@ fn a_directory_is_decoded_and_damage_is_found() {
     let (shell, mut broker) = Shell::with_broker(&["log.index.interval.bytes=1"]);
     shell.run("seq 3 | ottla produce a --transactional-id t --transaction-size 1 -z lz4 -H h=1");
     shell.fails(
-        "(echo 1:1; ottla consume a -n 4 > /dev/null; echo bad) | ottla produce a -K : --transactional-id t",
+        "(echo 1:1; ottla consume a -n 4 -i read_uncommitted > /dev/null; echo bad) | ottla produce a -K : --transactional-id t",
         "aborted the rest",
     );
     shell.run("echo last | ottla produce a && ottla consume a --group g -n 4 --isolation-level read_committed");

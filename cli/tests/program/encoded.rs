@@ -78,7 +78,10 @@ fn a_group_does_not_commit_a_record_that_its_filter_cannot_test() {
     let (shell, _broker) = Shell::with_broker(&[]);
     shell.run(r#"printf '%s\n' NULL '{"m":1}' '{"n":1}' | ottla produce a --null-marker NULL"#);
     let consume = "ottla consume a -e -f %o";
-    shell.fails(&format!("{consume} -g g --where 'value.n == 1'"), "offset 1: cannot test the record");
+    shell.fails(
+        &format!("{consume} -g g --where 'value.n == 1' --accept-loss filtered-records"),
+        "offset 1: cannot test the record",
+    );
     assert_eq!(shell.run(&format!("{consume} -g g")), "12");
     assert_eq!(shell.run(&format!("{consume} --where 'has(value.n) && value.n == 1'")), "2");
     assert_eq!(shell.run(&format!("{consume} --where 'value.n == 1' --skip-undecodable")), "2");

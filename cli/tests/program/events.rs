@@ -83,7 +83,7 @@ fn fenced_producer(cluster: &Cluster, shell: &Shell) {
     let mut command = shell.command("exec ottla produce a --transactional-id t --transaction-timeout 10m");
     let mut first = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     first.stdin.as_mut().unwrap().write_all(b"open\n").unwrap();
-    shell.run("ottla consume a -n 2");
+    shell.run("ottla consume a -n 2 --isolation-level read_uncommitted");
     shell.run("echo next | ottla produce a --transactional-id t");
     assert!(!first.wait().unwrap().success());
     for event in ["initialized a producer", "its id is initialized again", "refused a fenced producer"] {

@@ -45,8 +45,8 @@ fn topics_ranges_and_filters_choose_the_records() {
         ("a -o 3: -o e@-4h", "3"),
         ("a ab -e --key k", "6"),
         ("a ab -e --header h=x --contains 8", "8"),
-        ("a -g filter --where 'offset > 2' -n 1", "3"),
-        ("a -g filter --where 'partition == 0' -e", "4 5"),
+        ("a -g filter --where 'offset > 2' -n 1 --accept-loss filtered-records", "3"),
+        ("a -g filter --where 'partition == 0' -e --accept-loss filtered-records", "4 5"),
     ] {
         assert_eq!(shell.run(&format!("ottla consume {options} | sort | xargs")).trim(), expected, "{options}");
     }
@@ -54,6 +54,33 @@ fn topics_ranges_and_filters_choose_the_records() {
     shell.fails("ottla consume a -o 1 -o 2", "one start and one stop");
     shell.fails("ottla consume --include z", "no topic matches z");
     shell.fails("ottla consume a --where 'value =='", "--where: ");
+}
+
+#[test]
+fn a_group_commits_neither_filtered_records_nor_against_its_settings() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run("seq 3 | ottla produce a && echo enable.auto.commit=false > app.properties");
+    let search = "ottla consume a --group app --end --contains 2";
+    shell.fails(search, "`--accept-loss filtered-records`");
+    for option in ["--no-commit", "--command-config app.properties"] {
+        assert_eq!(shell.run(&format!("{search} {option}")), "2\n");
+    }
+    assert_eq!(shell.run("ottla consume a --group app --end"), "1\n2\n3\n");
+}
+
+#[test]
+fn a_copy_refuses_records_that_its_topic_would_delete_at_once() {
+    let (shell, _broker) = Shell::with_broker(&["log.retention.hours=48"]);
+    shell.run("ottla topics create ledger kept -c retention.ms=4d && ottla topics create short");
+    shell.run("ottla topics create state -c cleanup.policy=compact");
+    shell.await_cells("ottla topics list", "topic", "kept; ledger; short; state");
+    shell.run("echo 1 | ottla produce ledger -k k --timestamp 3d && ottla consume ledger --end -o json > export");
+    shell.fails("ottla produce short --json < export", "topic short has retention.ms=172800000");
+    shell.fails("ottla produce new --json < export", "the new topic new would get retention.ms=172800000");
+    assert_eq!(shell.cells("ottla topics offsets short", "logEndOffset"), "0");
+    for options in ["kept", "state", "new --timestamp now", "short --accept-loss expired-records"] {
+        shell.run(&format!("ottla produce {options} --json < export"));
+    }
 }
 
 #[test]

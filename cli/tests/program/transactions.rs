@@ -1,6 +1,6 @@
 //! Transactions are written, shown and ended from outside.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, AtomicI64, AtomicU16, Ordering};
@@ -21,7 +21,8 @@ use ottla_wire::{ApiKey, ListTransactionsResponse, MetadataRequest, ProduceRespo
 use crate::scripted::{self, Asked};
 use crate::shell::Shell;
 
-const COMMITTED: &str = "ottla consume a --isolation-level read_committed";
+const COMMITTED: &str = "ottla consume a";
+const UNCOMMITTED: &str = "ottla consume a --isolation-level read_uncommitted";
 
 #[test]
 fn an_open_transaction_is_shown_and_terminated() {
@@ -30,7 +31,7 @@ fn an_open_transaction_is_shown_and_terminated() {
     let mut open = shell.command("ottla produce a --transactional-id t");
     let mut open = open.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     open.stdin.as_mut().unwrap().write_all(b"open\n").unwrap();
-    assert_eq!(shell.run("ottla consume a -n 4"), "1\n2\n3\nopen\n");
+    assert_eq!(shell.run(&format!("{UNCOMMITTED} -n 4")), "1\n2\n3\nopen\n");
     assert_eq!(shell.cells("ottla transactions describe t", "state partitions"), r#"Ongoing ["a-0"]"#);
     assert_eq!(shell.cells("ottla transactions list --state Ongoing", "transactionalId coordinator"), "t 1");
     assert_eq!(shell.cells("ottla transactions list --older-than 1h", "transactionalId"), "");
@@ -43,6 +44,9 @@ fn an_open_transaction_is_shown_and_terminated() {
     assert!(!ended.status.success() && String::from_utf8_lossy(&ended.stderr).contains("fenced"), "{ended:?}");
     shell.run("echo last | ottla produce a");
     assert_eq!(shell.run(&format!("{COMMITTED} -n 4")), "1\n2\n3\nlast\n");
+    assert_eq!(shell.run("ottla -C -t a -e"), "1\n2\n3\nlast\n");
+    let script = "ottla script console-consumer --topic a --from-beginning";
+    assert_eq!(shell.run(&format!("{script} --max-messages 4")), "1\n2\n3\nopen\n");
     shell.fails("ottla transactions describe other", "there is no transactional id other");
 }
 
@@ -56,7 +60,7 @@ fn a_transaction_is_not_aborted_while_its_coordinator_is_down() {
     let mut open = shell.command("exec ottla produce a --transactional-id t --transaction-timeout 10m");
     let mut open = open.stdin(Stdio::piped()).spawn().unwrap();
     open.stdin.as_mut().unwrap().write_all(b"open\n").unwrap();
-    assert_eq!(shell.run("ottla consume a -n 1"), "open\n");
+    assert_eq!(shell.run(&format!("{UNCOMMITTED} -n 1")), "open\n");
     open.kill().unwrap();
     open.wait().unwrap();
 
@@ -104,10 +108,19 @@ async fn a_hanging_transaction_is_found_and_aborted_by_the_command_that_is_sugge
     shell.run("echo before | ottla produce a");
     write_hanging(&shell.bootstrap).await;
     shell.run("echo after | ottla produce a");
-    assert_eq!(shell.run(&format!("{COMMITTED} --end")), "before\n");
+    for group in ["", "--group g"] {
+        shell.fails(&format!("{COMMITTED} --end --timeout-ms 1 {group}"), "still open at offset 1 of a-0");
+    }
+    assert_eq!(shell.run(&format!("{COMMITTED} --end --accept-loss blocked-records")), "before\n");
+    assert_eq!(shell.run(&format!("{COMMITTED} --offset 0:1")), "before\n");
+    let mut reader = shell.command(&format!("exec {COMMITTED} --end --last 1"));
+    let mut reader = reader.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut notes = BufReader::new(reader.stderr.take().unwrap()).lines();
+    assert!(notes.next().unwrap().unwrap().starts_with("waiting for the end of the transaction"));
     assert_eq!(shell.cells("ottla transactions find-hanging", "producerId transactionStartOffset"), "4711 1");
     shell.fails("ottla transactions abort a --partition 0 --start-offset 0", "no open transaction starts at offset 0");
     shell.run(&shell.run("ottla transactions find-hanging 2>&1 | sed -n 's/^to abort: //p'"));
+    assert_eq!(reader.wait_with_output().unwrap().stdout, b"after\n");
     assert_eq!(shell.run(&format!("{COMMITTED} -n 2")), "before\nafter\n");
     assert_eq!(shell.cells("ottla transactions find-hanging", "topic"), "");
 }

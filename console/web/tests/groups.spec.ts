@@ -113,7 +113,7 @@ test("the page says what `ottla why` says, and its offers work", async ({ cluste
     "84h30m",
   ]);
   producer.stdin.write(messages(3).map(jsonLine).join(""));
-  await expect.poll(async () => (await cluster.consume("ledger")).length).toBe(3);
+  await cluster.ottla(["consume", "ledger", "--count", "3", "--isolation-level", "read_uncommitted"]);
   await cluster.commit("bookkeeping", "ledger", 0);
   await journey.open("groups/bookkeeping");
   await journey.step("lengthen the retention", async () => {
