@@ -1,5 +1,4 @@
-//! `ottla down`: stops the clusters of a folder, and optionally deletes the data that their manifests allow to be
-//! deleted.
+//! `ottla down`: stops the clusters of a folder, and optionally deletes them and their data.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -23,6 +22,9 @@ pub(crate) struct Arguments {
     /// Also delete the clusters, their ephemeral volumes, and volumes with `deleteClaim: true`.
     #[arg(long)]
     delete: bool,
+    /// With --delete, delete all volumes with their records, whatever `deleteClaim` says.
+    #[arg(long, requires = "delete")]
+    volumes: bool,
 }
 
 /// Stops the clusters of a folder.
@@ -51,14 +53,13 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         }
     }
     if arguments.delete && state.exists() {
-        let kept = folder::delete(&Folder::open(state)?)?;
+        let kept = folder::delete(&Folder::open(state)?, arguments.volumes)?;
         if kept.is_empty() {
             print_line("everything is deleted");
         } else {
             print_line(&format!(
-                "deleted, but for volumes without `deleteClaim: true`: {}\nto delete them too, remove the folder {}",
-                kept.join(", "),
-                state.display()
+                "deleted, but for volumes without `deleteClaim: true`: {}\n`ottla down --delete --volumes` deletes them too",
+                kept.join(", ")
             ));
         }
     }

@@ -11,8 +11,8 @@ spec:
   storage:
     type: persistent-claim
     size: 10Gi
-    # Deleting the cluster deletes its records too.
-    deleteClaim: true
+    # The records outlive the cluster. With `true`, deleting the cluster deletes them too.
+    deleteClaim: false
 ---
 apiVersion: kafka.strimzi.io/v1
 kind: Kafka

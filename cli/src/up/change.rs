@@ -21,10 +21,6 @@ use crate::clusters::{self, Resource};
 use crate::print::{one_line, print_line};
 use crate::values;
 
-/// The end of the error for a change that the supervisor of 1.0.0 cannot make.
-const NEEDS_RESTART: &str =
-    "does not work with the earlier release that still runs: restart with `ottla down` and `ottla up --detach`";
-
 /// Options of `ottla apply` and `ottla delete`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
@@ -54,20 +50,12 @@ pub(crate) fn apply(state: &Path, arguments: &Arguments) -> Result<()> {
         manifests::read(sources)?;
         Ok(())
     };
-    if is_running && last.scope.is_some() {
+    if is_running {
         folder::change_sources(state, last.sources(), add)?;
-        return await_change(state, last.process, Reporter::new(), arguments.timeout, |view| has_read(state, view));
+        return await_change(state, last.process, Reporter::new(), arguments.timeout);
     }
     let mut sources = last.sources();
     add(&mut sources)?;
-    if is_running {
-        ensure!(arguments.namespace.is_none(), "--namespace {NEEDS_RESTART}");
-        folder::add_manifests(state, &sources.paths)?;
-        return await_change(state, last.process, Reporter::new(), arguments.timeout, |view| {
-            let read = view.sources();
-            Ok(sources.paths.iter().all(|path| read.paths.contains(path)) && view.fingerprint == read.fingerprint())
-        });
-    }
     detach(state, &sources, last.host.unwrap_or(LOOPBACK), &last.racks, arguments.timeout)
 }
 
@@ -78,7 +66,6 @@ pub(crate) fn apply(state: &Path, arguments: &Arguments) -> Result<()> {
 pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
     let (last, is_running) = last_run(state)?;
     ensure!(is_running, "nothing runs in {}: start it with `ottla up --detach` first", state.display());
-    ensure!(last.scope.is_some(), "`ottla delete` {NEEDS_RESTART}");
     let removed = folder::change_sources(state, last.sources(), |sources| remove(sources, &last.kafkas, arguments))?;
     removed.iter().for_each(|title| print_line(&format!("deleted {title}")));
     for topic in last.topics.iter().filter(|topic| removed.contains(&topic.title())) {
@@ -88,7 +75,7 @@ pub(crate) fn delete(state: &Path, arguments: &Arguments) -> Result<()> {
             print_line(&format!("the topic {name} keeps its records: `ottla topics delete {name}` deletes them"));
         }
     }
-    await_change(state, last.process, Reporter::after_deletion(), arguments.timeout, |view| has_read(state, view))
+    await_change(state, last.process, Reporter::after_deletion(), arguments.timeout)
 }
 
 /// Removes files from the sources, and returns the titles of their resources.
@@ -156,13 +143,7 @@ fn has_read(state: &Path, view: &View) -> Result<bool> {
     Ok(view.fingerprint == folder::requested_sources(state)?.unwrap_or_default().fingerprint())
 }
 
-fn await_change(
-    state: &Path,
-    process: u32,
-    reporter: Reporter,
-    timeout: Option<Duration>,
-    is_read: impl Fn(&View) -> Result<bool>,
-) -> Result<()> {
+fn await_change(state: &Path, process: u32, reporter: Reporter, timeout: Option<Duration>) -> Result<()> {
     let check_alive = || -> Result<()> {
         (clusters::process(state)? == Some(process.cast_signed())).then_some(()).context("`ottla up` has ended")
     };
@@ -170,7 +151,7 @@ fn await_change(
     // The statuses are those of the new files once the supervisor has read them as they are now.
     loop {
         if let Some((view, _)) = watch.poll()
-            && is_read(view)?
+            && has_read(state, view)?
         {
             return await_ready(reporter, Watch::new(state, process), timeout, check_alive);
         }

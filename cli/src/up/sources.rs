@@ -73,7 +73,7 @@ fn prefer_to_default(state: &Path, sources: Sources, file: &Path) -> Result<Sour
 fn first_manifest(state: &Path) -> Result<PathBuf> {
     // A guessed manifest would remove the clusters of that run, or take over their volumes.
     ensure!(
-        !folder::has_state(state),
+        !folder::has_resources(state)?,
         "{} has data of a run whose manifests are not known: name them with `ottla up -f FILE`",
         state.display()
     );

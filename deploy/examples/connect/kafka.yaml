@@ -13,7 +13,7 @@ spec:
   storage:
     type: persistent-claim
     size: 1Gi
-    deleteClaim: true
+    deleteClaim: false
 ---
 apiVersion: kafka.strimzi.io/v1
 kind: Kafka

@@ -28,8 +28,6 @@ const STATE: &str = "state.json";
 const VIEW: &str = "view.json";
 /// One line about a long step of the supervisor, during which it writes no view.
 const PROGRESS: &str = "progress";
-/// The predecessor of [`SOURCES`], which the supervisor of 1.0.0 reads.
-const ADDED: &str = "added.json";
 /// The sources of this run, once `ottla apply` or `ottla delete` has changed them.
 const SOURCES: &str = "sources.json";
 /// The manifest that runs if the user gives none.
@@ -123,7 +121,7 @@ impl Folder {
         written.map_err(refused(&file))?;
         let ignore = path.join(IGNORE);
         files::write(&ignore, b"*\n").map_err(refused(&ignore))?;
-        for of_last_run in [PROGRESS, ADDED, SOURCES] {
+        for of_last_run in [PROGRESS, SOURCES] {
             let _ = std::fs::remove_file(path.join(of_last_run));
         }
         Ok(Folder { path, _lock: lock })
@@ -242,24 +240,12 @@ pub fn change_sources<T, E: From<FolderError>>(
     Ok(outcome)
 }
 
-/// Asks a supervisor of 1.0.0, which reads no sources, to follow these manifests too. The paths must be absolute.
+/// Returns whether a folder has the resources of an earlier run. After [`delete`], it has at most their volumes.
 ///
 /// # Errors
-/// When I/O fails, or a path is not UTF-8.
-pub fn add_manifests(path: &Path, manifests: &[PathBuf]) -> Result<(), FolderError> {
-    let file = path.join(ADDED);
-    let turn = File::open(path).map_err(refused(path))?;
-    flock(&turn, FlockOperation::LockExclusive).map_err(io::Error::from).map_err(refused(path))?;
-    let mut all: Vec<PathBuf> = read(&file)?.unwrap_or_default();
-    all.retain(|earlier| !manifests.contains(earlier));
-    all.extend_from_slice(manifests);
-    let text = serde_json::to_vec(&all).map_err(io::Error::other);
-    text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))
-}
-
-/// Returns whether a folder has the state of an earlier run.
-pub fn has_state(path: &Path) -> bool {
-    path.join(STATE).exists()
+/// When the state cannot be read.
+pub fn has_resources(path: &Path) -> Result<bool, FolderError> {
+    Ok(read::<State>(&path.join(STATE))?.is_some_and(|state| state.has_resources()))
 }
 
 /// Returns whether a folder is a state folder of this user. That of another user could send commands anywhere.
@@ -314,16 +300,16 @@ pub fn changed(path: &Path) -> [Option<SystemTime>; 2] {
     [STATE, VIEW].map(|file| path.join(file).metadata().and_then(|file| file.modified()).ok())
 }
 
-/// Deletes everything except volumes without `deleteClaim`, and returns their names. A later cluster of the same name
-/// reuses them.
+/// Deletes everything. Volumes without `deleteClaim` stay unless `deletes_volumes` is set, and a later cluster of the same
+/// name reuses them. Returns their names.
 ///
 /// # Errors
 /// When I/O fails. The deletion can be retried.
-pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
+pub fn delete(folder: &Folder, deletes_volumes: bool) -> Result<Vec<String>, FolderError> {
     let mut state: State = folder.load()?;
     let (mut kept, path) = (Vec::new(), folder.path());
     for (home, namespace) in &mut state.namespaces {
-        let of_namespace = namespace.release();
+        let of_namespace = if deletes_volumes { Vec::new() } else { namespace.release() };
         let place = path.join(home);
         for entry in files::names(&place.join("volumes")).map_err(refused(&place))? {
             if !of_namespace.contains(&entry) {
@@ -348,7 +334,8 @@ pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
         let _ = std::fs::remove_dir(path.join(home).join("volumes"));
         let _ = std::fs::remove_dir(path.join(home));
     }
-    for file in [STATE, DEFAULT_MANIFEST, LOG, IGNORE, LOCK] {
+    // A folder of format 3 may also have `added.json`, whose paths are in the view too.
+    for file in [STATE, DEFAULT_MANIFEST, LOG, IGNORE, "added.json", LOCK] {
         let _ = std::fs::remove_file(path.join(file));
     }
     let _ = std::fs::remove_dir(path);

@@ -159,6 +159,11 @@ impl State {
         self.resources.remove(&key(kind, namespace, name));
     }
 
+    /// Returns whether any resource is recorded.
+    pub(crate) fn has_resources(&self) -> bool {
+        !self.resources.is_empty()
+    }
+
     /// Forgets all resources.
     pub(crate) fn forget_resources(&mut self) {
         self.resources.clear();

@@ -61,9 +61,9 @@ pub struct View {
     /// The absolute paths of the manifests.
     #[serde(default)]
     pub files: Vec<String>,
-    /// The rules for reading them. Earlier releases wrote none.
+    /// The rules for reading them.
     #[serde(default)]
-    pub scope: Option<Scope>,
+    pub scope: Scope,
     /// The [`Sources::fingerprint`] of those files when they were last read.
     #[serde(default)]
     pub fingerprint: String,
@@ -104,7 +104,7 @@ pub struct Node {
 impl View {
     /// Returns the sources of the run.
     pub fn sources(&self) -> Sources {
-        Sources { paths: self.files.iter().map(PathBuf::from).collect(), scope: self.scope.clone().unwrap_or_default() }
+        Sources { paths: self.files.iter().map(PathBuf::from).collect(), scope: self.scope.clone() }
     }
 }
 

@@ -79,9 +79,9 @@ fn create(cluster: &Cluster, mirror: &plugins::Mirror) -> Result<()> {
     if !cluster.ask(&["get", "--ignore-not-found", "--output=name", "-f", &path("")])?.is_empty() {
         let step = progress::step("remove the example of an earlier demonstration");
         cluster.ask(&["delete", "--ignore-not-found", "--cascade=foreground", "--timeout=180s", "-f", &path("")])?;
-        // The resources are gone before their pods and claims are.
+        // The resources are gone before their pods are, and their claims stay.
         let selector = format!("--selector=strimzi.io/cluster in ({KAFKA}, {CONNECT})");
-        cluster.ask(&["wait", "--for=delete", "--timeout=180s", "pod,pvc", &selector])?;
+        cluster.ask(&["delete", "--ignore-not-found", "--timeout=180s", "pod,pvc", &selector])?;
         step.done();
     }
     let step = progress::step(format!("kubectl apply -f {EXAMPLE}"));

@@ -65,10 +65,7 @@ pub(super) fn fingerprint(paths: &[PathBuf], scope: &Scope) -> String {
     }
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
-    // A supervisor of 1.0.0 knows no scope, and `ottla apply` waits for its fingerprint too.
-    if *scope != Scope::default() {
-        scope.hash(&mut hasher);
-    }
+    scope.hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
 

@@ -67,7 +67,7 @@ impl Supervisor {
             is_behind: self.topics.are_behind() || self.users.are_behind(),
             pending: self.pending(),
             files: absolute(&self.sources.paths).iter().map(|file| file.display().to_string()).collect(),
-            scope: Some(self.sources.scope.clone()),
+            scope: self.sources.scope.clone(),
             fingerprint: self.fingerprint.clone(),
             host: Some(self.options.host),
             racks: self.options.racks.clone(),

@@ -53,6 +53,19 @@ fn apply_waits_for_nodes_to_join_and_to_leave_or_says_why_they_stay() {
 }
 
 #[test]
+fn the_default_cluster_keeps_its_records_until_its_volumes_are_deleted() {
+    let local = Local::new();
+    let up = format!("up -d --host {}", local.host());
+    run(&local, &up, true);
+    run(&local, "produce orders --value kept", true);
+    assert!(run(&local, "down --delete", true).contains("`ottla down --delete --volumes`"));
+    run(&local, &up, true);
+    assert!(run(&local, "consume orders --end", true).contains("kept"));
+    run(&local, "down --delete --volumes", true);
+    assert!(!local.state().exists());
+}
+
+#[test]
 fn a_namespace_and_a_deletion_outlast_a_restart() {
     let local = Local::new();
     let up = format!("up -d --host {}", local.host());
