@@ -26,7 +26,7 @@ pub struct KafkaTopicSpec {
     /// replication factor; the brokers' default for a new topic
     #[schemars(range(min = 1, max = 32767))]
     pub replicas: Option<i64>,
-    /// configuration of the topic, by Kafka's own keys; other settings are reset to their defaults
+    /// configuration of the topic, by Kafka's own keys; other settings are reset to their defaults, unless the topic would then keep less
     pub config: Option<FreeObject>,
 }
 
@@ -46,6 +46,8 @@ pub struct KafkaTopicStatus {
     pub topic_id: Option<String>,
     /// present while the replication factor changes
     pub replicas_change: Option<ReplicasChange>,
+    /// the settings of retention, compaction and tiering that this resource has given the topic, and that are reset if it omits them
+    pub applied_retention: Option<Vec<String>>,
 }
 
 /// The value of [`KafkaTopicStatus::replicas_change`].

@@ -247,4 +247,6 @@ pub struct KafkaUserStatus {
     pub username: Option<String>,
     /// name of the Secret with the credentials
     pub secret: Option<String>,
+    /// the denials that this resource has given the user, and that are deleted if it omits them
+    pub applied_denials: Option<Vec<String>>,
 }

@@ -3,7 +3,7 @@
 mod attribution;
 mod brokers;
 mod caps;
-mod protections;
+mod defaults;
 mod replicas;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,7 @@ use serde_json::Value;
 pub use self::attribution::delete;
 use self::caps::Caps;
 pub use self::caps::KnownTopics;
-use self::protections::Protections;
+use self::defaults::Defaults;
 
 /// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
 /// requeued.
@@ -89,7 +89,7 @@ impl<R: TopicResource> Task<R> {
 
     fn plan(&self, observed: Option<&ObservedTopic>, controller: &TopicController, now: Timestamp) -> TopicPlan {
         let siblings: Vec<KafkaTopic> = self.siblings.iter().map(|sibling| sibling.to_kafka_topic()).collect();
-        plan_served_topic(self.resource.to_kafka_topic(), &siblings, observed, controller, now)
+        plan_served_topic(&self.resource.to_kafka_topic(), &siblings, observed, controller, now)
     }
 
     /// Returns the verdict for a plan without commands.
@@ -213,7 +213,7 @@ async fn plan_round<R: TopicResource>(
     let names: BTreeSet<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
     let mut topics = brokers::observe(admin, &Vec::from_iter(names)).await?;
     let mut plans = Vec::new();
-    let mut protections = Protections::new(controller);
+    let mut defaults = Defaults::new(controller);
     for task in open {
         let observed = match topics.remove(task.resource.topic_name()).transpose() {
             Ok(observed) => observed,
@@ -222,14 +222,14 @@ async fn plan_round<R: TopicResource>(
                 continue;
             }
         };
-        let mut planned = protections.plan(admin, |controller| task.plan(observed.as_ref(), controller, now)).await?;
-        if let Some(plan) = planned.as_ref().ok().filter(|plan| plan.has_changes()) {
-            let resource = task.resource.to_kafka_topic();
-            planned = caps.reserve(admin, &resource, observed.as_ref(), plan, now).await?.map_or(planned, Ok);
+        let plan = defaults.plan(admin, |controller| task.plan(observed.as_ref(), controller, now)).await?;
+        let mut refusal = None;
+        if plan.has_changes() {
+            refusal = caps.reserve(admin, &task.resource.to_kafka_topic(), observed.as_ref(), &plan, now).await?;
         }
         // A rival for the topic may follow.
         topics.extend(observed.map(|topic| (task.resource.topic_name().to_owned(), Ok(topic))));
-        plans.push(planned);
+        plans.push(Ok(refusal.unwrap_or(plan)));
     }
     Ok(plans)
 }

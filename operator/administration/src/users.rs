@@ -44,6 +44,8 @@ pub struct Common {
     pub controller: UserController,
     /// The namespace of the users, if they are a tenant's.
     pub tenant: Option<String>,
+    /// The [super users](UserController::revokes_super_user) that are removed unless they still have a KafkaUser.
+    pub deleted: BTreeSet<String>,
     /// The CA that issues certificates.
     pub clients_ca: ClientsCa,
     /// The operator's settings.
@@ -101,7 +103,7 @@ pub async fn reconcile(
         {
             *plan = refusal;
         }
-        let change = users.keep_denials(std::mem::take(&mut plan.change));
+        let change = std::mem::take(&mut plan.change);
         if change != UserChange::default() {
             tracing::info!(
                 target: "ottla_operator::user",
@@ -148,19 +150,20 @@ async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> (KafkaUser
     planned.await.expect("planning does not panic")
 }
 
-/// Returns the changes that delete the rules, quotas and passwords of users without a KafkaUser.
+/// Returns the changes that delete the permissions, quotas and passwords of users without a KafkaUser.
 fn removals(
     known: &KnownUsers,
     present: &BTreeSet<&str>,
     members: &BTreeSet<String>,
-    Common { controller, tenant, .. }: &Common,
+    Common { controller, tenant, deleted, .. }: &Common,
 ) -> BTreeMap<String, UserChange> {
     let is_stray = |login: &str| match (tenant, split(login)) {
         // Only a tenant's own batch knows its KafkaUsers. A namespace that cannot be read has no batch.
         (None, (Some(namespace), _)) => controller.tenants.get(namespace).is_none(),
         (_, (_, name)) => !members.contains(name),
     };
-    let strays = present.iter().copied().filter(|name| is_stray(name) && controller.forgets(name));
+    let strays =
+        present.iter().copied().filter(|name| is_stray(name) && (controller.forgets(name) || deleted.contains(*name)));
     strays.filter_map(|name| Some((name.to_owned(), known.removal(name, controller)?))).take(REMOVALS_MAX).collect()
 }
 

@@ -1,6 +1,6 @@
 //! Reconciles the KafkaUsers in the manifests as on Kubernetes, and writes their Secrets as files for clients.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use ottla_crds::Kind;
 use ottla_crds::kafka::Entities;
 use ottla_crds::raw::{Kafka, KafkaUser};
 use ottla_model::ObjectKind;
-use ottla_model::tenancy::{cluster_of, tenant_of};
+use ottla_model::tenancy::{cluster_of, login_of, tenant_of};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved};
 use ottla_plan::{Access, Settings};
@@ -24,9 +24,13 @@ use crate::topics::why_unserved;
 /// The retry delay after a broker failed to respond or rejected a change.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// When the users of each cluster are due, by its namespace and name.
+/// The state of the users of each cluster, by its namespace and name.
 #[derive(Debug, Default)]
-pub(crate) struct Users(BTreeMap<(String, String), Due>);
+pub(crate) struct Users {
+    due: BTreeMap<(String, String), Due>,
+    /// The super users that are revoked once they leave the manifests.
+    managed: BTreeMap<(String, String), BTreeSet<String>>,
+}
 
 /// When a cluster's users are due. A change of its certificates or settings makes them due earlier.
 #[derive(Debug)]
@@ -41,12 +45,12 @@ struct Due {
 impl Users {
     /// Makes all users due in the next pass.
     pub(crate) fn make_due(&mut self) {
-        self.0.clear();
+        self.due.clear();
     }
 
     /// Returns whether the users of a cluster wait for its brokers to answer.
     pub(crate) fn are_behind(&self) -> bool {
-        self.0.values().any(|due| due.is_behind)
+        self.due.values().any(|due| due.is_behind)
     }
 
     /// Reconciles the users of a cluster if they are due. Returns the time until they are due again.
@@ -60,7 +64,7 @@ impl Users {
     ) -> std::io::Result<Duration> {
         let key = (kafka.namespace().to_owned(), kafka.name().to_owned());
         let unchanged = self
-            .0
+            .due
             .get(&key)
             .filter(|due| due.access.credentials == access.credentials && due.controller == *controller);
         if let Some(rest) = unchanged.and_then(|due| due.at.checked_duration_since(Instant::now())) {
@@ -69,7 +73,12 @@ impl Users {
         let is_of = |user: &&mut KafkaUser| cluster_of(user) == Some((&controller.namespace, kafka.name()));
         let mut own: Vec<&mut KafkaUser> = users.iter_mut().filter(is_of).collect();
         let mut next = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
-        let worked = work(kafka, access, controller, &mut own, state).await;
+        let managed = self.managed.entry(key.clone()).or_default();
+        let worked = work(kafka, access, controller, &mut own, managed, state).await;
+        if matches!(worked, Ok(true)) {
+            managed.clear();
+        }
+        managed.extend(own.iter().filter(|user| controller.revokes_super_user(user)).map(|user| login_of(user)));
         let is_behind = worked.is_err() && !own.is_empty();
         match worked {
             Ok(true) => {}
@@ -82,7 +91,7 @@ impl Users {
         for user in own {
             client_files::write(kafka, user, state, folder)?;
         }
-        self.0.insert(
+        self.due.insert(
             key,
             Due { at: Instant::now() + next, access: access.clone(), controller: controller.clone(), is_behind },
         );
@@ -96,6 +105,7 @@ async fn work(
     access: &Access,
     controller: &UserController,
     own: &mut [&mut KafkaUser],
+    managed: &BTreeSet<String>,
     state: &mut State,
 ) -> Result<bool, ClientError> {
     let mut admin = ottla_administration::connect(access).await?;
@@ -109,14 +119,16 @@ async fn work(
     }
     let on_removal = |name: &str| {
         tracing::info!(
-            "user {name} of {} is not in the manifests; deleting its ACLs, quotas and password",
+            "user {name} of {} is not in the manifests; deleting its permissions, quotas and password",
             kafka.name()
         );
     };
     let (mut known, mut is_settled) = (None, true);
     for (tenant, batch) in batches {
         let clients_ca = ClientsCa::read(kafka.name(), &ca, controller);
-        let common = Common { controller: controller.clone(), tenant, clients_ca, settings: Settings::default(), now };
+        let (deleted, settings) =
+            (if tenant.is_none() { managed.clone() } else { BTreeSet::new() }, Settings::default());
+        let common = Common { controller: controller.clone(), tenant, deleted, clients_ca, settings, now };
         let tasks = batch.iter().map(|user| {
             let (secret, source) = secrets(user, controller);
             let secrets = [Some(secret), source].map(|key| state.object(user.namespace(), &key?));
@@ -125,7 +137,7 @@ async fn work(
         });
         let members = || batch.iter().map(|user| user.name().to_owned()).collect();
         let mut done = users::reconcile(&mut admin, &mut known, common, tasks, members, on_removal).await?;
-        is_settled &= !done.has_more_removals;
+        is_settled &= !done.has_more_removals && done.not_removed.is_empty();
         for user in batch {
             if let Some(verdict) = done.verdicts.remove(user.name()) {
                 is_settled &= verdict.as_ref().is_ok_and(|plan| !plan.is_waiting);

@@ -74,6 +74,8 @@ pub enum Reason {
     UnevenLoad,
     /// Brokers do not check access rights.
     NoAuthorization,
+    /// A user has denials that its KafkaUser does not list.
+    OmittedDenials,
     /// Brokers cannot use an identity provider or a policy engine.
     ServiceUnavailable,
     /// The resource is of a kind that has a successor.
@@ -119,6 +121,7 @@ impl Reason {
             Reason::CruiseControl => "CruiseControlConfiguration",
             Reason::UnevenLoad => "UnevenLoad",
             Reason::NoAuthorization => "NoAuthorization",
+            Reason::OmittedDenials => "OmittedDenials",
             Reason::ServiceUnavailable => "ServiceUnavailable",
             Reason::DeprecatedObjects => "DeprecatedObjects",
             Reason::ResourceConflict => "ResourceConflict",

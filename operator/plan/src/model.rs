@@ -34,7 +34,6 @@ pub use listener::{Advertised, Authentication, Listener, OwnCertificate};
 use crate::platform::Platform;
 use crate::settings::KeyPattern;
 use crate::tenancy::Tenants;
-use crate::topics::mirrored::Mirrored;
 
 /// The cluster that the resources ask for. No rule changes it.
 #[derive(Debug)]
@@ -370,8 +369,8 @@ pub struct TopicController {
     pub restored: Keys,
     /// The keys of the brokers' dynamic defaults, once they have been read. `ottla restore` pins settings there.
     pub default_keys: Vec<String>,
-    /// The copies of native mirrors, once they have been read.
-    pub mirrored: Mirrored,
+    /// The configuration of a broker, once it has been read. Topics inherit from it.
+    pub broker_config: Keys,
     /// The settings of existing topics that KafkaTopics may change, or `None` for all.
     pub alterable: Option<BTreeSet<String>>,
     /// The other namespaces that it serves.

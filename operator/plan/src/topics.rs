@@ -1,7 +1,7 @@
 //! Compares one KafkaTopic with its topic, and turns the difference into commands for the brokers.
 //!
 //! The resource is the source of truth: the topic is created, adopted, grown and configured to match it, and changes by
-//! clients are reverted. Impossible changes, such as fewer partitions or another name, are reported in the status with
+//! clients are reverted, as far as [`omitted`] allows. Impossible changes, such as fewer partitions or another name, are reported in the status with
 //! Strimzi's reasons, and the remaining changes are still made.
 //!
 //! Internal topics are an exception. Brokers create them, and a resource can only add settings to them.
@@ -15,10 +15,10 @@
 
 mod alterable;
 mod internal;
-pub mod mirrored;
+pub(crate) mod omitted;
 mod owner;
-mod pins;
 pub mod replicas;
+mod restored;
 pub mod tenant;
 pub mod usage;
 
@@ -38,6 +38,7 @@ use serde_json::{Value, json};
 pub use self::owner::claimed_topic;
 use self::owner::winner;
 use crate::effect;
+use crate::model::TopicController;
 use crate::outdated;
 
 /// Settings that reassignment tools set temporarily. They are left alone.
@@ -109,6 +110,8 @@ pub struct TopicPlan {
     pub replication_factor: Option<i16>,
     /// True if the topic is left alone until its restore or its migration has ended.
     pub awaits_restore: bool,
+    /// True if the topic keeps a setting that the resource omits. The plan then depends on the brokers' defaults.
+    pub keeps_omitted: bool,
     /// The status to write. `None` while commands are pending, or if the resource is being deleted.
     pub status: Option<Value>,
 }
@@ -130,14 +133,16 @@ pub fn plan_topic(
     observed: Option<&ObservedTopic>,
     now: Timestamp,
 ) -> TopicPlan {
-    plan_limited_topic(resource, siblings, observed, None, now)
+    plan_limited_topic(resource, siblings, observed, &TopicController::default(), None, now)
 }
 
-/// Like [`plan_topic`], but changes only the `alterable` settings of an existing topic. `None` allows all.
-pub fn plan_limited_topic(
+/// Like [`plan_topic`], with the defaults that `controller` knows. Changes only the `alterable` settings of an existing topic;
+/// `None` allows all.
+fn plan_limited_topic(
     resource: &KafkaTopic,
     siblings: &[KafkaTopic],
     observed: Option<&ObservedTopic>,
+    controller: &TopicController,
     alterable: Option<&BTreeSet<String>>,
     now: Timestamp,
 ) -> TopicPlan {
@@ -167,6 +172,7 @@ pub fn plan_limited_topic(
         if reason == Reason::ResourceConflict.name() {
             status.topic_name = None;
             status.topic_id = None;
+            status.applied_retention = None;
         }
         let status = status.encode_over(resource.status.json());
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
@@ -177,6 +183,8 @@ pub fn plan_limited_topic(
         Some(observed) => difference(resource, observed),
     };
     warnings.extend(alterable.and_then(|alterable| alterable::restrict(&mut commands, alterable)));
+    let keeps_omitted =
+        observed.is_some_and(|topic| keep_records(resource, topic, controller, &mut commands, &mut warnings));
     let conditions = match refused.is_empty() {
         true => ready(&warnings),
         false => not_ready(&warnings, "NotSupported", &refused.join("; ")),
@@ -190,23 +198,27 @@ pub fn plan_limited_topic(
         commands,
         replication_factor: target,
         awaits_restore: false,
+        keeps_omitted,
         status,
     }
 }
 
-/// Makes a valid resource ask for those of the `restored` settings that its topic has. Its own retention might delete
-/// the restored records at once. The value `*` keeps whatever the topic has, unless the resource sets the key.
-pub fn keep_restored(resource: &mut KafkaTopic, observed: Option<&ObservedTopic>, restored: &BTreeMap<String, String>) {
-    for (key, value) in restored {
-        let Some(present) = observed.and_then(|topic| topic.config.get(key)) else { continue };
-        let is_kept = match value.as_str() {
-            "*" => resource.spec.json()["config"][key].is_null(),
-            _ => answered(key, present) == answered(key, value),
-        };
-        if is_kept {
-            resource.spec.json_mut()["config"][key] = json!(present);
-        }
+/// Drops the changes that could delete records against the user's will. Returns whether the topic keeps an omitted setting.
+fn keep_records(
+    resource: &KafkaTopic,
+    observed: &ObservedTopic,
+    controller: &TopicController,
+    commands: &mut Vec<TopicCommand>,
+    warnings: &mut Vec<Condition>,
+) -> bool {
+    let Some(TopicCommand::Configure { set, remove }) = commands.last_mut() else { return false };
+    let kept = omitted::keep(resource, observed, &controller.broker_config, remove);
+    warnings.extend(kept.warning);
+    warnings.extend(restored::keep(observed, controller, set, remove));
+    if set.is_empty() && remove.is_empty() {
+        commands.pop();
     }
+    kept.is_any
 }
 
 /// Returns the status of a KafkaTopic whose commands were refused or could not be sent.
@@ -476,6 +488,7 @@ fn status(
     if let Some(observed) = observed {
         status.topic_name = Some(topic_name(resource).to_owned());
         status.topic_id = Some(observed.id.to_string());
+        status.applied_retention = omitted::applied(resource, observed);
     }
     status.replicas_change = target.map(|target| replicas::announce(resource, target));
     status.encode_over(resource.status.json())

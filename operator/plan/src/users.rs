@@ -1,8 +1,8 @@
 //! Plans for one KafkaUser: its state on the brokers, and the Secret with its credentials.
 //!
 //! The resource is the source of truth: manual changes to ACLs, quotas and passwords are reverted, and users without a
-//! KafkaUser are removed from the brokers ([`UserController::forgets`]). KafkaUsers have no finalizer. The remains of a
-//! deleted user are found by comparing the brokers' users with the existing KafkaUsers.
+//! KafkaUser are removed from the brokers ([`UserController::forgets`]). Denials are the exception; see [`rights`].
+//! KafkaUsers have no finalizer. The remains of a deleted user are found by comparing the brokers' users with the existing KafkaUsers.
 //!
 //! The shell reads the Secrets that [`secrets`] names, sends [`UserPlan::change`] to the brokers, and writes the Secret
 //! last. So a password appears in a Secret only after the brokers have accepted it, wherever the shell stops.
@@ -11,6 +11,7 @@ mod asked;
 mod borrowed;
 mod cert_manager;
 mod clients_ca;
+mod rights;
 mod secret;
 pub mod tenant;
 
@@ -21,7 +22,6 @@ use ottla_crds::raw::KafkaUser;
 use ottla_crds::{Kind, Status};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_model::tenancy::{cluster_of, login_of, tenant_of};
-use ottla_model::users::name_of;
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
@@ -41,6 +41,9 @@ use crate::rules::certificates;
 use crate::settings::Settings;
 use crate::tenancy::why_ungranted;
 use crate::validate;
+
+/// The time for which a deleted KafkaUser keeps its access. Some tools replace a resource by deleting and recreating it.
+const GRACE_MS: i64 = 5000;
 
 /// The inputs that all users of a cluster share.
 #[derive(Clone, Copy, Debug)]
@@ -144,18 +147,10 @@ pub fn secrets(resource: &KafkaUser, controller: &UserController) -> (ObjectKey,
     )
 }
 
-impl UserController {
-    /// Returns whether the ACLs, quotas and password of this user are removed if it has no KafkaUser.
-    pub fn forgets(&self, name: &str) -> bool {
-        let is_ignored = name_of(name).is_none() || self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
-        !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS" && name != ottla_model::console::USER
-    }
-}
-
 /// Plans for one KafkaUser.
 pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inputs<'_>, now: Timestamp) -> UserPlan {
-    if resource.metadata.deletion_timestamp.is_some() {
-        return UserPlan::default();
+    if let Some(deleted) = &resource.metadata.deletion_timestamp {
+        return plan_deleted(resource, Timestamp(deleted.0.as_millisecond()), observed, around.controller, now);
     }
     if names::is_true(resource.annotation(names::PAUSE)) {
         let paused = vec![condition::paused()];
@@ -175,6 +170,15 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
     if !findings.refusals.is_empty() {
         return refused(resource, &findings, now);
     }
+    if let Err(finding) = rights::check_enforced(resource, &asked, around.controller) {
+        findings.refusals.push(finding);
+        // The password may date from a time with authorization. It stays in the Secret, and is set again from there.
+        let password = (observed.has_password == Ok(true)).then_some(PasswordChange::Delete);
+        return UserPlan {
+            change: UserChange { password, ..UserChange::default() },
+            ..refused(resource, &findings, now)
+        };
+    }
     let mut change = UserChange::default();
     let quotas = limits(&asked, observed, &mut findings);
     let name_check = cert_manager::check_name(resource, &asked, observed, around, &mut findings);
@@ -182,11 +186,12 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
         Ok(()) => cert_manager::decide(resource, &asked, observed.requested, around, now),
         Err(_) => (None, None),
     };
-    let decided = rules(resource, &asked, observed, around, &mut findings).and_then(|(create, delete)| {
-        change = UserChange { create, delete, password: None, quotas };
-        name_check?;
-        credentials(resource, &asked, issuance.as_ref(), observed, around, &mut findings, now)
-    });
+    let decided =
+        rights::decide(resource, &asked, observed, around.controller, &mut findings).and_then(|(create, delete)| {
+            change = UserChange { create, delete, password: None, quotas };
+            name_check?;
+            credentials(resource, &asked, issuance.as_ref(), observed, around, &mut findings, now)
+        });
     let plan = match decided {
         Ok((secret, issued, password)) => {
             UserPlan { change: UserChange { password, ..change }, certificate, secret, issued, ..UserPlan::default() }
@@ -207,15 +212,41 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
             return UserPlan { change, certificate, status, is_waiting: true, ..UserPlan::default() };
         }
     };
+    let is_waiting = plan.certificate.is_some() || (observed.quotas.is_none() && !asked.quotas.is_empty());
+    UserPlan { status: Some(ready(resource, asked, &findings, around.controller, now)), is_waiting, ..plan }
+}
+
+/// Plans for a deleted KafkaUser that a finalizer holds, which must not prolong the user's access.
+fn plan_deleted(
+    resource: &KafkaUser,
+    deleted: Timestamp,
+    observed: ObservedUser<'_>,
+    controller: &UserController,
+    now: Timestamp,
+) -> UserPlan {
+    let is_waiting = now.0 < deleted.0.saturating_add(GRACE_MS);
+    if is_waiting || !(controller.forgets(&login_of(resource)) || controller.revokes_super_user(resource)) {
+        return UserPlan { is_waiting, ..UserPlan::default() };
+    }
+    let change = controller.removal(observed.rules, observed.has_password == Ok(true), observed.quotas);
+    UserPlan { change, ..UserPlan::default() }
+}
+
+fn ready(
+    resource: &KafkaUser,
+    asked: Asked,
+    findings: &Findings,
+    controller: &UserController,
+    now: Timestamp,
+) -> Value {
     let mut conditions = vec![condition::ready()];
     conditions.extend(condition::warnings(&findings.warnings, &Subject::User));
     let mut status = condition::observed(resource, conditions, now);
     let has_secret = matches!(asked.authentication, Authentication::Certificate(_) | Authentication::Password(_));
-    status.secret = has_secret.then(|| secrets(resource, around.controller).0.name);
+    status.secret = has_secret.then(|| secrets(resource, controller).0.name);
+    status.applied_denials = rights::applied_denials(&asked, controller);
     status.username = Some(asked.username);
-    let status = status.encode_over(resource.status.json());
-    let is_waiting = plan.certificate.is_some() || (observed.quotas.is_none() && !asked.quotas.is_empty());
-    UserPlan { status: Some(status), is_waiting, ..plan }
+    status.encode_over(resource.status.json())
 }
 
 /// Returns the status of a KafkaUser whose changes were refused or could not be sent.
@@ -254,41 +285,6 @@ fn limits(asked: &Asked, observed: ObservedUser<'_>, findings: &mut Findings) ->
         (name.clone(), quotas::changes(present.get(name).unwrap_or(&none), wanted))
     });
     changes.filter(|(_, changes)| !changes.is_empty()).collect()
-}
-
-/// Returns the access rules to create and to delete.
-fn rules(
-    resource: &KafkaUser,
-    asked: &Asked,
-    observed: ObservedUser<'_>,
-    around: &Inputs<'_>,
-    findings: &mut Findings,
-) -> Decided<(BTreeSet<Rule>, BTreeSet<Rule>)> {
-    if !around.controller.manages_acls {
-        if !asked.rules.is_empty() {
-            let why = if around.controller.has_authorization {
-                "has an authorizer that does not use ACLs: grant the rights there, or set delegateToKafkaAcls (keycloak) or \
-                 supportsAdminApi (custom) in spec.kafka.authorization"
-            } else {
-                "has no spec.kafka.authorization and lets everybody do everything: add `authorization: {type: simple}` to its spec.kafka"
-            };
-            let cluster = resource.label(names::CLUSTER).unwrap_or_default();
-            let message = format!("spec.authorization has no effect, since Kafka {cluster} {why}");
-            findings.warn(&Subject::User, Reason::NoAuthorization, message);
-        }
-        return Ok(Default::default());
-    }
-    // A tenant gets no credentials while they would open everything.
-    let is_tenant = tenant_of(resource).is_some();
-    match observed.rules.filter(|_| !(is_tenant && around.controller.tenants_wait)) {
-        Some(present) => Ok((&asked.rules - present, present - &asked.rules)),
-        None if asked.rules.is_empty() && !is_tenant => Ok(Default::default()),
-        None => {
-            let message =
-                "the brokers check no rights yet: they begin to when all have restarted with spec.kafka.authorization";
-            Err(refusal(Reason::NoAuthorization, message.to_owned()))
-        }
-    }
 }
 
 /// Returns the change to the Secret, the reason for a new certificate, and the change to the password on the brokers.

@@ -69,16 +69,19 @@ impl Reconciler for Users {
 
     async fn pass(&self, batch: Batch<ottla_crds::KafkaUser, ()>) -> Done<ottla_crds::KafkaUser, ()> {
         let began = Instant::now();
-        // `gone` is not needed: deleted users are found by comparing with the brokers.
-        let Batch { key, link, members, .. } = batch;
-        let done = |next, again| Done { key: key.clone(), memory: (), next, gone: Vec::new(), again };
-        let Some((link, controller)) = link.as_ref().and_then(|link| Some((link, link.users.as_ref()?))) else {
+        let Batch { key, link, members, mut gone, .. } = batch;
+        // All other deleted users are found by comparing with the brokers.
+        let controller = link.as_ref().and_then(|link| link.users.as_ref());
+        gone.retain(|last| controller.is_some_and(|controller| controller.revokes_super_user(&last.resource())));
+        let deleted = gone.iter().map(|last| last.name().to_owned()).collect();
+        let done = |next, again| Done { key: key.clone(), memory: (), next, gone: gone.clone(), again };
+        let Some((link, controller)) = link.as_ref().zip(controller) else {
             let next = self.report_unserved(&key, link.as_deref(), members, began).await;
             return done(next, None);
         };
         if link.is_dormant {
             // The users are due again when the link changes.
-            return done(Vec::new(), None);
+            return done(Vec::new(), (!gone.is_empty()).then_some(RETRY));
         }
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
         let interval = interval.max(INTERVAL_MIN);
@@ -94,10 +97,10 @@ impl Reconciler for Users {
         let tasks: Vec<Task> = tasks.collect().await;
         let clients_ca = self.clients_ca(tenancy::split(&key.1).1, link, controller, &tasks).await;
         let (tenant, settings) = (tenant_of(&key).map(str::to_owned), self.context.settings.plan.clone());
-        let common = Common { controller: controller.clone(), tenant, clients_ca, settings, now };
+        let common = Common { controller: controller.clone(), tenant, deleted, clients_ca, settings, now };
         match self.control(&key, link, &tasks, common).await {
             Ok(Reconciled { mut verdicts, not_removed, has_more_removals }) => {
-                for (name, error) in not_removed {
+                for (name, error) in &not_removed {
                     tracing::warn!(namespace = key.0, cluster = key.1, user = name, %error, "failed to delete a user without a KafkaUser");
                 }
                 let written = tasks.into_iter().map(|task| {
@@ -105,7 +108,13 @@ impl Reconciler for Users {
                     self.conclude(task, verdict, interval, began)
                 });
                 let next = stream::iter(written).buffer_unordered(WRITES_MAX).collect().await;
-                done(next, Some(if has_more_removals { INTERVAL_MIN } else { interval }))
+                if has_more_removals {
+                    done(next, Some(INTERVAL_MIN))
+                } else if !not_removed.is_empty() {
+                    done(next, Some(RETRY.min(interval)))
+                } else {
+                    Done { gone: Vec::new(), ..done(next, Some(interval)) }
+                }
             }
             Err(unreached) => {
                 let members = tasks.into_iter().map(|task| Member { compact: task.compact, siblings: Vec::new() });

@@ -37,6 +37,8 @@ kafkanodepool/dual-role:
   - controller
   - broker
 kafkatopic/my-topic:
+  appliedRetention:
+  - retention.ms=86400000
   conditions:
   - lastTransitionTime: …
     status: 'True'

@@ -33,6 +33,8 @@ kafkanodepool/dual-role:
   - controller
   - broker
 kafkatopic/my-topic:
+  appliedRetention:
+  - retention.ms=7200000
   conditions:
   - lastTransitionTime: …
     status: 'True'

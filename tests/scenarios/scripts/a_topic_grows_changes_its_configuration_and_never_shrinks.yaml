@@ -33,6 +33,8 @@ kafkanodepool/dual-role:
   - controller
   - broker
 kafkatopic/my-topic:
+  appliedRetention:
+  - retention.ms=3600000
   conditions:
   - lastTransitionTime: …
     message: 'spec.partitions is 2 and the topic has 5: decreasing partitions is not supported'

@@ -37,11 +37,6 @@ kafkauser/my-user:
   - lastTransitionTime: …
     status: 'True'
     type: Ready
-  - lastTransitionTime: …
-    message: 'spec.authorization has no effect, since Kafka my-cluster has no spec.kafka.authorization and lets everybody do everything: add `authorization: {type: simple}` to its spec.kafka'
-    reason: NoAuthorization
-    status: 'True'
-    type: Warning
   observedGeneration: 6
   secret: my-user
   username: my-user

@@ -37,6 +37,8 @@ kafkanodepool/dual-role:
   - controller
   - broker
 kafkatopic/my-topic:
+  appliedRetention:
+  - retention.ms=7200000
   conditions:
   - lastTransitionTime: …
     status: 'True'

@@ -35,6 +35,8 @@ kafkanodepool/other:
   - controller
   - broker
 kafkatopic/my-topic:
+  appliedRetention:
+  - retention.ms=7200000
   conditions:
   - lastTransitionTime: …
     status: 'True'

@@ -1,4 +1,4 @@
-//! KafkaTopics do not undo the retention that `ottla restore` has set.
+//! KafkaTopics do not undo the retention that a topic has, or that `ottla restore` has set.
 
 use std::sync::Arc;
 
@@ -41,14 +41,13 @@ fn a_topic_keeps_the_restored_retention_that_its_resource_omits() {
         Runtime::new().unwrap().block_on(restore::restore(&cluster, &opened, &Default::default(), &meanwhile)).unwrap();
         let status = apply(&new, &json!({}));
         assert_eq!(new.cells(SETTINGS, "key value"), "retention.ms -1");
-        assert!(status.contains("keeps retention.ms=-1"), "{status}");
-        assert_eq!(new.cells(DEFAULTS, "key").matches("ottla.").count(), 1);
+        assert!(status.contains("omits retention.ms=-1"), "{status}");
         assert_eq!(records(&new, "ledger"), records(&old, "ledger"));
         assert_eq!(outcome(&new, &format!("rm -r store/backups && {BACKUP}"))["warnings"].to_string(), "[]");
-        assert!(!apply(&new, &json!({"retention.ms": 5})).contains("RestoredConfig"));
+        assert!(!apply(&new, &json!({"retention.ms": 5})).contains("Warning"));
         new.await_cells(SETTINGS, "key value", "retention.ms 5");
-        // A short retention that has purged the topic is not pinned.
-        assert!(!apply(&new, &json!({"retention.bytes": 7})).contains("RestoredConfig"));
+        // A short retention that has purged the topic is removed, because the brokers' default keeps more.
+        assert!(!apply(&new, &json!({"retention.bytes": 7})).contains("Warning"));
         new.await_cells(SETTINGS, "key value", "retention.bytes 7");
     }
 }

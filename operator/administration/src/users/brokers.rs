@@ -2,19 +2,17 @@
 //! sent in batches.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 
 use ottla_authorization::{Filter, Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::admin::credentials::NewCredential;
 use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
 use ottla_client::{Admin, ClientError, Effect};
-use ottla_mirroring::migration::is_banner;
 use ottla_model::users::name_of;
 use ottla_plan::Access;
 use ottla_plan::model::UserController;
 use ottla_plan::question::ObservedLogin;
-use ottla_plan::quotas::{self, QuotaChanges, Quotas};
+use ottla_plan::quotas::{QuotaChanges, Quotas};
 use ottla_plan::users::{PasswordChange, UserChange, UserQuotas};
 use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::ErrorCode;
@@ -44,8 +42,6 @@ pub struct KnownUsers {
     passwords: Result<BTreeSet<String>, String>,
     /// `None` if the brokers do not support quotas.
     quotas: Option<BTreeMap<String, UserQuotas>>,
-    /// The denials that were logged as kept; `None` unless a migration has its banner on the brokers.
-    kept: Option<Mutex<BTreeSet<Rule>>>,
 }
 
 /// The users whose changes the brokers rejected, with the errors.
@@ -77,8 +73,7 @@ impl KnownUsers {
             Err(error) if is_unserved(&error, ErrorCode::UnsupportedVersion) => None,
             Err(error) => return Err(error),
         };
-        let kept = rules.iter().flatten().any(is_banner).then(Mutex::default);
-        Ok(KnownUsers { rules: rules.map(by_name), passwords, quotas, kept })
+        Ok(KnownUsers { rules: rules.map(by_name), passwords, quotas })
     }
 
     /// Returns the ACLs of a user, under any of its principal names; `None` if the brokers have no authorizer.
@@ -107,29 +102,10 @@ impl KnownUsers {
         with_rules.chain(with_quotas).chain(with_passwords).map(String::as_str).collect()
     }
 
-    /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. Keeps the ACLs
-    /// if the operator does not manage them.
+    /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove.
     pub(super) fn removal(&self, name: &str, controller: &UserController) -> Option<UserChange> {
-        let password = (self.has_password(name) == Ok(true)).then_some(PasswordChange::Delete);
-        let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
-        let removed = self.quotas(name).into_iter().flatten();
-        let removed = removed.map(|(username, present)| (username.clone(), quotas::changes(present, &Quotas::new())));
-        let change =
-            self.keep_denials(UserChange { create: BTreeSet::new(), delete, password, quotas: removed.collect() });
+        let change = controller.removal(self.rules(name), self.has_password(name) == Ok(true), self.quotas(name));
         (change != UserChange::default()).then_some(change)
-    }
-
-    /// Returns a change that deletes no denial during a migration, whose mirror copies those of all users.
-    pub(super) fn keep_denials(&self, mut change: UserChange) -> UserChange {
-        let Some(kept) = &self.kept else { return change };
-        let mut kept = kept.lock().expect("logging does not panic");
-        for rule in change.delete.iter().filter(|rule| rule.permission == Permission::Deny) {
-            if kept.insert(rule.clone()) {
-                tracing::info!(target: "ottla_operator::user", "keep a denial until the migration is finished: {rule}");
-            }
-        }
-        change.delete.retain(|rule| rule.permission != Permission::Deny);
-        change
     }
 
     /// Applies changes to users. A rejected change does not affect other users. The rejected user still loses revoked
@@ -310,7 +286,7 @@ pub(crate) async fn login(access: &Access, name: &str, with_rules: bool) -> Resu
 /// Changes one user.
 pub(crate) async fn change_one(access: &Access, name: &str, change: &UserChange) -> Result<(), ClientError> {
     let mut admin = connect(access).await?;
-    let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None, kept: None };
+    let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None };
     let refused = known.change(&mut admin, &BTreeMap::from([(name.to_owned(), change.clone())])).await?;
     refused.into_values().next().map_or(Ok(()), Err)
 }
@@ -378,7 +354,6 @@ fn is_unserved(error: &ClientError, code: ErrorCode) -> bool {
 mod tests {
     use ottla_client::admin::quotas::{CLIENT_ID, IP};
     use ottla_mirroring::arrival::can_be_kafka_user;
-    use ottla_mirroring::migration::banner;
 
     use super::*;
 
@@ -390,18 +365,6 @@ mod tests {
             assert_eq!(can_be_kafka_user(principal), name_of(principal).is_some(), "{principal}");
         }
         assert!(!can_be_kafka_user("User:ANONYMOUS"));
-        assert!(by_name(vec![banner("old")]).is_empty());
-    }
-
-    #[test]
-    fn a_migration_keeps_denials_but_not_permissions() {
-        let rule = |permission| Rule { principal: "User:ann".to_owned(), permission, ..banner("old") };
-        let change =
-            UserChange { delete: [Permission::Allow, Permission::Deny].map(rule).into(), ..UserChange::default() };
-        let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None, kept: None };
-        assert_eq!(known.keep_denials(change.clone()), change);
-        known.kept = Some(Mutex::default());
-        assert_eq!(known.keep_denials(change).delete, BTreeSet::from([rule(Permission::Allow)]));
     }
 
     #[test]

@@ -101,7 +101,7 @@ impl Checker<'_> {
         let rivals: Vec<KafkaTopic> = claims.rivals(topic).cloned().collect();
         let mut plan = plan_topic(topic, &rivals, None, now());
         if let Some(controller) = place.and_then(|place| self.checked.plans[place].plan.topics.clone()) {
-            plan = plan_served_topic(topic.clone(), &rivals, None, &controller, now());
+            plan = plan_served_topic(topic, &rivals, None, &controller, now());
             match (tenant_of(topic).zip(tenancy::cluster_of(topic)), controller.tenants.grant_of(topic)) {
                 (Some((tenant, cluster)), None) => {
                     self.add(&resource, Level::Error, ("", &why_ungranted(tenant, cluster)), &[]);

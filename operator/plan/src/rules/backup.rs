@@ -20,7 +20,7 @@ use serde_json::Value;
 
 pub use self::annotations::BACKUP_TO;
 use self::annotations::{RESTORE_FROM, Request};
-pub(crate) use self::annotations::{RESTORE_PREFIX, inspect};
+pub(crate) use self::annotations::{RESTORE_PREFIX, RESTORE_TOPIC_CONFIG, inspect};
 use crate::difference;
 use crate::model::Cluster;
 use crate::model::{Nodes, Restore};
@@ -34,16 +34,6 @@ pub const BACKED_UP: &str = "BackedUp";
 const RESTORED: &str = "Restored";
 /// Marks the claims of a cluster that needs no restore. Unlike the status, they outlive the Kafka resource.
 pub(crate) const RESTORE_ENDED: &str = "ottla.io/restored";
-/// The keys that a restore sets on a topic if the new cluster's defaults would keep other records than the original's.
-const RETENTION_KEYS: [&str; 7] = [
-    "cleanup.policy",
-    "delete.retention.ms",
-    "max.compaction.lag.ms",
-    "message.timestamp.type",
-    "min.compaction.lag.ms",
-    "retention.bytes",
-    "retention.ms",
-];
 /// The time for which a failed Job stays, with its logs.
 const RETRY_MS: i64 = 300_000;
 /// The number of intervals after which a successful backup no longer counts.
@@ -92,15 +82,12 @@ pub(crate) fn decide_restore(pass: &Pass<'_>, nodes: &Nodes) -> Restore {
     }
 }
 
-/// Returns the settings that a restore has given topics, with `*` for a value that varies by topic. Also returns the uid of
-/// the Kafka if the restore has written passwords.
+/// Returns the settings that a restore has given all topics, and the uid of the Kafka if it has written passwords.
 pub(crate) fn restored(pass: &Pass<'_>) -> (Keys, Option<String>) {
     let kafka = pass.kafka;
-    let varying = RETENTION_KEYS.into_iter().filter(|_| kafka.annotation(RESTORE_FROM).is_some());
-    let settings = varying.map(|key| (key.to_owned(), "*".to_owned())).chain(annotations::topic_config(kafka));
     match pass.world.platform.machine() {
         Some(_) => (Keys::new(), None),
-        None => (settings.collect(), kafka.annotation(RESTORE_FROM).and(kafka.metadata.uid.clone())),
+        None => (annotations::topic_config(kafka), kafka.annotation(RESTORE_FROM).and(kafka.metadata.uid.clone())),
     }
 }
 

@@ -21,6 +21,7 @@ use crate::plan::{Action, Scope};
 use crate::question::{Inquiry, Setting};
 use crate::render;
 use crate::rules::{Pass, Steps, client_zones, remove_volume};
+use crate::topics::omitted;
 use crate::validate;
 use crate::world::World;
 
@@ -215,15 +216,21 @@ fn add_undescribed(keys: &BTreeSet<String>, found: &mut BTreeMap<String, Setting
     }
 }
 
-/// Removes the dynamic values among `found` that a spec could have set.
+/// Removes the dynamic values among `found` that a spec could have set, unless topics could then keep less.
 fn remove_leftovers(cluster: &Cluster, node: &Node, access: &Access, found: &BTreeMap<String, Setting>) -> Vec<Action> {
     let is_of_spec = |key: &str| {
         is_changeable(key) && !catalogue::is_dynamic_only(key) && !validate::is_forbidden(key, &cluster.listeners.open)
     };
-    let leftovers = || found.iter().filter(|(key, setting)| setting.is_dynamic && is_of_spec(key));
+    let is_needed = |key: &str, setting: &Setting| {
+        setting.value.as_ref().is_some_and(|value| omitted::is_needed_by_topics(key, value, &cluster.config))
+    };
+    let leftovers =
+        || found.iter().filter(|(key, setting)| setting.is_dynamic && is_of_spec(key) && !is_needed(key, setting));
     let of_broker = leftovers().filter(|(_, setting)| setting.is_per_broker).map(|(key, _)| key);
-    // A value for one broker may hide one for all.
-    let of_cluster = leftovers().map(|(key, _)| key).filter(|key| is_of_cluster(key));
+    // A value for one broker may hide one for all, which is removed unseen unless it decides retention.
+    let is_known = |key: &str, setting: &Setting| !setting.is_per_broker || !omitted::is_inherited_retention(key);
+    let of_cluster =
+        leftovers().filter(|(key, setting)| is_of_cluster(key) && is_known(key, setting)).map(|(key, _)| key);
     let scopes = [(Scope::Broker(node.id), Vec::from_iter(of_broker)), (Scope::Cluster, of_cluster.collect())];
     let removal = |(scope, keys): (Scope, Vec<&String>)| {
         let settings = keys.into_iter().map(|key| (key.clone(), None)).collect();

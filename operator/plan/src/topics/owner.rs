@@ -1,4 +1,4 @@
-//! Decides which of several KafkaTopics controls a topic. A change of the owner replaces the topic's settings, which can
+//! Decides which of several KafkaTopics controls a topic. A new owner applies its own retention, which can
 //! delete its records, so a resource keeps its topic until it is deleted or unmanaged.
 
 use ottla_crds::Status;

@@ -6,16 +6,13 @@ use std::ops::RangeInclusive;
 
 use ottla_config::catalogue::{HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 use ottla_crds::raw::KafkaTopic;
-use ottla_crds::topic::KafkaTopicStatus;
-use ottla_crds::{Condition, Status};
-use ottla_model::condition::{self, with_conditions};
+use ottla_model::condition::with_conditions;
 use ottla_model::finding::Reason;
 use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_vocabulary::Timestamp;
 
 use super::{
-    Control, ObservedTopic, TopicPlan, keep_restored, mirrored, name_field, not_ready, path_of, pins,
-    plan_limited_topic, settings, topic_name,
+    Control, ObservedTopic, TopicPlan, name_field, not_ready, path_of, plan_limited_topic, settings, topic_name,
 };
 use crate::model::TopicController;
 use crate::tenancy::{Grant, Tenants, why_ungranted};
@@ -50,32 +47,22 @@ const VALUE_BYTES_MAX: usize = 255;
 
 /// Plans for a KafkaTopic under all rules of its cluster's controller, except for the caps.
 pub fn plan_served_topic(
-    mut resource: KafkaTopic,
+    resource: &KafkaTopic,
     siblings: &[KafkaTopic],
     observed: Option<&ObservedTopic>,
     controller: &TopicController,
     now: Timestamp,
 ) -> TopicPlan {
-    let foreign = check_owner(&resource, &controller.tenants);
-    let grant = controller.tenants.grant_of(&resource).filter(|grant| !grant.allows_topic_admin);
-    let excess = grant.and_then(|grant| check_settings(&resource, grant));
+    let foreign = check_owner(resource, &controller.tenants);
+    let grant = controller.tenants.grant_of(resource).filter(|grant| !grant.allows_topic_admin);
+    let excess = grant.and_then(|grant| check_settings(resource, grant));
     let granted = grant.map(|grant| alterable(grant, controller));
-    let own_keys = settings(&resource).into_keys().collect();
-    keep_restored(&mut resource, observed, &controller.restored);
-    let mut warnings = Vec::from_iter(restored_warning(&resource, &own_keys));
-    warnings.extend(pins::keep(&mut resource, observed, &controller.default_keys));
-    warnings.extend(observed.and_then(|observed| mirrored::keep(&mut resource, observed, &controller.mirrored)));
-    let mut plan =
-        plan_limited_topic(&resource, siblings, observed, granted.as_ref().or(controller.alterable.as_ref()), now);
-    if let Some(status) = plan.status.as_mut().filter(|_| plan.depends_on_topic && !warnings.is_empty()) {
-        KafkaTopicStatus::edit(status, |status| {
-            condition::append(status, warnings, resource.status.conditions(), now);
-        });
-    }
+    let alterable = granted.as_ref().or(controller.alterable.as_ref());
+    let mut plan = plan_limited_topic(resource, siblings, observed, controller, alterable, now);
     plan.control = match plan.control {
         _ if foreign.is_some() => Control::Release,
         // This id comes from the status, where a tenant may have written that of another's topic.
-        Control::Take(_) if observed.is_none() && tenant_of(&resource).is_some() => Control::Keep,
+        Control::Take(_) if observed.is_none() && tenant_of(resource).is_some() => Control::Keep,
         control => control,
     };
     let is_restoring = observed.is_some_and(|topic| topic.config.contains_key(IMPORT_SOURCE_KEY));
@@ -83,18 +70,18 @@ pub fn plan_served_topic(
     let is_held =
         observed.is_some_and(|topic| [HOLD_KEY, IMPORT_KEY].iter().all(|key| topic.config.contains_key(*key)));
     match foreign.or(excess).filter(|_| plan.depends_on_topic) {
-        Some((reason, message)) => refuse(&resource, &plan, reason, &message, now),
+        Some((reason, message)) => refuse(resource, &plan, reason, &message, now),
         // The restore needs its own settings and the old partitions until it has copied everything.
         None if is_restoring && plan.depends_on_topic => {
             let message = "the topic is being restored, and gets the settings of this resource afterwards: if the restore \
                            was interrupted, run it again";
-            TopicPlan { awaits_restore: true, ..refuse(&resource, &plan, "Restoring", message, now) }
+            TopicPlan { awaits_restore: true, ..refuse(resource, &plan, "Restoring", message, now) }
         }
         // The mirror would undo other settings, and the cut-over needs the source's partitions.
         None if is_held && plan.depends_on_topic => {
             let message =
                 "the topic is being migrated, and gets the settings of this resource after `ottla migrate release`";
-            TopicPlan { awaits_restore: true, ..refuse(&resource, &plan, "Migrating", message, now) }
+            TopicPlan { awaits_restore: true, ..refuse(resource, &plan, "Migrating", message, now) }
         }
         None => plan,
     }
@@ -112,17 +99,6 @@ pub(super) fn refuse(
     // A resource that fails to adopt a topic must not take it along when it is deleted.
     let control = if matches!(plan.control, Control::Take(_)) { Control::Keep } else { plan.control };
     TopicPlan { topic: plan.topic.clone(), control, status, ..TopicPlan::default() }
-}
-
-/// Warns of the settings that only [`keep_restored`] has added, because the brokers' defaults may delete the records.
-fn restored_warning(resource: &KafkaTopic, own_keys: &BTreeSet<String>) -> Option<Condition> {
-    let kept = settings(resource).into_iter().filter(|(key, _)| !own_keys.contains(key));
-    let kept = Vec::from_iter(kept.map(|(key, value)| format!("{key}={value}"))).join(", ");
-    let message = format!(
-        "spec.config omits {kept}, which the topic keeps only while the Kafka has the annotations of its restore; add that \
-         here, or the brokers' defaults will apply and may delete records"
-    );
-    (!kept.is_empty()).then(|| condition::warning("RestoredConfig", &message))
 }
 
 /// Returns the refusal of a resource whose topic does not belong to its namespace.

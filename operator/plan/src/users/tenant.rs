@@ -70,6 +70,18 @@ pub(super) fn check_size(resource: &KafkaUser, findings: &mut Findings) {
     }
 }
 
+/// Refuses new denials for a user that has too many from earlier KafkaUsers. They could otherwise pile up without limit.
+pub(super) fn check_denials(left_over: usize) -> Result<(), Finding> {
+    if left_over < RULES_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "spec.authorization.acls may add denials only while the user has fewer than {RULES_MAX} others (has {left_over}): ask the \
+         cluster's owner to delete those"
+    );
+    Err(Finding { subject: Subject::User, reason: Reason::NotGranted, message })
+}
+
 /// Returns whether a rule is within the grant, and reports it otherwise. `path` is that of its entry in the list of ACLs.
 pub(super) fn admits(grant: &Grant, resource: &KafkaUser, rule: &Rule, path: &Path, findings: &mut Findings) -> bool {
     let Some((fields, why)) = why_excessive(grant, rule) else { return true };

@@ -146,12 +146,12 @@ fn a_restore_and_the_other_controllers_do_not_undo_each_other() {
     );
     let controller = plan.topics.unwrap();
     assert_eq!(controller.restored["retention.ms"], "-1");
-    let config = [("cleanup.policy".to_owned(), "compact".to_owned())].into();
+    let config = [("retention.ms".to_owned(), "-1".to_owned())].into();
     let observed = ObservedTopic { id: Uuid::default(), partitions: 1, replication_factors: [1].into(), config };
-    for (spec, warns) in [(json!({}), true), (json!({"config": {"cleanup.policy": "compact"}}), false)] {
-        let topic = KafkaTopic::new(&controller.namespace, "t", spec);
-        let status = plan_served_topic(topic, &[], Some(&observed), &controller, Timestamp(0)).status.unwrap();
-        assert_eq!(status.to_string().contains("omits cleanup.policy=compact"), warns, "{status}");
+    for (retention, warns) in [(5, true), (-1, false)] {
+        let topic = KafkaTopic::new(&controller.namespace, "t", json!({"config": {"retention.ms": retention}}));
+        let status = plan_served_topic(&topic, &[], Some(&observed), &controller, Timestamp(0)).status.unwrap();
+        assert_eq!(status.to_string().contains("keeps retention.ms=-1 since a restore"), warns, "{status}");
     }
 
     let (mut cluster, mut alice) =

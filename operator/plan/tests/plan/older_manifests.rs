@@ -6,7 +6,8 @@ use ottla_crds::raw::KafkaTopic;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{FORCE_RENEW, Secret};
 use ottla_plan::settings::Variables;
-use ottla_plan::topics::{ObservedTopic, TopicCommand, deletes_topic, plan_limited_topic, plan_topic};
+use ottla_plan::topics::tenant::plan_served_topic;
+use ottla_plan::topics::{ObservedTopic, TopicCommand, deletes_topic, plan_topic};
 use ottla_plan::users::UserChange;
 use ottla_plan::{Action, Plan, Settings};
 use ottla_vocabulary::Uuid;
@@ -213,11 +214,11 @@ fn the_variables_of_the_entity_operator_take_effect_or_get_a_warning() {
     cluster.settle(&mut user("ada", scram()));
     assert_eq!(cluster.entry("ada", "password"), RANDOM.repeat(3)[..40]);
 
-    let alterable = namespace.plan(&kafka, &[]).topics.unwrap().alterable;
+    let controller = namespace.plan(&kafka, &[]).topics.unwrap();
     let ledger = topic(&json!({"segment.ms": 7, "retention.ms": 1}));
-    let plan = |config| plan_limited_topic(&ledger, &[], Some(&observed(config)), alterable.as_ref(), NOW);
+    let plan = |config| plan_served_topic(&ledger, &[], Some(&observed(config)), &controller, NOW);
     let (set, remove) = (names::keys([("segment.ms", "7")]), BTreeSet::from(["flush.ms".to_owned()]));
-    let present = names::keys([("flush.ms", "1"), ("retention.bytes", "-1")]);
+    let present = names::keys([("flush.ms", "1"), ("segment.jitter.ms", "1")]);
     assert_eq!(plan(present).commands, [TopicCommand::Configure { set: set.clone(), remove }]);
     assert_says(&plan(set).status.unwrap(), "spec.config[\"retention.ms\"]: not changed");
 }

@@ -101,7 +101,7 @@ fn plan(spec: Value, config: Keys) -> TopicPlan {
     let mut resource = KafkaTopic::new("streams", "orders", spec);
     resource.status = json!({"topicId": Uuid([7; 16]).to_string()}).into();
     let observed = ObservedTopic { id: Uuid::ONE, partitions: 1, replication_factors: [1].into(), config };
-    plan_served_topic(resource, &[], Some(&observed), &TopicController::default(), NOW)
+    plan_served_topic(&resource, &[], Some(&observed), &TopicController::default(), NOW)
 }
 
 #[test]

@@ -144,6 +144,19 @@ fn dynamic_settings_of_strimzi_that_the_spec_omits_are_removed_once() {
 }
 
 #[test]
+fn an_adoption_keeps_the_dynamic_retention_that_the_spec_omits() {
+    let mut cluster = Strimzi::new();
+    let kept = [("log.cleanup.policy", "compact"), ("log.retention.ms", "-1")];
+    cluster.namespace.dynamic.extend(kept.map(|(key, value)| ((None, key.to_owned()), value.to_owned())));
+    let expected = cluster.namespace.dynamic.clone();
+    cluster.namespace.dynamic.insert((Some(NodeId(3)), "log.retention.ms".to_owned()), "7".to_owned());
+    cluster.ask("confirm");
+    cluster.namespace.has_static_quorum = false;
+    cluster.ask("confirm");
+    assert_eq!(cluster.namespace.dynamic, expected);
+}
+
+#[test]
 fn a_node_that_does_not_start_stops_the_adoption_and_can_be_returned() {
     let mut cluster = Strimzi::new();
     cluster.is_ottla_broken = true;

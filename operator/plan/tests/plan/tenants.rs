@@ -181,7 +181,7 @@ fn a_topic_stays_within_the_names_and_settings_of_its_namespace() {
     ] {
         let mut topic: KafkaTopic = resource(namespace, "shop.a", spec);
         topic.status = json!({"topicId": Uuid([7; 16]).to_string()}).into();
-        let plan = plan_served_topic(topic, &[], None, &controller, NOW);
+        let plan = plan_served_topic(&topic, &[], None, &controller, NOW);
         assert_eq!((plan.depends_on_topic, plan.has_changes()), (expected.is_empty(), expected.is_empty()), "{spec}");
         assert!(!matches!(plan.control, Control::Take(_)), "{spec}: the id in the status counts");
         assert_says(plan.status, expected);
@@ -194,7 +194,7 @@ fn a_tenant_may_be_granted_diskless_topics() {
     let topic = resource("shop", "shop.a", "{config: {diskless.enable: true}}");
     let config = names::keys([("diskless.enable", "true")]);
     let create = TopicCommand::Create { partitions: None, replication_factor: None, config };
-    assert_eq!(plan_served_topic(topic, &[], None, &controller, NOW).commands, [create]);
+    assert_eq!(plan_served_topic(&topic, &[], None, &controller, NOW).commands, [create]);
 }
 
 #[test]
@@ -203,26 +203,26 @@ fn a_tenant_needs_a_grant_to_change_the_protection_or_the_trash_and_never_gets_t
         let granted = format!("[{{namespace: shop, topicConfig: [{{name: {key}}}]}}]");
         for (tenants, expected) in [("[{namespace: shop}]", "is not granted"), (granted.as_str(), "")] {
             let topic = resource("shop", "shop.a", &format!("{{config: {{{key}: {value}}}}}"));
-            assert_says(plan_served_topic(topic, &[], None, &controller(tenants), NOW).status, expected);
+            assert_says(plan_served_topic(&topic, &[], None, &controller(tenants), NOW).status, expected);
         }
     }
     let trail = resource("shop", "trail", "{topicName: __ottla_audit}");
-    let plan = plan_served_topic(trail, &[], None, &controller("[{namespace: shop, allowTopicAdmin: true}]"), NOW);
+    let plan = plan_served_topic(&trail, &[], None, &controller("[{namespace: shop, allowTopicAdmin: true}]"), NOW);
     assert!(!plan.has_changes() && plan.control == Control::Release, "{plan:?}");
 }
 
 #[test]
 fn a_tenant_cannot_remove_a_setting_that_it_could_not_set() {
-    let config = names::keys([("confluent.value.schema.validation", "true"), ("retention.ms", "1")]);
+    let config = names::keys([("confluent.value.schema.validation", "true"), ("segment.ms", "1")]);
     let observed = ObservedTopic { id: Uuid::default(), partitions: 1, replication_factors: [1].into(), config };
     let plan = plan_served_topic(
-        resource("shop", "shop.a", "{}"),
+        &resource("shop", "shop.a", "{}"),
         &[],
         Some(&observed),
         &controller("[{namespace: shop}]"),
         NOW,
     );
-    assert_eq!(plan.commands, [TopicCommand::Configure { set: [].into(), remove: ["retention.ms".to_owned()].into() }]);
+    assert_eq!(plan.commands, [TopicCommand::Configure { set: [].into(), remove: ["segment.ms".to_owned()].into() }]);
 }
 
 #[test]

@@ -1,13 +1,17 @@
 //! KafkaTopics against in-memory topics: the commands sent to brokers, and the final status.
 
+mod omitted;
+
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff;
 use ottla_crds::raw::KafkaTopic;
+use ottla_plan::model::TopicController;
+use ottla_plan::topics::tenant::plan_served_topic;
 use ottla_plan::topics::{
-    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, keep_restored, plan_topic, topic_failed,
-    topic_name, topic_unserved,
+    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, plan_topic, topic_failed, topic_name,
+    topic_unserved,
 };
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
@@ -60,10 +64,19 @@ fn resource(name: &str, spec: Value) -> KafkaTopic {
 
 /// Plans and executes until nothing is left to do. Returns all commands as strings, and the final control.
 fn run(resource: &mut KafkaTopic, siblings: &[KafkaTopic], brokers: &mut Brokers) -> (Vec<String>, Control) {
+    run_under(&TopicController::default(), resource, siblings, brokers)
+}
+
+fn run_under(
+    controller: &TopicController,
+    resource: &mut KafkaTopic,
+    siblings: &[KafkaTopic],
+    brokers: &mut Brokers,
+) -> (Vec<String>, Control) {
     let mut said = Vec::new();
     for _ in 0..10 {
         let name = topic_name(resource).to_owned();
-        let plan = plan_topic(resource, siblings, brokers.0.get(&name), NOW);
+        let plan = plan_served_topic(resource, siblings, brokers.0.get(&name), controller, NOW);
         for command in &plan.commands {
             said.push(format!("{command:?}"));
             brokers.obey(&name, command);
@@ -376,20 +389,25 @@ fn a_setting_that_changes_nothing_is_warned_of() {
 
 #[test]
 fn the_settings_of_a_restore_or_a_mirror_stay() {
-    let restored =
-        [("retention.ms".to_owned(), "-1".to_owned()), ("retention.bytes".to_owned(), "*".to_owned())].into();
+    let restored = [("retention.ms".to_owned(), "7".to_owned())].into();
+    let default_keys = ["ottla.restored.max.message.bytes:9:always", "ottla.restored.retention.bytes:9"];
+    let controller = TopicController {
+        restored,
+        default_keys: default_keys.map(str::to_owned).into(),
+        ..TopicController::default()
+    };
     for (present, config, expected) in [
         (("ottla.import", "true"), json!({}), "true"),
         (("ottla.import", "true"), json!({"ottla.import": false}), "false"),
-        (("retention.ms", "-1"), json!({}), "-1"),
-        (("retention.ms", "-1"), json!({"retention.ms": 5}), "-1"),
+        (("retention.ms", "7"), json!({"retention.ms": 5}), "7"),
+        (("retention.ms", "7"), json!({"retention.ms": -1}), "-1"),
+        (("max.message.bytes", "9"), json!({}), "9"),
         (("retention.ms", "9"), json!({"retention.ms": 5}), "5"),
         (("retention.bytes", "9"), json!({}), "9"),
         (("retention.bytes", "9"), json!({"retention.bytes": 5}), "5"),
     ] {
         let (mut topic, mut brokers) = (resource("t", json!({"config": config})), Brokers::with("t", 1, 1, &[present]));
-        keep_restored(&mut topic, brokers.0.get("t"), &restored);
-        run(&mut topic, &[], &mut brokers);
+        run_under(&controller, &mut topic, &[], &mut brokers);
         assert_eq!(brokers.0["t"].config[present.0], expected);
     }
 }

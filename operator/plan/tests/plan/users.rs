@@ -1,11 +1,12 @@
 //! KafkaUsers against in-memory Secrets and brokers: certificates, passwords, access rules, and the final status.
 
+mod rights;
+
 use k8s_openapi::ByteString;
 use ottla_config::jaas::LoginModule;
 use ottla_model::names;
 use ottla_model::users::name_of;
 use ottla_pki::{FORCE_RENEW, Renewal, Secret};
-use ottla_plan::Action;
 use ottla_plan::users::{PasswordChange, UserChange};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -232,18 +233,10 @@ fn rules_are_made_to_match_and_those_of_others_stay() {
 }
 
 #[test]
-fn without_authorization_in_the_cluster_the_secret_is_made_and_the_rules_are_not() {
+fn a_user_with_rules_waits_until_the_brokers_have_their_authorizer() {
     let mut spec = rule(&json!({}));
     spec["authentication"] = json!({"type": "tls"});
-    let (mut cluster, mut alice) = (Cluster::asking(&[]), user("alice", spec));
-    let plan = cluster.settle(&mut alice);
-    assert!(matches!(plan.secret, Some(Action::Apply(_))) && plan.change == UserChange::default());
-    assert_eq!(state(alice.status.json()), "Ready");
-    let said = messages(alice.status.json()).join("\n");
-    assert!(said.contains("Kafka my-cluster has no spec.kafka.authorization"), "{said}");
-
-    // The brokers enable the authorizer one after the other.
-    let mut cluster = Cluster { has_authorizer: false, ..Cluster::default() };
+    let (mut cluster, mut alice) = (Cluster { has_authorizer: false, ..Cluster::default() }, user("alice", spec));
     let plan = cluster.settle(&mut alice);
     assert!(plan.is_waiting && state(alice.status.json()) == "NotReady NoAuthorization", "{:#}", alice.status.json());
     cluster.has_authorizer = true;

@@ -24,7 +24,7 @@ fn plan_of(server: &Server) -> Plan {
             "replicas": 1,
             "listeners": [{"name": "plain", "port": 9092, "type": "internal", "tls": false}],
             "storage": {"type": "ephemeral"},
-            "authorization": {"type": "simple", "superUsers": ["CN=root"]},
+            "authorization": {"type": "simple", "superUsers": ["CN=root", "admin"]},
         },
         "entityOperator": {"userOperator": {"reconciliationIntervalMs": 3_600_000}},
     });
@@ -146,6 +146,29 @@ async fn brokers_forget_a_user_whose_resource_is_deleted_and_one_that_never_had_
 }
 
 #[tokio::test]
+async fn a_deleted_super_user_loses_its_password_and_nobody_loses_a_denial() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    let denials = ["User:admin", "User:stray"].map(|principal| (principal.to_owned(), "denied".to_owned()));
+    broker.state().rules.extend(denials.clone());
+    server.state().apply("admin", &spec("scram-sha-512"));
+    operate(&server, &broker, async {
+        server.until(all_ready).await;
+        server.state().delete("admin");
+        // Once this user is ready, the operator has seen the deletion.
+        server.state().apply("later", &json!({"spec": {}}));
+        server.until(all_ready).await;
+        tokio::time::pause();
+        tokio::time::advance(GRACE).await;
+        tokio::time::resume();
+        while broker.state().passwords.contains_key("admin") {
+            tokio::task::yield_now().await;
+        }
+    })
+    .await;
+    assert_eq!(broker.state().rules, BTreeSet::from(denials));
+}
+
+#[tokio::test]
 async fn a_refusal_is_reported_on_the_affected_user_only() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     broker.state().refused = Some("User:CN=odd");
@@ -227,7 +250,9 @@ async fn a_refused_rule_widens_no_rights_and_changes_no_password() {
     alice["spec"]["authorization"]["acls"] =
         json!([rule("allow", "kept"), rule("allow", "*"), rule("deny", "denied-new")]);
     server.state().apply("alice", &alice);
-    operate(&server, &broker, server.until(|state| state.resources["alice"]["status"].is_object())).await;
+    let status = json!({"username": "alice", "appliedDenials": ["READ on TOPIC:LITERAL:denied-old from *"]});
+    server.state().resources.get_mut("alice").unwrap()["status"] = status;
+    operate(&server, &broker, server.until(|state| state.resources["alice"]["status"]["conditions"].is_array())).await;
     assert_eq!(broker.state().rules, BTreeSet::from(["kept", "denied-old"].map(held)));
     assert_eq!(broker.state().passwords["alice"], b"old");
 }

@@ -21,7 +21,7 @@ pub(super) const RESTORE_FROM: &str = "ottla.io/restore-from";
 const RESTORE_MEMORY: &str = "ottla.io/restore-memory";
 const RESTORE_TIME: &str = "ottla.io/restore-time";
 const RESTORE_SOURCE: &str = "ottla.io/restore-source";
-const RESTORE_TOPIC_CONFIG: &str = "ottla.io/restore-topic-config";
+pub(crate) const RESTORE_TOPIC_CONFIG: &str = "ottla.io/restore-topic-config";
 
 /// A wanted Job.
 pub(super) struct Request {
