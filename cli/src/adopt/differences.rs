@@ -56,9 +56,14 @@ const DIFFERENCES: &[Difference] = &[
     (
         "pools",
         |_| true,
-        "Without ottla.io/isolate-keys, each pod can use the private keys of its whole pool. Gaps in node ids and \
-         templatedVolumes need the chart's rbac.createPods, and resizing in place rbac.resizePods. \
-         Storage overrides give no new claim its class.",
+        "Gaps in node ids and templatedVolumes need the chart's rbac.createPods, and resizing in place \
+         rbac.resizePods. Storage overrides give no new claim its class.",
+    ),
+    (
+        "deleted topics",
+        |cluster| cluster.spec.cluster().setting("ottla.trash.retention.ms").is_none(),
+        "Brokers keep the records of a deleted topic for a day, while their disks have room. To erase them at once, \
+         set ottla.trash.retention.ms to 0.",
     ),
     (
         "version",

@@ -118,13 +118,6 @@ impl Authority {
         self.chain.iter().chain(self.retired.values().flatten())
     }
 
-    /// Returns whether certificates for keys other than the current one are trusted. If so, it matters which key issued
-    /// a pod's certificate.
-    pub fn trusts_other_keys(&self) -> bool {
-        let is_current = |chain: &Vec<Certificate>| self.key.as_ref().is_some_and(|key| chain[0].belongs_to(key));
-        !self.retired.values().all(is_current)
-    }
-
     /// Returns the signing certificates as a PEM file, which Kafka reads with `ssl.truststore.type=PEM`. Omits their
     /// issuers, because a company's root CA also signs unrelated certificates.
     pub fn truststore(&self) -> String {

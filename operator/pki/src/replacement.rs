@@ -81,12 +81,7 @@ impl Authority {
 
     /// Returns whether a pod trusts the newest certificate.
     pub fn is_trusted_by(&self, pod: &Carried) -> bool {
-        match pod.trusts {
-            // Earlier operators did not annotate pods with the clients CA. If there is only one key, the pod must trust
-            // that one.
-            None if self.role == Role::Clients => !self.trusts_other_keys(),
-            trusts => trusts == self.key_generation,
-        }
+        pod.trusts == self.key_generation
     }
 
     /// Returns whether some pods would reject a certificate issued now: they do not trust the new key, and the previous

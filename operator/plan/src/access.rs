@@ -1,7 +1,4 @@
 //! How the operator connects to the brokers of a cluster: an address and the certificates for mutual TLS.
-//!
-//! Pods created by a release without TLS listen in plaintext until they restart. The pod's spec shows which case
-//! applies.
 
 use core::fmt;
 use std::sync::Arc;
@@ -10,7 +7,6 @@ use ottla_model::names;
 
 use crate::platform;
 use crate::question::Inquiry;
-use crate::render;
 use crate::rules::certificates::stored;
 use crate::world::World;
 
@@ -46,13 +42,11 @@ impl Access {
 
 /// Returns the access to any ready broker of a cluster.
 pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) -> Access {
-    let mut pods = inquiry.world.pods_of(cluster);
-    let is_plaintext = pods.any(|(_, pod)| !render::has_certificates(pod));
     let address = match inquiry.world.platform.machine() {
         None => format!("{}.{namespace}.svc:{}", names::bootstrap_service(cluster), names::REPLICATION_PORT),
         Some(_) => brokers(cluster, inquiry.world),
     };
-    access(address, cluster, is_plaintext, inquiry)
+    Access { address, credentials: credentials(cluster, inquiry).map(Arc::new) }
 }
 
 /// Returns the addresses of the brokers on one machine, ready brokers first.
@@ -73,16 +67,9 @@ pub(crate) fn to_node(cluster: &str, namespace: &str, pod: &str, inquiry: &Inqui
 
 /// Returns the access to one of a pod's inter-node listeners.
 pub(crate) fn to_port(cluster: &str, namespace: &str, pod: &str, port: u16, inquiry: &Inquiry<'_>) -> Access {
-    let found = inquiry.world.pod(pod);
-    let is_plaintext = found.is_some_and(|pod| !render::has_certificates(pod));
     let platform = &inquiry.world.platform;
     let address = format!("{}:{}", platform.host(cluster, namespace, pod), platform.port(pod, port));
-    access(address, cluster, is_plaintext, inquiry)
-}
-
-fn access(address: String, cluster: &str, is_plaintext: bool, inquiry: &Inquiry<'_>) -> Access {
-    let credentials = if is_plaintext { None } else { credentials(cluster, inquiry) };
-    Access { address, credentials: credentials.map(Arc::new) }
+    Access { address, credentials: credentials(cluster, inquiry).map(Arc::new) }
 }
 
 /// Returns the stored credentials. Brokers do not yet trust those that the plan is about to write.

@@ -53,8 +53,6 @@ pub const PROGRESS: &str = "ottla.io/adoption";
 pub const STAGE: &str = "ottla.io/adoption-stage";
 /// Strimzi's `controller.quorum.voters`, until the metadata log lists the voters.
 pub(crate) const VOTERS: &str = "ottla.io/adoption-voters";
-/// Shows that workers and bridges follow. An adoption that an operator before 1.0 began has promised to leave them alone.
-pub(crate) const FOLLOWED: &str = "ottla.io/adoption-followed";
 /// The stage in which the cluster can return to Strimzi.
 pub const MIXED: &str = "mixed";
 /// The stage after that.
@@ -147,13 +145,7 @@ impl<'a> Adoption<'a> {
             return if self.is_confirming() { self.confirm() } else { self.blocked(obstacles::NO_POD_SETS) };
         }
         if self.has_stateful_sets() {
-            let is_committed = self.pass.kafka.annotation(STAGE).is_some()
-                && self.members.iter().all(|member| members::is_ottla(member.entry));
-            return if is_committed {
-                self.keep_paused(self.commit())
-            } else {
-                self.blocked(obstacles::STRIMZI_IS_BACK)
-            };
+            return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
         if self.has_taken_store() {
             return self.keep_paused(self.take(self.members.len()));
@@ -194,8 +186,7 @@ impl<'a> Adoption<'a> {
             return self.refused(&findings);
         }
         let progress = Some("Adopting: pausing Strimzi".to_owned());
-        let marks = [(names::PAUSE, "true"), (STAGE, MIXED), (FOLLOWED, "true")]
-            .map(|(key, value)| (key, Some(value.to_owned())));
+        let marks = [(names::PAUSE, "true"), (STAGE, MIXED)].map(|(key, value)| (key, Some(value.to_owned())));
         self.annotate(marks.into_iter().chain([(VOTERS, self.voters()), (PROGRESS, progress)]))
     }
 
@@ -226,7 +217,7 @@ impl<'a> Adoption<'a> {
             return plan;
         }
         if self.is_confirming() {
-            return self.commit();
+            return self.confirm();
         }
         let next = if count == self.members.len() { "confirm to finish" } else { "true to go on" };
         self.resting(count, &format!("set {ADOPT} to {next}"))
@@ -279,7 +270,7 @@ impl<'a> Adoption<'a> {
         if !deletions.is_empty() {
             return self.moving("Returning: deleting Ottla's objects", deletions);
         }
-        let keys = [PROGRESS, STAGE, VOTERS, FOLLOWED].into_iter().chain(has_begun.then_some(names::PAUSE));
+        let keys = [PROGRESS, STAGE, VOTERS].into_iter().chain(has_begun.then_some(names::PAUSE));
         self.annotate(keys.map(|key| (key, None)))
     }
 
@@ -290,19 +281,6 @@ impl<'a> Adoption<'a> {
             report.annotations.insert(names::PAUSE, Some("true".to_owned()));
         }
         plan
-    }
-
-    /// Confirms a cluster whose nodes are all Ottla's. With isolated keys it creates the StatefulSets first, and cannot
-    /// return once one exists. An earlier operator would delete the StrimziPodSets, and then refuse to create them.
-    fn commit(&self) -> Plan {
-        let (rendered, findings) = self.render();
-        let Some(rendered) = rendered.filter(|_| findings.refusals.is_empty()) else {
-            self.pass.inquiry.withdraw_key_requests();
-            return self.refused(&findings);
-        };
-        let missing = rendered.early_sets.into_iter().filter(|set| self.pass.world.get(&set.key).is_none());
-        let actions: Vec<Action> = missing.map(Action::Apply).collect();
-        if actions.is_empty() { self.confirm() } else { self.moving("Confirming: creating the StatefulSets", actions) }
     }
 
     /// Stores the confirmation. Nothing of Strimzi's is deleted before that is done.

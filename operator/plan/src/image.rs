@@ -28,12 +28,6 @@ impl<'a> Image<'a> {
         PUBLISHERS.iter().any(|part| self.reference.contains(part)) || (is_copy && !self.reference.contains("ottla"))
     }
 
-    /// Returns the pull policy that Kubernetes gives a container without one.
-    pub(crate) fn default_pull_policy(self) -> &'static str {
-        let is_latest = self.tag == "latest" || (self.tag.is_empty() && !self.reference.contains('@'));
-        if is_latest { "Always" } else { "IfNotPresent" }
-    }
-
     /// Returns whether the tag names a release of Strimzi and one of Kafka, as in `0.45.0-kafka-3.9.0`.
     pub fn has_strimzis_tag(self) -> bool {
         let is_release = |text: &str| {

@@ -11,8 +11,6 @@ use ottla_config::catalogue;
 use ottla_config::key::Key;
 use ottla_config::topic::SEGMENT_BYTES_MIN;
 
-use crate::release::{Change, Release};
-
 type Config = BTreeMap<String, String>;
 
 /// The keys that were converted, each with the text for its warning.
@@ -59,11 +57,8 @@ pub(crate) fn convert_topic(config: &mut Config) -> Conversions {
 
 /// Converts the settings of brokers. Removed keys stay, because brokers ignore them with a warning of their own. So
 /// does Kafka 4, and a manifest that `is_for_kafka_4` gets no successors for them.
-pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool, release: &Release) -> Conversions {
-    let mut conversions = Conversions::from_iter(replace_quota_plugin(config, release));
-    if !release.has(Change::ConvertedSettings) {
-        return conversions;
-    }
+pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool) -> Conversions {
+    let mut conversions = Conversions::from_iter(replace_quota_plugin(config));
     if !is_for_kafka_4 {
         conversions.extend(split_timestamp_limit("log.", config));
     }
@@ -105,14 +100,11 @@ fn replace_classes(config: &mut Config) -> Conversions {
     conversions
 }
 
-/// Replaces the class of Strimzi's quota plugin, with which brokers before 1.0 do not start, by the built-in quotas.
-fn replace_quota_plugin(config: &mut Config, release: &Release) -> Option<(String, String)> {
+/// Replaces the class of Strimzi's quota plugin by the built-in quotas.
+fn replace_quota_plugin(config: &mut Config) -> Option<(String, String)> {
     let key = shared_quotas::CLASS;
     config.get(key).filter(|class| class.trim() == shared_quotas::PLUGIN)?;
     config.remove(key);
-    if !release.has(Change::SharedQuotas) {
-        return Some((key.to_owned(), format!("has no effect until the cluster is upgraded from {}", release.version)));
-    }
     config.insert(shared_quotas::ENABLE.to_owned(), "true".to_owned());
     // Early releases of the plugin took bare names, separated by commas.
     if let Some(list) = config.get_mut(shared_quotas::EXCLUDED).filter(|list| !list.contains("User:")) {

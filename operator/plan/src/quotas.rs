@@ -6,8 +6,6 @@ use ottla_config::broker::shared_quotas;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
 
-use crate::release::{Change, Release};
-
 /// Quotas by Kafka's keys.
 pub type Quotas = BTreeMap<String, f64>;
 
@@ -54,20 +52,9 @@ pub(crate) fn read_defaults(place: &Place<'_>, findings: &mut Findings) -> Quota
 }
 
 /// Adds `spec.kafka.quotas` to the brokers' settings if it has the type `strimzi`.
-pub(crate) fn read_shared(
-    place: &Place<'_>,
-    release: &Release,
-    config: &mut BTreeMap<String, String>,
-    findings: &mut Findings,
-) {
+pub(crate) fn read_shared(place: &Place<'_>, config: &mut BTreeMap<String, String>, findings: &mut Findings) {
     if place.field("type").text() != Some("strimzi") {
         return;
-    }
-    if !release.has(Change::SharedQuotas) {
-        place.take();
-        let (path, version) = (place.path(), &release.version);
-        let message = format!("{path} of the type strimzi has no effect until the cluster is upgraded from {version}");
-        return findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
     }
     let place = place.enter();
     config.insert(shared_quotas::ENABLE.to_owned(), "true".to_owned());

@@ -36,9 +36,6 @@ pub(crate) struct Release {
     pull_secrets: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     architecture: Option<String>,
-    /// True if the release's own image is unknown, and `image` is the one that `spec.kafka.image` named.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_image_of_user: bool,
 }
 
 impl Release {
@@ -50,7 +47,6 @@ impl Release {
             pull_policy: settings.image_pull_policy.clone(),
             pull_secrets: settings.image_pull_secrets.clone(),
             architecture: settings.architecture.clone(),
-            is_image_of_user: false,
         }
     }
 
@@ -65,14 +61,14 @@ impl Release {
         }
     }
 
-    /// Returns the value of [`OF_POD`], if the pods of this release have one.
-    pub(crate) fn annotation(&self) -> Option<String> {
-        self.has(Change::ReleaseAnnotation).then(|| serde_json::json!(self).to_string())
+    /// Returns the value of [`OF_POD`].
+    pub(crate) fn annotation(&self) -> String {
+        serde_json::json!(self).to_string()
     }
 
     /// Returns whether a pod was created for this release.
     pub(crate) fn runs_in(&self, pod: Pod<'_>) -> bool {
-        Release::of_pod(pod).map_or(!self.has(Change::ReleaseAnnotation), |release| release == *self)
+        Release::of_pod(pod).is_some_and(|release| release == *self)
     }
 
     /// Returns whether this release came before a version.

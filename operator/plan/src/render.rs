@@ -33,7 +33,7 @@ pub(crate) use key_password::is_mounted as has_key_password;
 pub(crate) use node::nodes;
 pub use node::{Liveness, NodeState, WantedNode, WantedVolume};
 pub(crate) use pod::fingerprint as template_fingerprint;
-pub(crate) use pod::{configuration_hash, container_of, has_certificates, lacks_account, volumes_of};
+pub(crate) use pod::{configuration_hash, volumes_of};
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};

@@ -89,7 +89,7 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
     if let Some(spec) = &mut spec {
         crate::adoption::keep_user(&mut spec.draft.pools, world, settings);
         providers::declare(&mut spec.draft, &mut findings);
-        trash::add_default(pass, spec);
+        trash::adjust_default(pass, spec);
         spec.console = crate::rules::console::read(kafka, spec, settings, &mut findings);
         tenancy::inspect(kafka, &document.place(), settings, &mut findings);
         annotations::warn(kafka, world, &mut findings);
@@ -181,10 +181,9 @@ fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Sp
     founding::await_withdrawal(kafka, &mut pools, world);
     let maintenance = authority::maintenance(&spec.field("maintenanceTimeWindows"), findings);
     let release = release::read(pass, &pools, &maintenance, findings);
-    nodes::hold_roles(&mut pools, &release.wanted, findings);
-    let mut listeners = listeners::read(&part, &release.wanted, &mut pools, world, findings);
+    let mut listeners = listeners::read(&part, &mut pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
-    let config = shared_config(&name, spec, &release.wanted, broker_count, &mut listeners, world, findings);
+    let config = shared_config(&name, spec, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
     let isolates_keys = authority::isolates_keys(pass, &release.wanted, findings);
     Some(Spec {
@@ -234,17 +233,16 @@ fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Sp
 fn shared_config(
     name: &str,
     spec: &Place<'_>,
-    release: &Release,
     broker_count: usize,
     listeners: &mut [Listener],
     world: &World,
     findings: &mut Findings,
 ) -> BTreeMap<String, String> {
     let part = spec.field("kafka");
-    let mut config = config::read(&part, release, broker_count, listeners, findings);
+    let mut config = config::read(&part, broker_count, listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), name, world, &mut config, findings);
-    crate::quotas::read_shared(&part.field("quotas"), release, &mut config, findings);
+    crate::quotas::read_shared(&part.field("quotas"), &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
     config
 }
@@ -263,7 +261,7 @@ fn kafka_part<'a>(spec: &Place<'a>, findings: &mut Findings) -> Option<Place<'a>
 fn fingerprint_of_specs(kafka: &Kafka, pools: &[&KafkaNodePool]) -> String {
     let of_pools: Vec<Value> = pools.iter().map(|pool| json!([pool.spec, pool.metadata.labels])).collect();
     let mut parts = vec![json!(kafka.spec), json!(kafka.metadata.labels), json!(of_pools)];
-    // This annotation changes the pods. Without it, the result must equal the one that earlier operators have stored.
+    // This annotation changes the pods of a cluster that is held at 1.0.
     parts.extend(names::is_true(kafka.annotation(names::ISOLATE_KEYS)).then(|| json!(names::ISOLATE_KEYS)));
     fingerprint::of_value(&Value::Array(parts))
 }

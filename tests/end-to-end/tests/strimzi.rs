@@ -41,12 +41,6 @@ fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
 }
 
 #[test]
-#[ignore = "it takes long: cargo xtask long strimzi"]
-fn recent_releases_are_adopted_with_isolated_keys() {
-    Trial { isolates_keys: true, ..Trial::new("isolated", false) }.run(KAFKA_4_4, &[("true", 3)]);
-}
-
-#[test]
 #[ignore = "it takes long, and kills the shared operator: cargo xtask long strimzi"]
 fn recent_releases_change_hands_repeatedly_while_the_operator_is_killed() {
     change_hands([KAFKA_4_4, KAFKA_4_3]);
@@ -74,19 +68,13 @@ struct Trial {
     namespace: Namespace,
     /// Whether the operator is killed whenever it reports a new step.
     is_killing: bool,
-    isolates_keys: bool,
     kills: Cell<usize>,
 }
 
 impl Trial {
     fn new(name: &str, is_killing: bool) -> Trial {
         // The namespace of a failed run cannot be deleted until Strimzi's finalizer is removed from its topic.
-        Trial {
-            namespace: Namespace::new(&format!("{name}-{}", std::process::id())),
-            is_killing,
-            isolates_keys: false,
-            kills: Cell::new(0),
-        }
+        Trial { namespace: Namespace::new(&format!("{name}-{}", std::process::id())), is_killing, kills: Cell::new(0) }
     }
 
     /// Makes each request, expects that number of Ottla's nodes, and finally confirms.
@@ -99,9 +87,6 @@ impl Trial {
         let await_clients = || pipeline.await_progress().and_then(|()| pipeline.await_copy(CONNECTOR_TOPIC)).unwrap();
         await_clients();
         self.with_obstacle(|| self.check());
-        if self.isolates_keys {
-            namespace.ask(&["annotate", &kafka(), "ottla.io/isolate-keys=true"]).unwrap();
-        }
 
         for &(request, count) in requests {
             if count == 0 {

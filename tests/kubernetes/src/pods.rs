@@ -240,6 +240,11 @@ impl Pod {
             let (mut volumes, folder) =
                 (items(&self.object["spec"]["volumes"]).iter(), self.path(text(&mount["mountPath"])));
             let volume = volumes.find(|volume| volume["name"] == mount["name"]).expect("a mount has its volume");
+            if let Some(part) = mount["subPathExpr"].as_str() {
+                let part = expand(part, &[("POD_NAME", name(&self.object).to_owned())]);
+                mount_entry(&volume["secret"], &part, &folder, objects);
+                continue;
+            }
             std::fs::create_dir_all(&folder).expect("there is room");
             let entries =
                 |kind, name: &Value| objects.named(kind, text(name))["data"].as_object().into_iter().flatten();
@@ -309,6 +314,16 @@ impl Objects {
     /// Returns an object, or null.
     fn named(&self, kind: &str, wanted: &str) -> &Value {
         self.0.iter().find(|object| object["kind"] == kind && name(object) == wanted).unwrap_or(&Value::Null)
+    }
+}
+
+/// Writes the one entry that has the path `part` in a Secret's volume to `file`.
+fn mount_entry(source: &Value, part: &str, file: &Path, objects: &Objects) {
+    let item = items(&source["items"]).iter().find(|item| item["path"] == part).expect("the volume lists it");
+    // The Secret may have been deleted with its cluster.
+    if let Some(contents) = objects.named("Secret", text(&source["secretName"]))["data"][text(&item["key"])].as_str() {
+        std::fs::create_dir_all(file.parent().expect("it is in the pod's folder")).expect("there is room");
+        replace_file(file, &BASE64_STANDARD.decode(contents).expect("it is base64"));
     }
 }
 

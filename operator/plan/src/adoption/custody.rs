@@ -3,7 +3,7 @@
 use ottla_crds::raw::Kafka;
 use ottla_model::names;
 
-use super::{ADOPT, CONFIRMED, FOLLOWED, STAGE, members};
+use super::{ADOPT, CONFIRMED, STAGE, members};
 use crate::question::{Answer, Inquiry, Question};
 use crate::world::World;
 
@@ -12,7 +12,7 @@ use crate::world::World;
 pub enum Custody {
     /// Strimzi runs it, or is taking it back.
     Strimzi,
-    /// Some nodes are Strimzi's or are down, or the adoption covers only the nodes.
+    /// Some nodes are Strimzi's or are down.
     Mixed,
     /// Ottla runs all nodes, and can still return them.
     Adopted,
@@ -30,7 +30,6 @@ impl Custody {
             || !names::is_true(kafka.annotation(names::PAUSE));
         let is_complete = members.iter().all(|one| one.pod.is_some_and(|pod| members::is_ottla(pod) && pod.is_up()));
         match kafka.annotation(STAGE) {
-            Some(_) if !names::is_true(kafka.annotation(FOLLOWED)) => Custody::Mixed,
             Some(CONFIRMED) => Custody::Confirmed,
             None if members.is_empty() => Custody::Ottla,
             None => Custody::Strimzi,

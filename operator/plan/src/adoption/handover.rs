@@ -8,7 +8,7 @@ use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
-use super::{Adoption, FOLLOWED, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
+use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
 use crate::plan::{Action, Plan};
 use crate::rules::Pass;
 
@@ -142,7 +142,7 @@ impl<'a> Adoption<'a> {
         } else if self.has_paused() {
             Some(format!("Confirmed; stop Strimzi from watching this resource, and only then remove {}", names::PAUSE))
         } else {
-            report.annotations.extend([(STAGE, None), (FOLLOWED, None)]);
+            report.annotations.insert(STAGE, None);
             None
         };
         report.annotations.insert(PROGRESS, progress);

@@ -34,8 +34,6 @@ pub(super) struct Rendered {
     pub(super) objects: Vec<Object>,
     /// The entries for the StrimziPodSets, in the order of the members.
     pub(super) pods: Vec<Value>,
-    /// The StatefulSets that must exist before the confirmation is stored.
-    pub(super) early_sets: Vec<Object>,
     pub(super) nodes: Nodes,
     /// The certificates that cert-manager has yet to issue.
     pub(super) waits: Vec<Wait>,
@@ -62,9 +60,7 @@ impl Adoption<'_> {
         self.check(&cluster, &all, &mut findings);
         let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &cluster, &all)).collect();
         let waits = issuing.waits.into_iter().filter(|wait| matches!(wait, Wait::Issued(..))).collect();
-        let is_early = |object: &Object| cluster.isolates_keys && object.key.kind == ObjectKind::StatefulSet;
-        let early_sets = all.into_iter().filter(is_early).collect();
-        (pods.map(|pods| Rendered { objects, pods, early_sets, nodes: cluster.nodes, waits }), findings)
+        (pods.map(|pods| Rendered { objects, pods, nodes: cluster.nodes, waits }), findings)
     }
 
     /// Changes the spec so that its nodes get along with Strimzi's.

@@ -130,7 +130,7 @@ impl Adoption<'_> {
             pod["metadata"]["annotations"][VERSION] = LOCKED.into();
         }
         let starting = self.replace_together(brokers, &pods[controllers..], BROKER, "starting Ottla's brokers");
-        starting.or_else(|| self.step_towards(&pods)).unwrap_or_else(|| self.commit())
+        starting.or_else(|| self.step_towards(&pods)).unwrap_or_else(|| self.confirm())
     }
 
     /// Keeps Strimzi from bringing Kafka back. Returns `None` once all pods are [`LOCKED`].

@@ -22,11 +22,10 @@ pub(crate) const ENTRY: &str = "recovery.json";
 /// A larger record leaves out the manifests: a Secret holds 1 MiB, and the certificates of a whole pool have to fit.
 const BYTES_MAX: usize = 128 * 1024;
 /// Annotations that ask for a single operation, which a recovery must not repeat.
-const TRANSIENT: [&str; 10] = [
+const TRANSIENT: [&str; 9] = [
     crate::adoption::ADOPT,
     crate::adoption::PROGRESS,
     crate::adoption::STAGE,
-    crate::adoption::FOLLOWED,
     names::FOUND_ANEW,
     names::SKIP_SCALE_DOWN_CHECK,
     names::ADOPT_CLAIMS,
@@ -89,7 +88,7 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], spec: &Spec, n
         manifest.spec.json_mut()["replicas"] = json!(pool.nodes.len());
         manifest.spec.json_mut()["storage"] = storage(&pool.storage);
         let mut claims = render::claim_templates(spec, pool);
-        let kept = [crate::adoption::FROM_STRIMZI, detached::POOL_ORDINALS, crate::validate::trash::RECORD];
+        let kept = [crate::adoption::FROM_STRIMZI, detached::POOL_ORDINALS];
         for (key, value) in kept.into_iter().filter_map(|key| pool.templates.claim.annotations.get_key_value(key)) {
             for claim in &mut claims {
                 claim.metadata.annotations.get_or_insert_default().insert(key.clone(), value.clone());

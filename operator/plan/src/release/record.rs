@@ -8,21 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::Release;
-use crate::image::Image;
 use crate::model::Pool;
-use crate::render;
 use crate::rules::Pass;
 use crate::settings::Settings;
 
 /// The annotation.
 pub(crate) const RECORD: &str = "ottla.io/releases";
-/// The last version whose objects do not name their release.
-const UNRECORDED: &str = "0.1.0";
-/// The name for the builds before it, whose nodes have no certificates.
-const WITHOUT_TLS: &str = "b1fa8c57";
 /// The number of releases to which a cluster can go back. It allows for a few failed upgrades in a row.
 const EARLIER_MAX: usize = 4;
 
@@ -106,34 +99,11 @@ impl Record {
 
 /// Reads the release from the pod templates, or from the pods while their StatefulSet is being replaced.
 fn infer(pass: &Pass<'_>, pools: &[Pool]) -> Option<Release> {
-    let (Pass { kafka, world, settings, .. }, cluster) = (*pass, pass.kafka.name());
+    let (cluster, world) = (pass.kafka.name(), pass.world);
     let templates = world.stateful_sets_of(cluster).map(|(_, set)| set.template());
     let pool_of = |pod: &Pod<'_>| pools.iter().find(|pool| pod.label(names::POOL_NAME) == Some(&pool.name));
     let mut pods: Vec<Pod<'_>> = templates.chain(world.pods_of(cluster).map(|(_, pod)| pod)).collect();
     // The template of a deleted pool is no longer updated.
     pods.sort_by_key(|pod| pool_of(pod).is_none());
-    let first = *pods.first()?;
-    if let Some(release) = Release::of_pod(first) {
-        return Some(release);
-    }
-    let (container, text) = (render::container_of(first)?, |value: &Value| value.as_str().map(str::to_owned));
-    let has_default_secrets =
-        |pod: &&Pod<'_>| pool_of(pod).is_some_and(|pool| pool.templates.pod_spec.spec.image_pull_secrets.is_none());
-    let pull_secrets = pods.iter().find(has_default_secrets).map(|pod| {
-        let secrets = pod.body()["spec"]["imagePullSecrets"].as_array().into_iter().flatten();
-        secrets.filter_map(|secret| text(&secret["name"])).collect()
-    });
-    let image = text(&container["image"])?;
-    // The API server fills in the default policy, so that it cannot be told from the same policy in a setting.
-    let is_set = |policy: &String| {
-        policy != Image::parse(&image).default_pull_policy() || settings.image_pull_policy.as_ref() == Some(policy)
-    };
-    Some(Release {
-        version: if render::has_certificates(first) { UNRECORDED } else { WITHOUT_TLS }.to_owned(),
-        pull_policy: text(&container["imagePullPolicy"]).filter(is_set),
-        pull_secrets: pull_secrets.unwrap_or_else(|| settings.image_pull_secrets.clone()),
-        architecture: None,
-        is_image_of_user: kafka.spec.cluster().image.as_ref() == Some(&image),
-        image,
-    })
+    pods.into_iter().find_map(Release::of_pod)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use ottla_model::names::{self, Keys};
-use ottla_model::view::{Meta, StatefulSet};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
@@ -109,8 +109,6 @@ pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> 
 /// storage of the running pod, whose container can restart at any time.
 fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeMap<String, String> {
     let running = world.pod(&node.pod);
-    let outdated = outdated(cluster, pool, node, world);
-    let running = running.filter(|_| outdated.is_none());
     let running =
         running.and_then(|pod| Some((pod::config_of(pod, &node.pod)?, add_volume::storage_of_pod(pool, pod))));
     let named =
@@ -125,17 +123,5 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
             let other = (*storage != pool.storage).then(|| Pool { storage: storage.clone(), ..pool.clone() });
             (file, properties::of_node(cluster, other.as_ref().unwrap_or(pool), node))
         })
-        .chain(outdated)
         .collect()
-}
-
-/// Returns the existing configuration of a pod without certificates, unchanged. Such a pod was, or is about to be,
-/// created from the template of a release without TLS.
-fn outdated(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> Option<(String, String)> {
-    let set = world.stateful_set(&names::pool(&cluster.name, &pool.name));
-    let made_from = world.pod(&node.pod).or_else(|| set.map(StatefulSet::template));
-    let file = pod::config_of(made_from.filter(|pod| !pod::has_certificates(*pod))?, &node.pod)?;
-    let config = world.pool_config(&cluster.name, &pool.name)?;
-    let text = config.entry(&file)?.to_owned();
-    Some((file, text))
 }

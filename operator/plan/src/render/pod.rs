@@ -19,7 +19,7 @@ use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeS
 use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::recovery::record;
-use crate::release::{self, Change};
+use crate::release;
 use crate::rules::relabel;
 use crate::settings::Settings;
 use crate::surroundings;
@@ -62,7 +62,7 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
     ]));
     annotations.insert(names::CONFIGURATION_HASH.to_owned(), configuration_hash(cluster, pool));
     let release = &cluster.release.wanted;
-    annotations.extend(release.annotation().map(|text| (release::OF_POD.to_owned(), text)));
+    annotations.insert(release::OF_POD.to_owned(), release.annotation());
     PodTemplateSpec {
         metadata: Some(ObjectMeta { labels: Some(labels), annotations: Some(annotations), ..ObjectMeta::default() }),
         spec: Some(spec(cluster, pool, &release.settings(settings))),
@@ -73,12 +73,7 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
 pub(crate) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value, settings: &Settings) -> String {
     let spec = key_password::without_list(&template["spec"]);
     let parts = [&spec, &template["metadata"]["annotations"][names::CONFIGURATION_HASH]];
-    match cluster.release.wanted.has(Change::Surroundings) {
-        true => {
-            surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account, settings)
-        }
-        false => fingerprint::of_value(&serde_json::json!(parts)),
-    }
+    surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account, settings)
 }
 
 /// Returns the data volumes of a pod.
@@ -96,7 +91,7 @@ pub(crate) fn volumes_of(pod: Pod<'_>) -> Vec<Option<i64>> {
 }
 
 fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
-    let (laid, release) = (&pool.templates.pod_spec.spec, &cluster.release.wanted);
+    let laid = &pool.templates.pod_spec.spec;
     let mut volumes = own_volumes(cluster, pool);
     volumes.extend(laid.volumes.iter().flatten().chain(&pool.templates.templated_volumes).cloned());
     let mut spec = PodSpec {
@@ -105,21 +100,13 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
         volumes: Some(volumes),
         service_account_name: Some(names::component(&cluster.name)),
         // Nodes need the token only if Kubernetes is their OAuth provider.
-        automount_service_account_token: Some(release.has(Change::AccountToken) && reads_account(cluster, pool)),
+        automount_service_account_token: Some(reads_account(cluster, pool)),
+        termination_grace_period_seconds: laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS)),
         ..parts::pod_spec(laid, settings)
     };
-    if release.has(Change::LongerGracePeriod) {
-        spec.termination_grace_period_seconds = laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS));
-    }
     key_password::mount(cluster, pool, &mut spec);
     rack::place(cluster, pool, &mut spec);
-    if release.has(Change::Surroundings) { surroundings::adapt(spec, settings) } else { spec }
-}
-
-/// Returns whether a pool's configuration names a file of the pod's ServiceAccount, and the user has not mounted it.
-pub(crate) fn lacks_account(cluster: &Cluster, pool: &Pool) -> bool {
-    let mut mounts = pool.templates.container.volume_mounts.iter();
-    reads_account(cluster, pool) && !mounts.any(|mount| ACCOUNT_PATH.starts_with(&mount.mount_path))
+    surroundings::adapt(spec, settings)
 }
 
 /// Returns whether a pool's configuration names a file of the pod's ServiceAccount.
@@ -171,7 +158,6 @@ fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
     mounts.extend(downward_api_volume(cluster, pool).map(|volume| mount(&volume.name, rack::POD_PATH, true)));
     common.env.get_or_insert_default().extend(host::variable(cluster, pool));
     if record::is_kept(cluster, pool) {
-        // Not an option, which the image of an earlier release would reject.
         let value = Some(format!("{CERTIFICATES_PATH}/{}", record::ENTRY));
         common.env.get_or_insert_default().push(EnvVar { name: KEEP.to_owned(), value, value_from: None });
     }
@@ -249,14 +235,8 @@ pub(super) fn config_of(pod: Pod<'_>, name: &str) -> Option<String> {
 }
 
 /// Returns the broker container. Webhooks may have added others.
-pub(crate) fn container_of(pod: Pod<'_>) -> Option<&Value> {
+fn container_of(pod: Pod<'_>) -> Option<&Value> {
     pod.body()["spec"]["containers"].as_array()?.iter().find(|container| container["name"] == names::CONTAINER)
-}
-
-/// Returns whether a pod has certificates, and so uses TLS between nodes. Releases without TLS created pods without
-/// them.
-pub(crate) fn has_certificates(pod: Pod<'_>) -> bool {
-    pod.has_volume(CERTIFICATES_VOLUME)
 }
 
 /// Returns the settings that both containers share.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use ottla_config::broker::shared_quotas;
-use ottla_config::catalogue;
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
 use ottla_model::names;
@@ -15,7 +14,6 @@ use ottla_vocabulary::NodeId;
 use super::{key_password, security};
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::platform;
-use crate::release::Change;
 use crate::rules::{addresses, client_zones, hosts, reconfigure};
 
 /// The controllers that a node contacts at startup.
@@ -63,7 +61,7 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     let mut entries = entries(cluster, pool, NODE_ID, NODE_POD);
     entries.remove(BOOTSTRAP);
     entries.remove(VOTERS);
-    // These never change, and a node that started without them is too old to know them.
+    // These never change.
     entries.remove(UNBOUND_NODES);
     entries.remove(RESERVED_PRINCIPALS);
     // Most of these change with the number of brokers, and affect only topics created later. `copies` handles those
@@ -74,16 +72,15 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // evicted.
     let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
     let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
-    let release = &cluster.release.wanted;
-    let has_quotas = release.has(Change::SharedQuotas) && cluster.config.contains_key(shared_quotas::ENABLE);
+    let has_quotas = cluster.config.contains_key(shared_quotas::ENABLE);
     let is_read = |key: &str| match reconfigure::is_without_restart(key) {
-        true if OWN_STARTUP_KEYS.contains(&key) => release.has(Change::OwnStartupKeys),
+        true if OWN_STARTUP_KEYS.contains(&key) => true,
         // Only controllers apply these rules.
-        true if key.starts_with(ottla_config::topic_policy::PREFIX) => pool.is_controller && !release.ignores(key),
+        true if key.starts_with(ottla_config::topic_policy::PREFIX) => pool.is_controller,
         true => has_quotas && shared_quotas::is_known(key),
-        false => !(release.ignores(key) && catalogue::broker_key(key).is_some()),
+        false => true,
     };
-    let unread = users.filter(|key| !is_read(key) && !has_placeholder(key));
+    let unread = users.filter(|key| (!is_read(key) || cluster.release.wanted.ignores(key)) && !has_placeholder(key));
     unread.for_each(|key| drop(entries.remove(&key)));
     write_properties(&entries)
 }

@@ -49,8 +49,6 @@ pub(crate) struct Certificates {
     waits: Vec<Wait>,
     /// The annotations of a pod that has loaded these Secrets: the CA generations that it trusts and uses.
     pub(crate) carried: Keys,
-    /// The CAs that currently have more than one trusted key.
-    replacing: Vec<Role>,
     /// A description of each certificate that is issued, with the reason.
     pub(crate) issued: Vec<String>,
     /// When the next certificate is due.
@@ -91,7 +89,6 @@ pub(crate) fn decide(
         };
         if let CaState::Whole(authority) = &known {
             warn_of_trust_expiry(spec, role, authority, &pods, now, findings);
-            certificates.replacing.extend(authority.trusts_other_keys().then_some(role));
         }
         known
     });

@@ -38,9 +38,6 @@ pub struct MachineNetwork {
 
 /// Returns the text of [`MAP_FILE`], if the cluster needs one.
 pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Option<String>, Steps) {
-    if spec.release.wanted.ignores(ADDRESS_LISTENERS) {
-        return (None, Steps::default());
-    }
     inspect(pass, spec, findings);
     let zones = read(&spec.draft.config);
     if zones.address_listeners.is_empty() {
@@ -70,10 +67,6 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (
 /// node does not serve, such as those that wait for an address, because a broker would refuse them.
 pub(crate) fn translate(cluster: &Cluster, is_served: impl Fn(&str) -> bool, mut entries: Keys) -> Keys {
     let given = LISTENER_KEYS.into_iter().filter_map(|key| entries.remove_entry(key)).collect();
-    if cluster.release.wanted.ignores(ADDRESS_LISTENERS) {
-        entries.remove(ADDRESS_ZONES);
-        return entries;
-    }
     let (zones, mut fixed, mut by_address) = (read(&given), Vec::new(), Vec::new());
     for listener in cluster.listeners.open.iter().filter(|listener| is_served(&listener.identifier())) {
         let (name, identifier) = (listener.name.to_uppercase(), listener.identifier());

@@ -72,7 +72,8 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let config = world.pool_config(kafka.name(), &pool.name);
     let config = config.filter(|config| config.has_our_labels(kafka.name()));
     let recorded = config.and_then(|config| record(kafka, config, &present)).or_else(|| inherited.clone());
-    let is_old = is_older_than_record(kafka, config, &staying);
+    // The ConfigMap with the record was lost, and the claims hold data.
+    let is_old = config.is_none() && staying.iter().any(|claim| claim.annotation(names::FOUNDED) != Some("false"));
     let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
     let disk = metadata_claim(pool, node).and_then(|name| find(name).0);
     let pod = world.pod(&founder);
@@ -302,15 +303,6 @@ fn controllers_of<'a>(config: ConfigMap<'_>, world: &'a World) -> Vec<(&'a str, 
     pods.filter(|(_, pod)| pod.is_controller()).collect()
 }
 
-/// Returns whether a cluster without a record was already founded: either its ConfigMap was lost and its claims hold
-/// data, or an earlier release kept no record but reported the cluster as ready.
-fn is_older_than_record(kafka: &Kafka, config: Option<ConfigMap<'_>>, claims: &[Claim<'_>]) -> bool {
-    match config {
-        None => claims.iter().any(|claim| claim.annotation(names::FOUNDED) != Some("false")),
-        Some(config) => config.entry(names::QUORUM_KEY).is_none() && kafka.status.has_been_ready(),
-    }
-}
-
 fn warn_of_forced_founding(findings: &mut Findings) {
     let message = format!(
         "the annotation {} lets the controller begin with an empty cluster whenever its disk is lost: remove it as soon as the \
@@ -330,12 +322,9 @@ fn warn_of_lost_metadata(claim: &str, founder: &str, findings: &mut Findings) {
     findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
 }
 
-/// Holds back all nodes but the founder until the founding is recorded, and until pods of a release without TLS have
-/// been restarted, because new nodes could not join those. Never stops a running node.
+/// Holds back all nodes but the founder until the founding is recorded. Never stops a running node.
 fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: bool, world: &World) {
-    let mut pods = world.pods_of(cluster);
-    let is_plaintext = pods.any(|(_, pod)| !render::has_certificates(pod));
-    for pool in pools.iter_mut().filter(|_| !is_recorded || is_plaintext) {
+    for pool in pools.iter_mut().filter(|_| !is_recorded) {
         let running = running(cluster, pool, world);
         let of_founding = usize::from(pool.nodes.iter().any(|node| node.pod == founder));
         pool.started = running.max(of_founding).min(pool.nodes.len());

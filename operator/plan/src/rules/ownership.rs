@@ -94,7 +94,7 @@ fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -
         ObjectKind::Pod => Meta::of(body).has_our_labels(&spec.name),
         ObjectKind::PersistentVolumeClaim => is_claim_of(&spec.name, spec.adopts_claims, Claim::of(body)),
         ObjectKind::StrimziPodSet => false,
-        ObjectKind::Secret if holds_isolated_keys(&spec.name, &key.name, body) => true,
+        ObjectKind::Secret if is_owned_by_pool(&spec.name, body) => true,
         // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
             let is_strimzis = Meta::of(body).is_strimzis();
@@ -107,21 +107,14 @@ fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -
     }
 }
 
-/// Returns the owners of the plain keys of a pool with isolated keys. The ConfigMap lasts until the pool's nodes have
-/// left, which a KafkaNodePool or a StatefulSet does not.
-pub(crate) fn owners_of_plain_keys(cluster: &str, pool: &str) -> [ObjectKey; 3] {
-    let [_, passwords, keys] = names::pool_secrets(cluster, pool).map(|name| ObjectKind::Secret.named(name));
-    [passwords, keys, ObjectKind::ConfigMap.named(names::pool_config(cluster, pool))]
-}
-
-/// Returns whether a Secret has the plain keys of a pool with isolated keys.
-fn holds_isolated_keys(cluster: &str, name: &str, body: &Value) -> bool {
-    let Some(pool) = Meta::of(body).label(names::POOL_NAME) else { return false };
-    let wanted = owners_of_plain_keys(cluster, pool);
-    let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-    name == names::pool_certificates(cluster, pool)
-        && Meta::of(body).has_our_labels(cluster)
-        && owners.any(|owner| wanted.iter().any(|key| owner["kind"] == key.kind.name() && owner["name"] == key.name))
+/// Returns whether one of our Secrets is owned by another object of its pool, as release 1.0 leaves the plain keys of a
+/// pool with isolated keys. Applying the Secret gives it back to the Kafka.
+fn is_owned_by_pool(cluster: &str, secret: &Value) -> bool {
+    let Some(pool) = Meta::of(secret).label(names::POOL_NAME) else { return false };
+    let [_, passwords, keys] = names::pool_secrets(cluster, pool);
+    let of_pool = [passwords, keys, names::pool_config(cluster, pool)];
+    let mut owners = secret["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+    Meta::of(secret).has_our_labels(cluster) && owners.any(|owner| of_pool.iter().any(|name| owner["name"] == *name))
 }
 
 /// Returns whether a claim holds data of this cluster.

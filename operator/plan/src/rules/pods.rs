@@ -35,7 +35,7 @@ pub(crate) fn decide(
     findings: &mut Findings,
 ) -> (Option<Timestamp>, Steps) {
     let pending = pending(pass, cluster, inputs.earlier);
-    let (new_keys, loading) = loaded::decide(pass, cluster, inputs.certificates, &pending);
+    let loading = loaded::decide(pass, cluster, inputs.certificates, &pending);
     let (mut restarts, configuring) = reconfigure::decide(pass, cluster, findings);
     let founding = &cluster.founding;
     let is_outdated =
@@ -46,7 +46,7 @@ pub(crate) fn decide(
     let occupied = &emptying.occupied | &cluster.nodes.possibly_occupied;
     let deferred = inputs.upgrading.deferred.clone();
     let (resizes, resizing) = resources::decide(pass, cluster, inputs.objects);
-    let causes = roll::Inputs { pending, restarts, occupied, new_keys, outdated, deferred, resizes, is_by_rack };
+    let causes = roll::Inputs { pending, restarts, occupied, outdated, deferred, resizes, is_by_rack };
     let (restart_at, rolling) = roll::decide(pass, cluster, inputs.objects, inputs.upkeep, &causes);
     let mut steps = Steps::from_iter([
         relabel::decide(pass, cluster),

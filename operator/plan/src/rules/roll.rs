@@ -9,7 +9,7 @@ pub(crate) mod rack;
 pub(crate) mod spare;
 
 use core::fmt;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use ottla_model::view::{Meta, Pod, StatefulSet};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
@@ -32,10 +32,6 @@ pub enum RestartReason {
     ConfigChangeRequiresRestart,
     /// It was created from an older template.
     PodHasOldRevision,
-    /// The cluster CA has a new key, and the pod's node is too old to report whether it has loaded it.
-    ClusterCaCertKeyReplaced,
-    /// The same for the clients CA.
-    ClientCaCertKeyReplaced,
     /// A user asked for it by annotation.
     ManualRollingUpdate,
     /// A user asked for new disks by annotation.
@@ -58,8 +54,6 @@ impl RestartReason {
         match self {
             RestartReason::ConfigChangeRequiresRestart => "ConfigChangeRequiresRestart",
             RestartReason::PodHasOldRevision => "PodHasOldRevision",
-            RestartReason::ClusterCaCertKeyReplaced => "ClusterCaCertKeyReplaced",
-            RestartReason::ClientCaCertKeyReplaced => "ClientCaCertKeyReplaced",
             RestartReason::ManualRollingUpdate => "ManualRollingUpdate",
             RestartReason::NewDisks => "NewDisks",
             RestartReason::VolumeLost => "VolumeLost",
@@ -76,8 +70,6 @@ impl fmt::Display for RestartReason {
         f.write_str(match self {
             RestartReason::ConfigChangeRequiresRestart => "its configuration has changed",
             RestartReason::PodHasOldRevision => "it was made from an older template",
-            RestartReason::ClusterCaCertKeyReplaced => "the key of the cluster CA was replaced",
-            RestartReason::ClientCaCertKeyReplaced => "the key of the clients CA was replaced",
             RestartReason::ManualRollingUpdate => "an annotation asks for it",
             RestartReason::NewDisks => "an annotation asks for new disks",
             RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
@@ -97,8 +89,6 @@ pub(crate) struct Inputs {
     pub(crate) restarts: BTreeSet<String>,
     /// Pods whose restart would take away a volume or a broker that may still have replicas.
     pub(crate) occupied: BTreeSet<String>,
-    /// Pods for which only a restart proves that they have a CA's new key.
-    pub(crate) new_keys: BTreeMap<String, RestartReason>,
     /// The founder's pod, if it is waiting to join a cluster that does not exist.
     pub(crate) outdated: Option<String>,
     /// Pods whose [upgrade](super::upgrade) has to wait.
@@ -240,7 +230,7 @@ fn examine_pool<'a>(
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
         let must_restart = inputs.restarts.contains(&node.pod);
-        let mut reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
+        let mut reasons = restart_reasons(&wanted.body, pod, must_restart, None);
         reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
         let must_remount = resizing::needs_remount(pod, world, now);
         reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
@@ -333,7 +323,7 @@ pub fn restart_reasons(
     wanted: &Value,
     pod: Pod<'_>,
     must_restart: bool,
-    new_key: Option<RestartReason>,
+    other: Option<RestartReason>,
 ) -> Vec<RestartReason> {
     let template = StatefulSet::of(wanted).template();
     let differs = |key: &str| template.annotation(key) != pod.annotation(key);
@@ -343,7 +333,7 @@ pub fn restart_reasons(
     } else if differs(names::REVISION) {
         reasons.push(RestartReason::PodHasOldRevision);
     }
-    reasons.extend(new_key);
+    reasons.extend(other);
     if pod.requests_restart() {
         reasons.push(RestartReason::ManualRollingUpdate);
     }

@@ -67,7 +67,7 @@ impl Renewal {
         let Renewal { cluster, certificates, again_at } = self;
         let writes = difference::changes(&certificates.secrets, pass.world).actions;
         let pending = writes.iter().map(Action::target).collect();
-        let (_, loading) = certificates::loaded::decide(pass, &cluster, &certificates, &pending);
+        let loading = certificates::loaded::decide(pass, &cluster, &certificates, &pending);
         if !writes.is_empty() {
             // `Progress` needs them to hold a certificate back when its key could not be written.
             plan.objects = certificates.secrets;

@@ -97,8 +97,16 @@ pub(super) fn isolates_keys(pass: &Pass<'_>, release: &Release, findings: &mut F
         let message = format!("annotation {}: must be true or false (got {text:?})", names::ISOLATE_KEYS);
         findings.refuse_as(&Subject::Kafka, Reason::InvalidAnnotation, message);
     }
-    let is_wanted = names::is_true(value) || (value.is_none() && release.has(Change::IsolatedKeys));
-    is_wanted && pass.world.platform.machine().is_none()
+    let is_mandatory = release.has(Change::IsolatedKeys);
+    if is_mandatory && names::is_false(value) {
+        let message = format!(
+            "annotation {}: has no effect in release {}, which always isolates the keys (got false); remove it",
+            names::ISOLATE_KEYS,
+            release.version
+        );
+        findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, message);
+    }
+    (is_mandatory || names::is_true(value)) && pass.world.platform.machine().is_none()
 }
 
 /// Reads `maintenanceTimeWindows`. An invalid window never opens, as in Strimzi, but here the user gets a warning.

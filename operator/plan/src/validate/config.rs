@@ -16,7 +16,6 @@ use ottla_model::finding::{Findings, Reason, Subject};
 
 use crate::model::Listener;
 use crate::outdated;
-use crate::release::{Change, Release};
 use crate::rules::reconfigure;
 
 /// The prefixes of keys that the operator manages: Strimzi's list, followed by keys of our own.
@@ -119,15 +118,14 @@ pub(super) fn derived(place: &Place<'_>) -> BTreeSet<String> {
 /// `spec.kafka`.
 pub(super) fn read(
     part: &Place<'_>,
-    release: &Release,
     broker_count: usize,
     listeners: &[Listener],
     findings: &mut Findings,
 ) -> BTreeMap<String, String> {
     let (place, mut config) = (&part.field("config"), BTreeMap::new());
     // Manifests from before `spec.kafka.quotas` configure Strimzi's plug-in by its keys.
-    let names_plugin = release.has(Change::SharedQuotas)
-        && place.field(shared_quotas::CLASS).text().is_some_and(|class| class.trim() == shared_quotas::PLUGIN);
+    let names_plugin =
+        place.field(shared_quotas::CLASS).text().is_some_and(|class| class.trim() == shared_quotas::PLUGIN);
     let has_quotas = part.field("quotas").is_present();
     for (key, value) in place.fields() {
         let Some(text) = read_value(key, &value, findings) else { continue };
@@ -142,7 +140,7 @@ pub(super) fn read(
         config.insert(key.to_owned(), text);
     }
     let is_for_kafka_4 = !part.field("version").text().is_some_and(|version| version.starts_with(['2', '3']));
-    for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4, release) {
+    for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4) {
         findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", place.field(&key).path()));
     }
     warn_of_few_copies(place, &config, broker_count, findings);

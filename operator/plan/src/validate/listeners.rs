@@ -23,7 +23,6 @@ use ottla_vocabulary::NodeId;
 use crate::effect;
 use crate::model::{Advertised, Listener, ListenerType, Node, OwnCertificate, Pool};
 use crate::platform::Machine;
-use crate::release::Release;
 use crate::world::World;
 
 /// The listener fields that map to broker settings, with their keys.
@@ -44,13 +43,7 @@ pub(crate) struct Asked<'a> {
 }
 
 /// Reads the listeners, and returns those that can be opened. The pools get the volumes that these need.
-pub(super) fn read(
-    part: &Place<'_>,
-    release: &Release,
-    pools: &mut [Pool],
-    world: &World,
-    findings: &mut Findings,
-) -> Vec<Listener> {
+pub(super) fn read(part: &Place<'_>, pools: &mut [Pool], world: &World, findings: &mut Findings) -> Vec<Listener> {
     let place = part.field("listeners");
     let asked = declared(&place, findings);
     if asked.is_empty() && place.elements().is_empty() {
@@ -59,7 +52,7 @@ pub(super) fn read(
     check_unique(&asked, findings);
     let template = part.field("template");
     let listeners: Vec<Listener> =
-        asked.iter().filter_map(|asked| read_one(asked, &template, release, pools, world, findings)).collect();
+        asked.iter().filter_map(|asked| read_one(asked, &template, pools, world, findings)).collect();
     listeners.iter().for_each(|listener| secrets::mount(listener, pools));
     listeners
 }
@@ -154,7 +147,6 @@ fn check_unique(asked: &[Asked<'_>], findings: &mut Findings) {
 fn read_one(
     asked: &Asked<'_>,
     template: &Place<'_>,
-    release: &Release,
     pools: &[Pool],
     world: &World,
     findings: &mut Findings,
@@ -171,7 +163,7 @@ fn read_one(
         );
         return asked.close(&why, findings);
     }
-    let authentication = match authentication::read(asked, release, world, findings) {
+    let authentication = match authentication::read(asked, world, findings) {
         Ok(authentication) => authentication,
         Err(why) => return asked.close(&why, findings),
     };

@@ -19,9 +19,6 @@ struct Limit {
 
 /// Adds the warnings to the Kafka resource, because most depend on its settings.
 pub(super) fn warn(spec: &Spec, resources: &[&KafkaNodePool], findings: &mut Findings) {
-    if spec.release.wanted.ignores(LIMIT) {
-        return;
-    }
     let mut of_brokers = Vec::new();
     for pool in spec.draft.pools.iter().filter(|pool| 0 < pool.wanted) {
         let mut warn = |message| findings.warn(&Subject::Kafka, Reason::MemoryLimitTooLow, message);

@@ -15,7 +15,6 @@ use super::ids::{self, Ids};
 use super::{inherited, scale_down, storage, template, unread};
 use crate::layout;
 use crate::model::Pool;
-use crate::release::{Change, Release};
 use crate::rules::removal::broker_role;
 use crate::rules::{Pass, add_volume, detached, growth};
 use crate::world::World;
@@ -279,19 +278,6 @@ fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, 
             pool.name
         );
         findings.warn(subject, Reason::ScaleDown, message);
-    }
-}
-
-/// Keeps the broker role in a cluster that is held at a release which ignored its removal.
-pub(super) fn hold_roles(pools: &mut [Pool], release: &Release, findings: &mut Findings) {
-    let is_held = !release.has(Change::DroppedBrokerRole);
-    for pool in pools.iter_mut().filter(|pool| is_held && pool.is_broker && pool.drops_broker_role) {
-        pool.drops_broker_role = false;
-        let message = format!(
-            "spec.roles of KafkaNodePool {} lacks broker, which its nodes keep until the cluster is upgraded from {}",
-            pool.name, release.version
-        );
-        findings.warn(&Subject::Pool(pool.name.clone()), Reason::ScaleDown, message);
     }
 }
 

@@ -55,6 +55,5 @@ mod surroundings;
 mod tenants;
 mod tiered;
 mod topics;
-mod upgrade;
 mod users;
 mod volumes;

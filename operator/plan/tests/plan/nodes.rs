@@ -37,6 +37,9 @@ fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
             "Secret my-cluster-a-node-certs",
             "Secret my-cluster-b-node-certs",
             "Secret my-cluster-cluster-operator-certs",
+            "Secret my-cluster-a-node-passwords",
+            "Secret my-cluster-a-node-keys",
+            "Secret my-cluster-b-node-keys",
             "PodDisruptionBudget my-cluster-kafka",
             "StatefulSet my-cluster-a"
         ]

@@ -37,7 +37,7 @@ fn render(version: &str, kafka: &Kafka, pools: &[KafkaNodePool]) -> Value {
     let mut namespace = Namespace::default();
     namespace.settings = Variables(&variable).settings().unwrap();
     version.clone_into(&mut namespace.settings.operator_version);
-    // Only a cluster that exists can be held. A new one also gets a trash.
+    // Only a cluster that exists can be held.
     let mut kafka = kafka.clone();
     kafka.status = json!({"operatorLastSuccessfulVersion": version}).into();
     let plan = namespace.plan(&kafka, pools);

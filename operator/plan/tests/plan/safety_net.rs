@@ -1,4 +1,4 @@
-//! The trash of new clusters, the audit trail, and the KafkaTopics of protected and restored topics.
+//! The trash, the audit trail, and the KafkaTopics of protected and restored topics.
 
 use ottla_config::catalogue::{DELETION_PROTECTION_KEY, HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 use ottla_config::{audit, trash};
@@ -12,10 +12,8 @@ use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, TopicPlan, delete
 use ottla_vocabulary::{NodeId, Uuid};
 use serde_json::{Value, json};
 
-use crate::support::strimzi::Strimzi;
-use crate::support::{NOW, Namespace, again, built, restarted, smallest, state, with};
+use crate::support::{NOW, Namespace, built, restarted, smallest, state, with};
 
-const DAY: &str = "86400000";
 const CONFIG: &str = "my-cluster-kafka-config";
 
 /// Returns the retention of the trash in the files of a pool.
@@ -26,45 +24,9 @@ fn retention<'a>(namespace: &'a Namespace, config: &str) -> Option<&'a str> {
 }
 
 #[test]
-fn only_a_cluster_that_was_founded_with_a_trash_has_one_even_if_it_is_recreated_on_its_claims() {
-    let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
-    for expected in [Some(DAY), None] {
-        let (mut namespace, mut kafka) = built(&smallest());
-        if expected.is_none() {
-            // Earlier operators wrote no record.
-            for key in [ObjectKind::ConfigMap.named(CONFIG), claim.clone()] {
-                namespace.edit(key, |body| {
-                    let annotations = body["metadata"]["annotations"].as_object_mut().unwrap();
-                    annotations.remove("ottla.io/founded-with-trash").unwrap();
-                });
-            }
-        }
-        let set = ObjectKind::StatefulSet.named("my-cluster-kafka");
-        let before = namespace.world.get(&set).cloned();
-        assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0]);
-        assert_eq!(namespace.world.get(&set), before.as_ref());
-        assert_eq!(retention(&namespace, CONFIG), expected);
-
-        let others = Vec::from_iter(namespace.world.iter().map(|(key, _)| key).filter(|key| **key != claim).cloned());
-        others.iter().for_each(|key| drop(namespace.world.remove(key)));
-        namespace.converge(&mut again(&kafka), &mut []);
-        assert_eq!(retention(&namespace, CONFIG), expected);
-    }
-}
-
-#[test]
-fn an_adopted_cluster_keeps_erasing() {
-    let mut cluster = Strimzi::new();
-    cluster.ask("true");
-    assert_eq!(retention(&cluster.namespace, "my-cluster-b-config"), None);
-    cluster.finish();
-    assert_eq!(retention(&cluster.namespace, "my-cluster-b-config"), None);
-}
-
-#[test]
 fn a_directory_with_a_size_limit_gets_no_trash_by_default() {
     for (storage, expected) in
-        [(json!({"type": "ephemeral"}), Some(DAY)), (json!({"type": "ephemeral", "sizeLimit": "1Gi"}), None)]
+        [(json!({"type": "ephemeral"}), None), (json!({"type": "ephemeral", "sizeLimit": "1Gi"}), Some("0"))]
     {
         let (namespace, _) = built(&with(&smallest(), "/kafka/storage", storage));
         assert_eq!(retention(&namespace, CONFIG), expected);
@@ -74,12 +36,12 @@ fn a_directory_with_a_size_limit_gets_no_trash_by_default() {
 #[test]
 fn the_settings_of_the_trash_and_the_trail_take_effect_by_a_restart() {
     for (key, value, expected) in
-        [(trash::RETENTION, "0", "0"), (trash::USED_PERCENT_MAX, "90", DAY), (audit::ENABLE, "true", DAY)]
+        [(trash::RETENTION, "0", Some("0")), (trash::USED_PERCENT_MAX, "90", None), (audit::ENABLE, "true", None)]
     {
         let (mut namespace, kafka) = built(&smallest());
         let mut kafka = with(&kafka, "/kafka/config", json!({key: value}));
         assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), ["my-cluster-kafka-0"], "{key}");
-        assert_eq!(retention(&namespace, CONFIG), Some(expected));
+        assert_eq!(retention(&namespace, CONFIG), expected);
     }
 }
 

@@ -382,8 +382,6 @@ fn the_custody_shows_workers_and_bridges_when_to_follow() {
     assert_eq!(custody(&cluster), Custody::Strimzi, "they need not wait for the nodes");
     cluster.ask("confirm");
     assert_eq!(custody(&cluster), Custody::Confirmed);
-    cluster.kafka.metadata.annotations.as_mut().unwrap().remove("ottla.io/adoption-followed");
-    assert_eq!(custody(&cluster), Custody::Mixed, "an upgrade of the operator moves none");
     cluster.finish();
     assert_eq!(custody(&cluster), Custody::Ottla);
 }

@@ -91,7 +91,6 @@ fn records_pass_through_cluster_ips_node_ports_load_balancers_and_ingresses() {
     let hosts = json!({"hostTemplate": "broker-{nodeId}.kafka.test", "bootstrap": {"host": "any.kafka.test"}});
     for mut document in documents(&checkout().join("deploy/examples/kafka-three-brokers.yaml")) {
         if document["kind"] == "Kafka" {
-            document["metadata"]["annotations"]["ottla.io/isolate-keys"] = json!("true");
             document["spec"]["kafka"]["config"]["group.initial.rebalance.delay.ms"] = json!(0);
             document["spec"]["kafka"]["listeners"] = json!([
                 {"name": "clusterip", "port": 9101, "type": "cluster-ip", "tls": true},

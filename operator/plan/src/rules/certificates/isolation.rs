@@ -4,24 +4,17 @@
 //! See docs/internals/design/security.md#isolated-keys.
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::Meta;
-use ottla_model::{Object, ObjectKey, names};
+use ottla_model::names;
 use ottla_pki::{Identity, KeySize, Secret, derived_password};
-use serde_json::{Value, json};
 
 use super::{Certificates, secret, stored};
 use crate::model::{Pool, Spec};
 use crate::question::Inquiry;
 use crate::render;
-use crate::rules::ownership;
 use crate::world::World;
 
 /// The entry from which a pool's passwords are derived. No pod mounts it, or has this name.
 const SEED: &str = "seed";
-/// The explanation on the Secret that an earlier operator reports as foreign. Its status can quote nothing but the name.
-const ROLLBACK_NOTE: &str = "Do not delete this Secret. It stops operators that do not support ottla.io/isolate-keys from \
-    giving every pod all of these keys. If the Kafka reports it as foreign, upgrade the operator. To end the isolation \
-    under the earlier operator instead, remove metadata.ownerReferences here.";
 
 /// Plans the passwords and the encrypted keys of a pool whose certificates are planned. Returns the id of the
 /// passwords, which changes only if their Secret is lost.
@@ -32,15 +25,12 @@ pub(super) fn decide(
     findings: &mut Findings,
     certificates: &mut Certificates,
 ) -> Option<String> {
-    // Pods that have yet to restart without isolation still need renewals.
+    // On the way back to 1.0, the pods that have yet to restart still need renewals.
     if !spec.isolates_keys && !is_in_use(spec, pool, inquiry.world) {
         return None;
     }
     let [source, passwords, keys] = names::pool_secrets(&spec.name, &pool.name);
-    let source = certificates.secrets.iter_mut().find(|object| object.key.name == source)?;
-    if spec.isolates_keys {
-        guard_against_rollback(spec, pool, source, inquiry.world);
-    }
+    let source = certificates.secrets.iter().find(|object| object.key.name == source)?;
     let source = secret(&source.key.name, Some(&source.body)).ok()?;
     // The stored keys are read only so that the plan can compare them with the wanted ones.
     let [present, _] = [&passwords, &keys].map(|name| {
@@ -70,23 +60,6 @@ pub(super) fn decide(
     });
     certificates.secrets.extend([passwords, keys].map(|planned| render::pool_certificates(spec, pool, planned)));
     id
-}
-
-/// Makes a pool's other Secrets and its ConfigMap the owners of its plain keys, once they exist. Operators that would
-/// mount the plain keys then refuse the cluster. The garbage collector keeps the keys while any owner is left.
-fn guard_against_rollback(spec: &Spec, pool: &Pool, plain: &mut Object, world: &World) {
-    let reference = |key: ObjectKey| {
-        let owner = Meta::of(world.get(&key)?);
-        // The garbage collector may be about to delete an object that was restored with the uid of an earlier Kafka.
-        let stays = owner.is_owned_by(&spec.owner.uid) && !owner.is_terminating();
-        stays.then(|| json!({"apiVersion": "v1", "kind": key.kind.name(), "name": key.name, "uid": owner.uid()}))
-    };
-    let owners = ownership::owners_of_plain_keys(&spec.name, &pool.name);
-    let references: Vec<Value> = owners.into_iter().filter_map(reference).collect();
-    if !references.is_empty() {
-        plain.body["metadata"]["ownerReferences"] = references.into();
-        plain.body["metadata"]["annotations"]["kubernetes.io/description"] = ROLLBACK_NOTE.into();
-    }
 }
 
 /// Returns a new seed, or `None` while the question is open. A new key, unlike a new password, stays the same until it

@@ -17,8 +17,6 @@ use crate::access;
 use crate::model::{Authentication, Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::question::{Inquiry, Setting};
-use crate::render;
-use crate::rules::roll::RestartReason;
 use crate::rules::{Pass, Steps};
 
 enum Report {
@@ -26,23 +24,19 @@ enum Report {
     Current,
     /// The node is behind, or does not answer for the given reason.
     Behind(Option<String>),
-    /// The node runs a release that does not report fingerprints.
-    Unsupported,
 }
 
 /// Compares the certificates of nodes with their Secrets. `pending` has the objects that the plan is about to change.
-///
-/// Also returns the pods that cannot report, and must restart to load a new key.
 pub(crate) fn decide(
     pass: &Pass<'_>,
     cluster: &Cluster,
     certificates: &Certificates,
     pending: &BTreeSet<ObjectKey>,
-) -> (BTreeMap<String, RestartReason>, Steps) {
-    let (inquiry, mut restarts, mut steps) = (pass.inquiry, BTreeMap::new(), Steps::default());
+) -> Steps {
+    let (inquiry, mut steps) = (pass.inquiry, Steps::default());
     // This includes the operator's own Secret, so no step leaves the operator behind.
     if certificates.secrets.iter().any(|secret| pending.contains(&secret.key)) {
-        return (restarts, steps);
+        return steps;
     }
     let checks_users = cluster.listeners.open.iter().any(|listener| listener.authentication == Authentication::Tls);
     for (pool, node) in cluster.nodes.with_pools() {
@@ -53,53 +47,34 @@ pub(crate) fn decide(
         if annotations.is_empty() {
             continue;
         }
-        let (is_renewed, new_key) = certificate_changes(certificates, pod, pool.is_broker && checks_users);
-        let report = if is_renewed || new_key.is_some() {
+        let report = if has_new_files(certificates, pod, pool.is_broker && checks_users) {
             ask(cluster, pool, node, pod, inquiry)
         } else {
             Some(Report::Current)
         };
         let pod = node.pod.clone();
-        match (report, new_key) {
-            (None, _) => {}
-            (Some(Report::Behind(why)), _) => steps.waits.push(Wait::Loaded(pod, why)),
-            (Some(Report::Unsupported), Some(reason)) => drop(restarts.insert(pod, reason)),
-            // Without a new key, no later step depends on when an old node reads its files.
-            (Some(Report::Current | Report::Unsupported), _) => {
-                steps.actions.push(Action::Relabel { pod, labels: BTreeMap::new(), annotations });
-            }
+        match report {
+            None => {}
+            Some(Report::Behind(why)) => steps.waits.push(Wait::Loaded(pod, why)),
+            Some(Report::Current) => steps.actions.push(Action::Relabel { pod, labels: BTreeMap::new(), annotations }),
         }
     }
-    (restarts, steps)
+    steps
 }
 
-/// Returns whether a pod's own certificate was renewed, and which key replacement waits for the pod.
-fn certificate_changes(certificates: &Certificates, pod: Pod<'_>, checks_users: bool) -> (bool, Option<RestartReason>) {
+/// Returns whether a pod's own certificate was renewed, or a CA that it has to trust has a new key.
+fn has_new_files(certificates: &Certificates, pod: Pod<'_>, checks_users: bool) -> bool {
     let present = pod.annotations();
-    let of = |role| {
-        (
-            Carried::read(role, &present),
-            Carried::read(role, &certificates.carried),
-            certificates.replacing.contains(&role),
-        )
-    };
     let differs = |has: Option<u32>, wanted: Option<u32>| wanted.is_some() && has != wanted;
-    let (has, wanted, is_replacing) = of(Role::Cluster);
-    let is_renewed = differs(has.uses, wanted.uses);
-    if differs(has.trusts, wanted.trusts) || (is_renewed && is_replacing) {
-        return (is_renewed, Some(RestartReason::ClusterCaCertKeyReplaced));
-    }
-    // Pods of an earlier release lack this annotation. That does not matter while the clients CA has a single key.
-    let (has, wanted, is_replacing) = of(Role::Clients);
-    let is_new = checks_users && differs(has.trusts, wanted.trusts) && (has.trusts.is_some() || is_replacing);
-    (is_renewed, is_new.then_some(RestartReason::ClientCaCertKeyReplaced))
+    let is_behind = |role| {
+        let (has, wanted) = (Carried::read(role, &present), Carried::read(role, &certificates.carried));
+        differs(has.trusts, wanted.trusts) || differs(has.uses, wanted.uses)
+    };
+    is_behind(Role::Cluster) || (checks_users && is_behind(Role::Clients))
 }
 
 /// Asks a node for its fingerprints. Returns `None` while the question is open.
 fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>, inquiry: &Inquiry<'_>) -> Option<Report> {
-    if !render::has_certificates(pod) {
-        return Some(Report::Unsupported);
-    }
     let secret = stored(inquiry, &names::pool_certificates(&cluster.name, &pool.name))?.ok()?;
     let expected = expected(cluster, pool, node, &secret);
     // A controller answers before it has a quorum. Use the pod's role, because the pool's roles may have changed since
@@ -114,8 +89,7 @@ fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>, inquiry: &Inqu
     // A listener that is missing from the answer is opened by a later start, which reads the files.
     Some(match inquiry.settings(node.id, access, expected.keys().cloned().collect())? {
         Err(why) => Report::Behind(Some(why.to_owned())),
-        Ok(found) if found.is_empty() => Report::Unsupported,
-        Ok(found) if found.iter().all(is_loaded) => Report::Current,
+        Ok(found) if !found.is_empty() && found.iter().all(is_loaded) => Report::Current,
         Ok(_) => Report::Behind(None),
     })
 }

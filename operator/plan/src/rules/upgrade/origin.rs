@@ -11,7 +11,7 @@ use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Cluster, Pool};
-use crate::release::{Change, Release};
+use crate::release::Release;
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -27,8 +27,8 @@ pub(crate) struct Origin {
     /// The template's fingerprint, if it is not the revision.
     #[serde(skip_serializing_if = "Option::is_none")]
     rendered: Option<String>,
-    /// The template's release, if it names one.
-    release: Option<Release>,
+    /// The template's release.
+    release: Release,
     /// Fingerprint of the operator's version and all its settings.
     operator: String,
     /// Fingerprint of the user's resources.
@@ -47,11 +47,10 @@ pub(crate) fn decide(
     settings: &Settings,
     now: Timestamp,
 ) -> Origin {
-    let release = &cluster.release.wanted;
     let mut origin = Origin {
         revision: rendered.to_owned(),
         rendered: None,
-        release: release.has(Change::ReleaseAnnotation).then(|| release.clone()),
+        release: cluster.release.wanted.clone(),
         // Includes all settings, so that none that affects pods can be forgotten.
         operator: fingerprint::of_text(&format!("{settings:?}")),
         asked_for: cluster.asked_for.clone(),
@@ -60,12 +59,11 @@ pub(crate) fn decide(
     let config = world.pool_config(&cluster.name, &pool.name);
     let Some(config) = config.filter(|config| config.has_our_labels(&cluster.name)) else { return origin };
     let last = config.annotation(names::ORIGIN).and_then(|text| serde_json::from_str::<Origin>(text).ok());
+    let Some(last) = last else { return origin };
     let turn = || {
         let place = fingerprint::number(&cluster.owner.uid) % u128::from(SPREAD_MS);
         now.0 + i64::try_from(place).unwrap_or(0)
     };
-    // An earlier release did not record the origin.
-    let Some(last) = last else { return Origin { restart_after: Some(turn()), ..origin } };
     let is_same_template = last.rendered.as_ref().unwrap_or(&last.revision) == rendered;
     let is_by_operator = last.operator != origin.operator && last.asked_for == origin.asked_for;
     let is_held = cluster.release.is_held && last.release == origin.release;

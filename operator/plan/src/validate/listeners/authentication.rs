@@ -10,7 +10,6 @@ use ottla_model::names;
 
 use super::{Asked, oauth, secrets};
 use crate::model::{Authentication, Listener};
-use crate::release::{Change, Release};
 use crate::validate::{configured, services};
 use crate::world::World;
 
@@ -18,12 +17,7 @@ use crate::world::World;
 const KEYSTORE: &str = "ssl.keystore.";
 
 /// Reads how clients authenticate, or returns why the listener cannot be opened.
-pub(super) fn read(
-    asked: &Asked<'_>,
-    release: &Release,
-    world: &World,
-    findings: &mut Findings,
-) -> Result<Authentication, String> {
+pub(super) fn read(asked: &Asked<'_>, world: &World, findings: &mut Findings) -> Result<Authentication, String> {
     let place = asked.place.field("authentication");
     let kind = place.field("type");
     match kind.text() {
@@ -43,7 +37,7 @@ pub(super) fn read(
             // Refuse the resource, so that a mistake does not close a running listener.
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
         }),
-        Some(_) => read_custom(asked, &place, release, world, findings).inspect_err(|why| {
+        Some(_) => read_custom(asked, &place, world, findings).inspect_err(|why| {
             if configured::has_listener(world, &names::listener(&asked.name, asked.port)) {
                 findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
             }
@@ -54,14 +48,10 @@ pub(super) fn read(
 fn read_custom(
     asked: &Asked<'_>,
     place: &Place<'_>,
-    release: &Release,
     world: &World,
     findings: &mut Findings,
 ) -> Result<Authentication, String> {
     let field = place.field("secrets");
-    if field.is_present() && !release.has(Change::ListenerSecrets) {
-        return Err(format!("{} has no effect until the cluster is upgraded from {}", field.path(), release.version));
-    }
     let secrets = secrets::read(&field);
     if !secrets.is_empty() && world.platform.machine().is_some() {
         return Err(format!(

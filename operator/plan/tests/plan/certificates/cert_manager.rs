@@ -8,7 +8,7 @@ use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 
 use super::*;
-use crate::support::{NOW, annotate};
+use crate::support::NOW;
 
 const LONG_AGO: Timestamp = Timestamp(NOW.0 - 400 * DAY_MS);
 const POOL: &str = "my-cluster-dual-node-certs";
@@ -140,7 +140,6 @@ fn a_new_cluster_waits_for_its_certificates_and_has_no_key_of_the_ca() {
 fn isolated_keys_follow_the_issuer_without_a_restart() {
     let mut namespace = Namespace::default();
     let mut kafka = with(&smallest(), "/clusterCa", settings());
-    annotate(&mut kafka, ottla_model::names::ISOLATE_KEYS, "true");
     let issuer = Issuer::new();
     publish(&mut namespace, &[&issuer]);
     namespace.reconcile(&mut kafka, &mut []);

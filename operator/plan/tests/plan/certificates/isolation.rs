@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::raw::{Kafka, KafkaNodePool};
-use ottla_model::ObjectKind;
 use ottla_model::names::{self, ISOLATE_KEYS};
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::{FORCE_RENEW, PrivateKey, Problem};
-use ottla_plan::adoption::{ADOPT, CONFIRMED, STAGE};
-use serde_json::json;
+use ottla_plan::release::RELEASE;
+use serde::Deserialize;
+use serde_json::{Value, json};
 
-use super::{CERTIFICATE, ask, check_said, restarts, secret, several};
-use crate::support::strimzi::Strimzi;
-use crate::support::{Namespace, annotate, parsed, pool, smallest};
+use super::{CERTIFICATE, KEY, ask, check_said, restarts, secret, several};
+use crate::support::{Namespace, annotate, parsed, pool, pooled, state};
 
 const PLAIN: &str = "my-cluster-dual-node-certs";
 const PASSWORDS: &str = "my-cluster-dual-node-passwords";
@@ -19,9 +19,7 @@ const KEYS: &str = "my-cluster-dual-node-keys";
 const CONFIG: &str = "my-cluster-dual-config";
 
 fn isolated() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
-    let (mut namespace, mut kafka, mut pools) = several();
-    annotate(&mut kafka, ISOLATE_KEYS, "true");
-    roll(&mut namespace, &mut kafka, &mut pools);
+    let (namespace, kafka, pools) = several();
     check(&namespace);
     (namespace, kafka, pools)
 }
@@ -38,8 +36,6 @@ pub(super) fn check(namespace: &Namespace) {
     for (name, pod) in namespace.world.pods() {
         let pool = pod.label(names::POOL_NAME).unwrap();
         let [source, of_passwords, keys] = names::pool_secrets("my-cluster", pool);
-        let config = names::pool_config("my-cluster", pool);
-        assert_eq!(owners(namespace, &source), [of_passwords.as_str(), keys.as_str(), config.as_str()]);
         let passwords = namespace.data(&of_passwords);
         assert_eq!(BTreeSet::from_iter(passwords.values()).len(), passwords.len());
         let volumes = pod.body()["spec"]["volumes"].as_array().unwrap();
@@ -56,93 +52,64 @@ pub(super) fn check(namespace: &Namespace) {
     }
 }
 
-/// Returns the names of a Secret's owners. Asserts that no reference is to a lost object.
-fn owners(namespace: &Namespace, name: &str) -> Vec<String> {
-    let metadata = |kind: ObjectKind, name: &str| namespace.world.named(kind, name).unwrap()["metadata"].clone();
-    let mut found = Vec::new();
-    for owner in metadata(ObjectKind::Secret, name)["ownerReferences"].as_array().unwrap() {
-        let name = owner["name"].as_str().unwrap();
-        let kind = if owner["kind"] == "Secret" { ObjectKind::Secret } else { ObjectKind::ConfigMap };
-        assert!(owner["kind"] == "Kafka" || owner["uid"] == metadata(kind, name)["uid"], "{owner}");
-        found.push(name.to_owned());
-    }
-    found
+/// Returns three nodes that release 1.0 has made, under this operator and held.
+fn held(isolation: &str) -> (Namespace, Kafka, [KafkaNodePool; 1]) {
+    let (mut namespace, mut kafka) = (Namespace::default(), pooled());
+    let mut pools = [pool("dual", 3, &json!(["controller", "broker"]))];
+    let own = std::mem::replace(&mut namespace.settings.operator_version, "1.0.0".to_owned());
+    annotate(&mut kafka, ISOLATE_KEYS, isolation);
+    annotate(&mut kafka, RELEASE, "hold");
+    namespace.converge(&mut kafka, &mut pools);
+    namespace.settings.operator_version = own;
+    (namespace, kafka, pools)
 }
 
 #[test]
-fn the_guard_against_a_rollback_is_restored_and_ends_with_the_isolation() {
-    assert_eq!(owners(&several().0, PLAIN), ["my-cluster"]);
-    let (mut namespace, mut kafka, mut pools) = isolated();
-    let has_note = |namespace: &Namespace| {
-        namespace.world.get(&secret(PLAIN)).unwrap()["metadata"]["annotations"]["kubernetes.io/description"].is_string()
+fn plain_keys_that_release_1_0_gave_to_other_objects_of_their_pool_are_taken_back() {
+    let (namespace, kafka, pools) = held("true");
+    let before = namespace.world.get(&secret(PLAIN)).unwrap().clone();
+    let all = [("Secret", PASSWORDS), ("Secret", KEYS), ("ConfigMap", CONFIG)];
+    // The garbage collector removes the references to lost objects.
+    for owners in [&all[..], &all[..1], &all[2..]] {
+        let (mut namespace, mut kafka, mut pools) = (namespace.clone(), kafka.clone(), pools.clone());
+        let owners = owners.iter().map(|(kind, name)| json!({"kind": kind, "name": name, "uid": name}));
+        namespace.edit(secret(PLAIN), |body| body["metadata"]["ownerReferences"] = owners.clone().collect());
+        assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+        let after = namespace.world.get(&secret(PLAIN)).unwrap();
+        assert_eq!(after["metadata"]["ownerReferences"][0]["kind"], "Kafka");
+        assert_eq!(after["data"], before["data"]);
+        check(&namespace);
+    }
+}
+
+#[test]
+fn the_objects_of_release_1_0_stay_while_it_is_held_and_keep_their_keys_in_the_upgrade() {
+    let mut namespace = Namespace::default();
+    for document in serde_yaml::Deserializer::from_str(include_str!("../../worlds/isolated-keys.yaml")) {
+        namespace.world.insert(Object::observed(Value::deserialize(document).unwrap()).unwrap());
+    }
+    namespace.settle();
+    let (mut kafka, mut pools) = (pooled(), [pool("dual", 3, &json!(["controller", "broker"]))]);
+    kafka.status = json!({"operatorLastSuccessfulVersion": "1.0.0"}).into();
+    annotate(&mut kafka, ISOLATE_KEYS, "true");
+    annotate(&mut kafka, RELEASE, "hold");
+    let keys = |namespace: &Namespace| {
+        let secrets = [PASSWORDS, KEY, CERTIFICATE].map(|name| namespace.data(name));
+        (secrets, [PLAIN, KEYS].map(|name| namespace.entry(name, "my-cluster-dual-0.pem")))
     };
-    namespace.edit(secret(PLAIN), |body| body["metadata"]["ownerReferences"] = json!([]));
+    let nodes = |namespace: &Namespace| {
+        let template = namespace.world.stateful_set("my-cluster-dual").unwrap().template().body().clone();
+        (template, namespace.world.named(ObjectKind::ConfigMap, CONFIG).unwrap()["data"].clone())
+    };
+    let before = (keys(&namespace), nodes(&namespace));
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
-    assert_eq!(owners(&namespace, PLAIN), [PASSWORDS, KEYS, CONFIG]);
-    assert!(has_note(&namespace));
+    assert_eq!((keys(&namespace), nodes(&namespace)), before);
+    assert_eq!(namespace.world.get(&secret(PLAIN)).unwrap()["metadata"]["ownerReferences"][0]["kind"], "Kafka");
 
-    kafka.metadata.annotations.as_mut().unwrap().remove(ISOLATE_KEYS);
-    roll(&mut namespace, &mut kafka, &mut pools);
-    assert_eq!(owners(&namespace, PLAIN), ["my-cluster"]);
-    assert!(!has_note(&namespace));
-}
-
-#[test]
-fn plain_keys_do_not_depend_on_secrets_of_an_earlier_kafka() {
-    let (mut namespace, mut kafka, mut pools) = isolated();
-    for name in [PASSWORDS, KEYS] {
-        namespace.edit(secret(name), |body| body["metadata"]["ownerReferences"][0]["uid"] = json!("earlier"));
-    }
-    namespace.reconcile(&mut kafka, &mut pools);
-    assert_eq!(owners(&namespace, PLAIN), [CONFIG]);
-    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
-    check(&namespace);
-}
-
-#[test]
-fn plain_keys_and_their_guard_outlive_both_other_secrets() {
-    let (mut namespace, mut kafka, mut pools) = isolated();
-    let before = namespace.entry(PLAIN, "my-cluster-dual-0.pem");
-    for name in [PASSWORDS, KEYS] {
-        namespace.world.remove(&secret(name)).unwrap();
-        // The garbage collector removes the reference, or the object if no other owner is left.
-        namespace.edit(secret(PLAIN), |body| {
-            body["metadata"]["ownerReferences"].as_array_mut().unwrap().retain(|owner| owner["name"] != name);
-        });
-    }
-    assert_eq!(owners(&namespace, PLAIN), [CONFIG]);
-    namespace.reconcile(&mut kafka, &mut pools);
-    assert_eq!(owners(&namespace, PLAIN), [CONFIG]);
+    annotate(&mut kafka, RELEASE, "follow");
     roll(&mut namespace, &mut kafka, &mut pools);
     check(&namespace);
-    assert_eq!(namespace.entry(PLAIN, "my-cluster-dual-0.pem"), before);
-}
-
-/// An earlier operator deletes the pod sets of a confirmed cluster, and then refuses to create anything.
-#[test]
-fn a_confirmed_adoption_has_its_stateful_sets_at_every_step() {
-    for mut cluster in [Strimzi::new(), Strimzi::without_broker(4)] {
-        cluster.annotate(ISOLATE_KEYS, "true");
-        let progress = cluster.ask("true");
-        assert!(progress.starts_with("Adopted 5 of 5"), "{progress}");
-        assert_eq!(cluster.namespace.world.of_kind(ObjectKind::StatefulSet).count(), 0);
-        cluster.annotate(ADOPT, "confirm");
-        for _ in 0..200 {
-            if !cluster.step() {
-                break;
-            }
-            let count = cluster.namespace.world.of_kind(ObjectKind::StatefulSet).count();
-            assert!(count == 2 || cluster.kafka.annotation(STAGE) != Some(CONFIRMED));
-            assert_eq!(owners(&cluster.namespace, "my-cluster-b-node-certs").len(), 3, "the guard stays");
-            if 0 < count {
-                // It is too late to return.
-                cluster.annotate(ADOPT, "false");
-            }
-        }
-        assert_eq!(cluster.kafka.annotation(STAGE), Some(CONFIRMED));
-        cluster.finish();
-        check(&cluster.namespace);
-    }
+    assert_eq!((keys(&namespace), state(kafka.status.json()).as_str()), (before.0, "Ready"));
 }
 
 #[test]
@@ -202,13 +169,20 @@ fn lost_passwords_are_replaced_before_the_keys_and_roll_the_pool() {
 }
 
 #[test]
-fn pods_keep_their_provider_until_they_have_restarted_without_isolation() {
-    let (mut namespace, mut kafka, mut pools) = isolated();
+fn an_upgrade_isolates_the_keys_and_pods_keep_their_provider_on_the_way_back() {
+    let (mut namespace, mut kafka, mut pools) = held("false");
     let is_declared = |namespace: &Namespace| {
         let config = namespace.world.named(ObjectKind::ConfigMap, CONFIG).unwrap();
         config["data"].to_string().contains("config.providers=ottla-key")
     };
-    annotate(&mut kafka, ISOLATE_KEYS, "false");
+    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    assert!(namespace.world.get(&secret(KEYS)).is_none());
+    annotate(&mut kafka, RELEASE, "follow");
+    roll(&mut namespace, &mut kafka, &mut pools);
+    check(&namespace);
+    check_said(&kafka, "which always isolates the keys (got false); remove it");
+
+    annotate(&mut kafka, RELEASE, "1.0.0");
     namespace.reconcile(&mut kafka, &mut pools);
     assert!(is_declared(&namespace));
     roll(&mut namespace, &mut kafka, &mut pools);
@@ -226,15 +200,5 @@ fn the_secrets_of_a_deleted_pool_are_deleted() {
         namespace.converge(&mut kafka, &mut pools[..count]);
         let names = names::pool_secrets("my-cluster", "extra");
         assert_eq!(names.map(|name| namespace.world.get(&secret(&name)).is_some()), [exists; 3]);
-    }
-}
-
-#[test]
-fn keys_are_isolated_by_default_after_release_1_0() {
-    for (version, expected) in [("1.0.0", false), ("1.1.0", true)] {
-        let mut namespace = Namespace::default();
-        version.clone_into(&mut namespace.settings.operator_version);
-        let objects = namespace.plan(&smallest(), &[]).objects;
-        assert_eq!(objects.iter().any(|object| object.key == secret("my-cluster-kafka-node-keys")), expected);
     }
 }

@@ -6,7 +6,7 @@ fn refused(kafka: &Kafka) -> Kafka {
     with(kafka, "/kafka/listeners", json!("many"))
 }
 
-/// Makes the operator's Secret look like that of an earlier release.
+/// Removes the last accepted spec from the operator's Secret, which lacks it if the spec is too large.
 fn remove_record(namespace: &mut Namespace) {
     let mut data = namespace.data(OPERATOR);
     data.remove("accepted.json").unwrap();

@@ -1,4 +1,4 @@
-//! Renewal and key replacement, step by step: in every order of events, with slow nodes, and with nodes of an earlier release.
+//! Renewal and key replacement, step by step: in every order of events, and with slow nodes.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +41,13 @@ fn outline(namespace: &Namespace) -> String {
     }
     let secrets = [OPERATOR, "my-cluster-brokers-node-certs", "my-cluster-voters-node-certs"];
     let stored = secrets.map(|name| ["ca.crt", "clients-ca.crt"].map(|entry| namespace.entry(name, entry)));
-    for file in stored.iter().flatten().chain(namespace.keystores.values().flatten()) {
+    let mounted = ["brokers", "voters"].map(|pool| namespace.data(&format!("my-cluster-{pool}-node-keys")));
+    for file in stored
+        .iter()
+        .flatten()
+        .chain(mounted.iter().flat_map(BTreeMap::values))
+        .chain(namespace.keystores.values().flatten())
+    {
         for certificate in parsed(file).iter() {
             text += &format!("{} {},", certificate.subject, certificate.expires.0);
         }
@@ -174,34 +180,6 @@ fn neither_time_nor_silence_ends_a_step() {
         namespace.silence = None;
         namespace.converge(&mut kafka, &mut pools);
         assert_eq!(namespace.data(name).len(), 1);
-    }
-}
-
-#[test]
-fn nodes_that_cannot_report_are_restarted_for_a_new_key_only_and_only_until_they_can() {
-    // The request, after how many restarts the nodes are upgraded, and how many restarts there are.
-    let never = usize::MAX;
-    let cases = [(CERTIFICATE, RENEW, never, 0), (KEY, REPLACE, never, 6), (CLIENTS_KEY, REPLACE, never, 2)];
-    for (name, request, upgrade, expected) in cases.into_iter().chain((1..6).map(|count| (KEY, REPLACE, count, count)))
-    {
-        let (mut namespace, mut kafka, mut pools) = cluster();
-        namespace.has_old_nodes = true;
-        for pod in namespace.stale.clone() {
-            // An earlier release did not write this annotation.
-            let annotation = "ottla.io/clients-ca-key-generation";
-            namespace.act(&Action::Annotate { key: ObjectKind::Pod.named(pod), annotation, value: None });
-        }
-        ask(&mut namespace, name, request);
-        let mut plans: Vec<Plan> = Vec::new();
-        while !plans.last().is_some_and(Plan::is_settled) {
-            assert!(plans.len() < 30, "it never ends");
-            plans.push(namespace.reconcile(&mut kafka, &mut pools));
-            check_mutual_trust(&namespace);
-            if restarts(&plans) == upgrade {
-                (namespace.has_old_nodes, namespace.stale) = (false, BTreeSet::new());
-            }
-        }
-        assert_eq!((restarts(&plans), namespace.data(CERTIFICATE).len()), (expected, 3), "{request} of {name}");
     }
 }
 

@@ -13,7 +13,7 @@ fn fall_behind(namespace: &mut Namespace, name: &str) {
 }
 
 fn after_one_node(mut rig: Rig) -> Rig {
-    annotate(&mut rig.kafka, RELEASE, "1.0.0");
+    annotate(&mut rig.kafka, RELEASE, "1.1.0");
     rig.restart_one();
     rig
 }
@@ -38,9 +38,9 @@ fn each_new_fault_stops_the_upgrade_until_it_is_gone() {
         assert_eq!(rig.wait(300_000), NONE);
         rig.assert_says(
             PENDING,
-            &format!("CheckFailed: the upgrade to 1.0.0 has stopped after 1 of 3 nodes, because {why}"),
+            &format!("CheckFailed: the upgrade to 1.1.0 has stopped after 1 of 3 nodes, because {why}"),
         );
-        assert_eq!(rig.kafka.status.json()["release"], "0.1.0");
+        assert_eq!(rig.kafka.status.json()["release"], "1.0.0");
         rig.namespace = begun.namespace.clone();
         assert_eq!(rig.run(), PODS[1..]);
     }
@@ -61,7 +61,7 @@ fn the_faults_that_a_cluster_had_before_do_not_count() {
 fn faults_are_recorded_until_the_first_restart() {
     let mut rig = Rig::held();
     rig.namespace.silence = Some("timed out".to_owned());
-    assert_eq!(rig.ask(RELEASE, "1.0.0"), NONE);
+    assert_eq!(rig.ask(RELEASE, "1.1.0"), NONE);
     rig.namespace.silence = None;
     fall_behind(&mut rig.namespace, "orders-0");
     assert_eq!(rig.run(), PODS);
@@ -71,9 +71,9 @@ fn faults_are_recorded_until_the_first_restart() {
 fn a_return_that_is_withdrawn_does_not_get_around_the_check() {
     let mut rig = after_one_node(Rig::held());
     fall_behind(&mut rig.namespace, "orders-0");
-    annotate(&mut rig.kafka, RELEASE, "0.1.0");
+    annotate(&mut rig.kafka, RELEASE, "1.0.0");
     rig.namespace.reconcile(&mut rig.kafka, &mut rig.pools);
-    assert_eq!([rig.ask(RELEASE, "1.0.0"), rig.wait(HOUR_MS)], [NONE; 2]);
+    assert_eq!([rig.ask(RELEASE, "1.1.0"), rig.wait(HOUR_MS)], [NONE; 2]);
     rig.assert_says(PENDING, "CheckFailed");
 }
 
@@ -92,16 +92,16 @@ fn after_a_crash_the_owner_goes_on_goes_back_or_gives_the_node_more_memory() {
     let crash = |pod: &mut Value| pod["status"]["containerStatuses"] = json!([{"name": "kafka", "lastState": exit}]);
     rig.namespace.edit(ObjectKind::Pod.named(PODS[0]), crash);
     assert_eq!(rig.ask(SKIP_CHECK, "true"), NONE);
-    rig.assert_says("Warning", "must be the version of this upgrade, 1.0.0 (got \"true\")");
+    rig.assert_says("Warning", "must be the version of this upgrade, 1.1.0 (got \"true\")");
     rig.assert_says(
         PENDING,
         "because the node of pod my-cluster-a-1 has exited (OOMKilled); to go on, remove the cause or set the annotation \
-         ottla.io/skip-upgrade-check to 1.0.0; to go back, set the annotation ottla.io/release to 0.1.0",
+         ottla.io/skip-upgrade-check to 1.1.0; to go back, set the annotation ottla.io/release to 1.0.0",
     );
-    assert_eq!(rig.clone().ask(SKIP_CHECK, "1.0.0"), PODS[1..]);
+    assert_eq!(rig.clone().ask(SKIP_CHECK, "1.1.0"), PODS[1..]);
     assert_eq!(rig.clone().edit("/kafka/resources", json!({"limits": {"memory": "8Gi"}})), PODS);
-    assert_eq!(rig.ask(RELEASE, "0.1.0"), PODS[..1]);
-    rig.assert_runs("0.1.0");
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), PODS[..1]);
+    rig.assert_runs("1.0.0");
 }
 
 #[test]
@@ -113,10 +113,10 @@ fn a_release_that_does_not_start_is_replaced_by_the_next() {
     rig.assert_says(PENDING, "pod my-cluster-a-1 is not ready (ErrImagePull)");
     rig.namespace.is_without_image = false;
     let mut corrected = rig.clone();
-    corrected.namespace.settings.image = "mirrored:1.0.0".to_owned();
+    corrected.namespace.settings.image = "mirrored:1.1.0".to_owned();
     assert_eq!([corrected.run(), corrected.wait(HOUR_MS)].concat(), PODS);
-    rig.install("1.0.1");
-    assert_eq!([rig.ask(RELEASE, "1.0.1"), rig.wait(HOUR_MS)].concat(), PODS);
-    rig.assert_runs("1.0.1");
-    assert_eq!(rig.ask(RELEASE, "0.1.0"), PODS);
+    rig.install("1.1.1");
+    assert_eq!([rig.ask(RELEASE, "1.1.1"), rig.wait(HOUR_MS)].concat(), PODS);
+    rig.assert_runs("1.1.1");
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), PODS);
 }

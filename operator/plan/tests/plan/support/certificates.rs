@@ -31,11 +31,32 @@ pub fn trusts(truststore: &[u8], keystore: &[u8]) -> bool {
     TRUSTED.with_borrow_mut(|known| *known.entry([truststore.to_vec(), keystore.to_vec()]).or_insert_with(verify))
 }
 
+/// Returns the key from which every pool derives its first passwords. Pod templates have their id, so it must not be random.
+pub(super) fn seed() -> ottla_pki::PrivateKey {
+    const PEM: &str = "-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgZo902MUd4WAsmvbk
+wc36BnVXMRftdop/4qoyrpZS8IehRANCAATR38HhrdA+9NcFqqBxSX9hCzrRKy7v
+9Zy3yMUmDNRnVgQnZwcc5FaeizWfifXIhnaGwC0InBjytjG89K/ok316
+-----END PRIVATE KEY-----
+";
+    ottla_pki::PrivateKey::read(PEM.as_bytes()).expect("it is a key")
+}
+
 impl Namespace {
+    /// Returns whether a key is wanted for the passwords of a pool that has never had any.
+    pub(super) fn is_first_seed(&self, holder: &str) -> bool {
+        holder.strip_suffix("-node-passwords").is_some_and(|set| !self.has_encrypted_keys(set))
+    }
+
+    fn has_encrypted_keys(&self, set: &str) -> bool {
+        self.world.named(ottla_model::ObjectKind::Secret, &format!("{set}-node-keys")).is_some()
+    }
+
     /// Lets a node read its mounted Secret.
     pub fn load_certificates(&mut self, pod: &str) {
         let (set, _) = pod.rsplit_once('-').expect("a pod is named after its set");
-        let files = entries(pod).map(|entry| self.entry(&format!("{set}-node-certs"), &entry));
+        let mounted = if self.has_encrypted_keys(set) { "node-keys" } else { "node-certs" };
+        let files = entries(pod).map(|entry| self.entry(&format!("{set}-{mounted}"), &entry));
         self.keystores.insert(pod.to_owned(), files);
     }
 
@@ -59,7 +80,7 @@ impl Namespace {
             let value = loaded[..count].iter().map(Certificate::fingerprint).collect::<Vec<_>>().join(",");
             Some((key.clone(), Setting { value: Some(value), is_dynamic: false, is_per_broker: false }))
         };
-        Ok(keys.iter().filter(|_| !self.has_old_nodes).filter_map(report).collect())
+        Ok(keys.iter().filter_map(report).collect())
     }
 }
 

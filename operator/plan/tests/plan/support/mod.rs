@@ -129,8 +129,6 @@ pub struct Namespace {
     pub keystores: BTreeMap<String, [Vec<u8>; 3]>,
     /// Pods that do not load changed certificates by themselves.
     pub stale: BTreeSet<String>,
-    /// Whether nodes run a release that reports no fingerprints.
-    pub has_old_nodes: bool,
     /// Whether requests for RSA keys are honoured. Otherwise all keys are elliptic, which is faster.
     pub makes_rsa: bool,
     /// The dynamic settings, cluster-wide and per broker.
@@ -263,6 +261,9 @@ impl Namespace {
             Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
             Question::Custody { .. } | Question::Connectors => unreachable!("only workers and bridges follow a Kafka"),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
+            Question::PrivateKey { holder, .. } if self.is_first_seed(holder) => {
+                Answer::PrivateKey(certificates::seed())
+            }
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())
             }

@@ -58,7 +58,6 @@ fn nodes_wait_for_their_certificates_and_can_return_or_be_confirmed() {
 #[test]
 fn adopted_nodes_have_isolated_keys_and_a_return_deletes_them() {
     let (mut cluster, issuer) = cluster();
-    cluster.annotate(ottla_model::names::ISOLATE_KEYS, "true");
     cluster.ask("true");
     issuer.issue(&mut cluster.namespace);
     let progress = cluster.ask("true");
