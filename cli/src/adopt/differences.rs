@@ -60,6 +60,15 @@ const DIFFERENCES: &[Difference] = &[
          rbac.resizePods. Storage overrides give no new claim its class.",
     ),
     (
+        "replicas",
+        |cluster| {
+            let keys = ["default.replication.factor", "min.insync.replicas"];
+            keys.iter().any(|key| cluster.spec.cluster().setting(key).is_none())
+        },
+        "New topics get up to three replicas. After the confirmation, three brokers get a min.insync.replicas of 2, \
+         unless a topic has two replicas. To prevent that, set default.replication.factor and min.insync.replicas to 1.",
+    ),
+    (
         "deleted topics",
         |cluster| cluster.spec.cluster().setting("ottla.trash.retention.ms").is_none(),
         "Brokers keep the records of a deleted topic for a day, while their disks have room. To erase them at once, \
@@ -132,7 +141,8 @@ const DIFFERENCES: &[Difference] = &[
         "mirrors",
         |cluster| cluster.followers.contains(&Kind::KafkaMirrorMaker2),
         "A mirror runs without Java unless it needs it. Its workers have the same limits as Connect's. A failed \
-         task makes the resource NotReady.",
+         task makes the resource NotReady. Without Java, a permission that the source revokes leaves the target, unless \
+         ottla.revoke.acls is false. With Java, ACLs are copied only if sync.topic.acls.enabled is true.",
     ),
 ];
 

@@ -6,14 +6,14 @@
 //!
 //! A rule changes none of its inputs, and leaves out the parts that it does not need. Its parameters name the rules
 //! that must run before it. If it completes an earlier result, it takes that by value. A rule that only adds findings is
-//! called `inspect`. The exception is `founding::decide`: validation calls it, and it limits the pools' started nodes.
+//! called `inspect`. The exceptions are `founding::decide` and `copies::complete`, which validation calls to complete the spec.
 //!
 //! Findings are reported in the order in which the rules run. Steps are returned instead, because the order of a plan's
 //! actions is another one.
 //!
 //! | subject | rules |
 //! |---|---|
-//! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics` |
+//! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics`, `copies` |
 //! | volumes | `add_volume`, `remove_volume`, [`growth`], `resizing`, `new_disks` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
@@ -33,6 +33,7 @@ pub(crate) mod checks;
 pub mod client_zones;
 pub mod console;
 pub(crate) mod controllers;
+pub(crate) mod copies;
 pub(crate) mod default_quotas;
 pub mod detached;
 pub(crate) mod evictions;

@@ -44,6 +44,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let (copies, replicating) = internal_topics::decide(pass, &spec, &nodes);
     let (may_have_default_quotas, limiting) = default_quotas::decide(pass, &spec, &nodes, findings);
     let (nodes, emptying, shrinking) = remove_volume::decide(pass, &spec, nodes, findings);
+    let spec = crate::rules::copies::decide(pass, spec, &nodes, findings);
     let (cluster, certificates, log_levels, issuing) = assemble(pass, spec, nodes, listeners, findings);
     let (console, admitting) = console::decide(pass, &cluster, findings);
     let (budget, labelling) = evictions::decide(pass, &cluster, &cluster.nodes, &upkeep, findings);

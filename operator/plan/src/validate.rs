@@ -90,6 +90,7 @@ pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
         crate::adoption::keep_user(&mut spec.draft.pools, world, settings);
         providers::declare(&mut spec.draft, &mut findings);
         trash::adjust_default(pass, spec);
+        crate::rules::copies::complete(pass, spec, &mut findings);
         spec.console = crate::rules::console::read(kafka, spec, settings, &mut findings);
         tenancy::inspect(kafka, &document.place(), settings, &mut findings);
         annotations::warn(kafka, world, &mut findings);

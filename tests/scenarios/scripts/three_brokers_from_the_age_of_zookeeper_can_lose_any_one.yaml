@@ -5,16 +5,6 @@ kafka/my-cluster:
     status: 'True'
     type: Ready
   - lastTransitionTime: …
-    message: 'spec.kafka.config["default.replication.factor"] is not set: new topics have one replica unless they ask for more, and are gone with the disk of its broker; set it to 3'
-    reason: KafkaDefaultReplicationFactor
-    status: 'True'
-    type: Warning
-  - lastTransitionTime: …
-    message: 'spec.kafka.config["min.insync.replicas"] is not set: records are acknowledged even while only one broker has them; set it to 2'
-    reason: KafkaMinInsyncReplicas
-    status: 'True'
-    type: Warning
-  - lastTransitionTime: …
     message: spec.kafka.config["log.message.format.version"] removed in Kafka 4.0; remove it, the cluster's metadata.version decides
     reason: KafkaConfiguration
     status: 'True'

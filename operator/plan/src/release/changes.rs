@@ -23,13 +23,15 @@ pub(crate) enum Change {
     IsolatedKeys,
     /// Brokers have a trash by default. Before, the operator configured it for the clusters that it founded.
     DefaultTrash,
+    /// New topics get up to three replicas by default, and a record needs two of them.
+    ThreeCopies,
 }
 
 impl Change {
     /// Returns the first series that has the change.
     fn since(self) -> Series {
         match self {
-            Change::IsolatedKeys | Change::DefaultTrash => (1, 1),
+            Change::IsolatedKeys | Change::DefaultTrash | Change::ThreeCopies => (1, 1),
         }
     }
 }

@@ -143,7 +143,6 @@ pub(super) fn read(
     for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4) {
         findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", place.field(&key).path()));
     }
-    warn_of_few_copies(place, &config, broker_count, findings);
     for (key, most) in DEFAULTS {
         // The minimum must leave one replica free to restart.
         let factor = key.strip_suffix("min.isr").and_then(|topic| config.get(&format!("{topic}replication.factor")));
@@ -151,7 +150,7 @@ pub(super) fn read(
         let count = factor.map_or(broker_count, |factor| factor.saturating_sub(1));
         config.entry((*key).to_owned()).or_insert_with(|| count.clamp(1, *most).to_string());
     }
-    // Kafka's default, written explicitly as Strimzi does.
+    // Kafka's default, written explicitly as Strimzi does. `rules::copies` raises it.
     config.entry("min.insync.replicas".to_owned()).or_insert_with(|| "1".to_owned());
     if !SESSION.iter().any(|(key, _)| config.contains_key(*key)) {
         config.extend(SESSION.map(|(key, value)| (key.to_owned(), value.to_owned())));
@@ -265,32 +264,6 @@ fn read_value(key: &str, place: &Place<'_>, findings: &mut Findings) -> Option<S
     match value.as_f64().filter(|number| is_whole && value.is_f64() && number.fract() == 0.0) {
         Some(number) => Some(format!("{number:.0}")),
         None => text,
-    }
-}
-
-/// Warns if a cluster of several brokers keeps Kafka's single-broker defaults, with which losing one broker loses
-/// records.
-fn warn_of_few_copies(
-    place: &Place<'_>,
-    config: &BTreeMap<String, String>,
-    broker_count: usize,
-    findings: &mut Findings,
-) {
-    let mut warn = |reason, key: &str, most: usize, consequence: &str| {
-        if !config.contains_key(key) {
-            let message = format!("{} is not set: {consequence}; set it to {most}", place.field(key).path());
-            findings.warn(&Subject::Kafka, reason, message);
-        }
-    };
-    if 1 < broker_count {
-        let consequence =
-            "new topics have one replica unless they ask for more, and are gone with the disk of its broker";
-        warn(Reason::DefaultReplicationFactor, "default.replication.factor", broker_count.min(3), consequence);
-    }
-    // With two brokers, a minimum of 2 would block writes whenever one of them restarts.
-    if 2 < broker_count {
-        let consequence = "records are acknowledged even while only one broker has them";
-        warn(Reason::MinInSyncReplicas, "min.insync.replicas", 2, consequence);
     }
 }
 

@@ -8,6 +8,7 @@ mod certificates;
 mod client_zones;
 mod console;
 mod convergence;
+mod copies;
 mod evictions;
 mod exporter;
 mod exposure;
