@@ -59,7 +59,7 @@ pub(crate) enum Action {
     /// Replace the password of a user.
     #[command(alias = "alter")]
     Update(NewPassword),
-    /// Delete the passwords of a user. Its rules, its quotas and its open connections stay.
+    /// Delete the passwords of a user, which ends its connections and tokens. Its rules and quotas stay.
     #[command(alias = "rm")]
     Delete {
         /// The user.

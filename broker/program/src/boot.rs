@@ -44,6 +44,7 @@ use crate::preflight::Trials;
 use crate::rack;
 use crate::random::seed;
 use crate::request_trace::keep_tracing;
+use crate::revocation::keep_revoking;
 use crate::security::Security;
 use crate::settings;
 use crate::shell::{Clocks, Reporters, Shell, keep_validators};
@@ -170,6 +171,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
     beside.spawn(kerberos.keep_refreshing(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
+    beside.spawn(keep_revoking(Arc::clone(&shell)));
     beside.spawn(config_file::keep_address_zones(Arc::clone(&shell), live.clone()));
     beside.spawn(keep_tracing(Arc::clone(&shell), live));
     if let Some(source) = options.keep.clone() {

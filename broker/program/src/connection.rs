@@ -25,6 +25,7 @@ use crate::listener::is_for_clients;
 use crate::login::Client;
 use crate::memory::{Caller, ClientMemory};
 use crate::metrics::Timing;
+use crate::revocation::Registration;
 use crate::scheduler::{has_had_its_turn, queue_time};
 use crate::shell::Shell;
 use crate::stream::Stream;
@@ -58,25 +59,28 @@ impl Limits {
     }
 }
 
-/// Serves a connection until it ends, and logs an abnormal end. `session` is set if the login can expire.
+/// Serves a connection until it ends, and logs an abnormal end. `session` is set after a SASL login.
 pub(crate) async fn serve(
     shell: &Shell,
     stream: &mut Stream,
     peer: &Peer,
     session: Option<Session>,
     limits: Limits,
-    activity: &Activity,
+    activity: &Arc<Activity>,
 ) {
     let report = |end: End| {
         let Some(reason) = end else { return };
         shell.traffic.refused.fetch_add(1, Ordering::Relaxed);
         shell.audit.on_closed(peer.address, &peer.listener.name, &reason);
     };
+    // This comes first, because opening may wait for the first request.
+    let registration = session.as_ref().and_then(|session| shell.revocable.register(session, activity));
     let (mut frames, mut out) = match Box::pin(open(shell, stream, peer, limits, activity)).await {
         Ok(opened) => opened,
         Err(end) => return report(end),
     };
-    let Err(end) = requests(shell, stream, (&mut frames, &mut out), peer, session, limits, activity).await;
+    let Err(end) =
+        requests(shell, stream, (&mut frames, &mut out), peer, (session, registration), limits, activity).await;
     report(end);
     drop(frames);
     let _ends_anyway = out.take_leave(stream).await;
@@ -92,17 +96,19 @@ pub(crate) fn refused(shell: &Shell, peer: SocketAddr, listener: &str, reason: &
 type End = Option<String>;
 
 /// Serves requests until the connection ends.
-async fn requests(
-    shell: &Shell,
+async fn requests<'a>(
+    shell: &'a Shell,
     stream: &mut Stream,
     (frames, out): (&mut Frames, &mut Output<'_>),
     peer: &Peer,
-    mut session: Option<Session>,
+    (mut session, mut registration): (Option<Session>, Option<Registration<'a>>),
     limits: Limits,
-    activity: &Activity,
+    activity: &Arc<Activity>,
 ) -> Result<Infallible, End> {
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
+    // Only a session that expires is checked for each request.
+    session.take_if(|session| !session.is_limited());
     loop {
         let frame = next_frame(stream, frames, out).await?;
         let is_early = !out.owed.is_empty();
@@ -117,6 +123,8 @@ async fn requests(
                     Ok(Some(frame)) => frame,
                     Ok(None) => {
                         peer.proof = session.proof();
+                        drop(registration);
+                        registration = shell.revocable.register(session, activity);
                         continue;
                     }
                     Err(reason) => {

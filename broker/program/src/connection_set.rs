@@ -60,7 +60,9 @@ pub(crate) struct Activity {
     pub(crate) last_request: AtomicU64,
     /// Set for a node on a listener that it shares with clients.
     pub(crate) is_node: AtomicBool,
-    /// Signals that the connection was evicted, or that its listener was removed.
+    /// Set if its user was deleted, or its delegation token is no longer valid.
+    pub(crate) is_revoked: AtomicBool,
+    /// Signals that the connection was evicted or revoked, or that its listener was removed.
     pub(crate) evicted: Notify,
 }
 

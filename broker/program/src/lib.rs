@@ -52,6 +52,7 @@ mod random;
 mod request_trace;
 mod reserve;
 mod responses;
+mod revocation;
 mod scheduler;
 mod security;
 mod send;

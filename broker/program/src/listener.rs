@@ -348,7 +348,12 @@ async fn connection(
                     shell.scheduler.run(|| is_client.then(|| activity.caller(user)), requests).await;
                 } => {}
                 () = activity.evicted.notified() => {
-                    let why = "max.connections is reached, and the least recently active client makes room for a broker";
+                    let why = if activity.is_revoked.load(Ordering::Acquire) {
+                        *shell.traffic.expired.lock().entry(served.listener.name.clone()).or_default() += 1;
+                        "its user was deleted, or its delegation token is no longer valid"
+                    } else {
+                        "max.connections is reached, and the least recently active client makes room for a broker"
+                    };
                     shell.audit.on_closed(address, &served.listener.name, unless_removed(why));
                 }
             }

@@ -81,10 +81,6 @@ impl Client<'_> {
             *self.shell.traffic.expired.lock().entry(self.peer.listener.name.clone()).or_default() += 1;
             return Err(Some("its session has ended, and the client did not log in again".to_owned()));
         }
-        if self.shell.apis.is_revoked(self.shell.clocks.now(), session) {
-            *self.shell.traffic.expired.lock().entry(self.peer.listener.name.clone()).or_default() += 1;
-            return Err(Some("its delegation token has expired".to_owned()));
-        }
         Ok(Some(frame))
     }
 

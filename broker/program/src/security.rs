@@ -46,7 +46,7 @@ pub(crate) struct Admitted {
     pub(crate) stream: Stream,
     /// The identity that requests are authorized as.
     pub(crate) peer: Peer,
-    /// The client's login, if it can expire.
+    /// The client's SASL login.
     pub(crate) session: Option<Session>,
 }
 
@@ -93,7 +93,7 @@ impl Security {
                 peer.proof = session.proof();
                 check_unreserved(shell, &peer)?;
                 shell.apis.on_login(shell.clocks.now(), &peer, Some(session.mechanism()));
-                Ok(Some(Admitted { stream, peer, session: Some(session).filter(Session::is_limited) }))
+                Ok(Some(Admitted { stream, peer, session: Some(session) }))
             }
             Ok(None) => Ok(None),
             Err(why) => {

@@ -21,6 +21,7 @@ use crate::memory::Memory;
 use crate::metrics::{Exposition, RequestTimes};
 use crate::request_trace::Tracer;
 use crate::reserve::BusyTime;
+use crate::revocation::Revocable;
 use crate::scheduler::Scheduler;
 use crate::threads::Threads;
 use crate::tls::Stores;
@@ -65,6 +66,7 @@ pub(crate) struct Shell {
     pub(crate) scheduler: Arc<Scheduler>,
     pub(crate) busy_time: BusyTime,
     pub(crate) traffic: Traffic,
+    pub(crate) revocable: Revocable,
     pub(crate) audit: AuditLog,
     pub(crate) tracer: Tracer,
     pub(crate) services: Arc<Services>,
@@ -124,6 +126,7 @@ impl Shell {
             busy_time: threads.busy_time.clone(),
             disks: Disks::new(threads),
             traffic: Traffic::default(),
+            revocable: Revocable::default(),
             tracer: Tracer::default(),
             audit,
             services,

@@ -95,6 +95,7 @@ impl Metadata {
     /// snapshot's last offset. A broker that has loaded the snapshot has then caught up with its own registration.
     pub(crate) fn settle_at(&mut self, end: Offset, epoch: LeaderEpoch) {
         self.advance(end, epoch);
+        self.image.credentials.forget_offsets();
         let last = Offset(end.0 - 1);
         for broker in Arc::make_mut(&mut self.image.cluster).brokers.values_mut().map(Arc::make_mut) {
             broker.registered_at = last;
@@ -202,7 +203,7 @@ fn apply(image: &mut Image, offset: Offset, record: &MetadataRecord<'_>) -> Resu
             former.map(drop).ok_or_else(|| format!("there is no access rule {}", record.id))
         }
         MetadataRecord::UserScramCredential(record) => {
-            image.credentials.set(record);
+            image.credentials.set(offset, record);
             Ok(())
         }
         MetadataRecord::RemoveUserScramCredential(record) => {

@@ -6,13 +6,16 @@ use std::time::{Duration, Instant};
 
 use ottla_config::{BrokerConfig, Properties};
 use ottla_peers::network::{Address, Network};
+use ottla_sasl::{salted_password, scram};
 use ottla_server::peers::TcpNetwork;
 use ottla_server::tls::Stores;
+use ottla_vocabulary::{Login, SaslMechanism, ScramMechanism, Secret};
+use ottla_wire::alter_user_scram_credentials_request::{ScramCredentialDeletion, ScramCredentialUpsertion};
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    CreateTopicsRequest, ErrorCode, MetadataRequest, MetadataResponse, SaslAuthenticateRequest,
-    SaslAuthenticateResponse, SaslHandshakeRequest,
+    AlterUserScramCredentialsRequest, CreateTopicsRequest, ErrorCode, MetadataRequest, MetadataResponse,
+    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -75,6 +78,64 @@ async fn a_request_that_comes_before_the_login_is_over_is_not_executed() {
     ask(&mut stream, &MetadataRequest { topics: None, ..Default::default() }, 12, 3).await;
     let answer = hear(&mut stream).await;
     assert_eq!(read::<MetadataResponse<'_>>(&answer, 12).1.topics.len(), 0);
+    broker.running.stop().await.unwrap();
+}
+
+const SCRAM: ScramMechanism = ScramMechanism::Sha256;
+
+fn upsertion(user: &'static str, password: &str) -> ScramCredentialUpsertion<'static> {
+    ScramCredentialUpsertion {
+        name: user.into(),
+        mechanism: SCRAM.code(),
+        iterations: 4096,
+        salt: b"salt".into(),
+        salted_password: salted_password(SCRAM, password, b"salt", 4096).into(),
+        ..Default::default()
+    }
+}
+
+/// Logs in with the password `pencil`, once the broker has learned it from the controller.
+async fn log_in_by_scram(broker: &Broker, user: &str) -> TcpStream {
+    let login =
+        Login { mechanism: SaslMechanism::Scram(SCRAM), user: user.to_owned(), password: Secret::new("pencil") };
+    for _ in 0..100 {
+        let mut stream = TcpStream::connect(broker.address).await.unwrap();
+        ask(&mut stream, &SaslHandshakeRequest { mechanism: SCRAM.name().into() }, 1, 1).await;
+        hear(&mut stream).await;
+        let mut say = async |message: Vec<u8>| {
+            ask(&mut stream, &SaslAuthenticateRequest { auth_bytes: message.into() }, 2, 2).await;
+            let answer = hear(&mut stream).await;
+            let (_, response) = read::<SaslAuthenticateResponse<'_>>(&answer, 2);
+            (response.error_code == 0).then(|| response.auth_bytes.to_vec())
+        };
+        let (first, begun) = scram::client::begin(SCRAM, &login, "nonce");
+        let (proof, _) = begun.prove(&say(first).await.unwrap()).unwrap();
+        if say(proof).await.is_some() {
+            return stream;
+        }
+    }
+    panic!("{user} cannot log in");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleting_a_user_closes_its_idle_connection_and_a_new_password_does_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let broker = guarded(folder.path(), &["sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256"]).await;
+    let mut admin = log_in(&broker).await;
+    let upsertions = vec![upsertion("carol", "pencil"), upsertion("dave", "pencil")].into();
+    ask(&mut admin, &AlterUserScramCredentialsRequest { upsertions, ..Default::default() }, 0, 3).await;
+    hear(&mut admin).await;
+    let (mut carol, mut dave) = (log_in_by_scram(&broker, "carol").await, log_in_by_scram(&broker, "dave").await);
+
+    let change = AlterUserScramCredentialsRequest {
+        upsertions: vec![upsertion("carol", "new")].into(),
+        deletions: vec![ScramCredentialDeletion { name: "dave".into(), mechanism: SCRAM.code() }].into(),
+    };
+    ask(&mut admin, &change, 0, 4).await;
+    let ended = tokio::time::timeout(Duration::from_secs(30), dave.read(&mut [0])).await;
+    assert_eq!(ended.expect("the connection is closed").unwrap(), 0);
+    ask(&mut carol, &MetadataRequest::default(), 12, 3).await;
+    hear(&mut carol).await;
     broker.running.stop().await.unwrap();
 }
 

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use ottla_authorization::policy::Caller;
 use ottla_config::BrokerConfig;
+use ottla_metadata::image::PasswordStamp;
 use ottla_replicas::fetch_sessions::LastFetch;
 use ottla_vocabulary::{NodeId, Principal, Secret};
 
@@ -54,6 +55,11 @@ impl Peer {
         self.software.get().map_or(("unknown", "unknown"), |[name, version]| (name, version))
     }
 
+    /// Returns the SCRAM password that the peer has logged in with, if it has used one.
+    pub(crate) fn password(&self) -> Option<PasswordStamp> {
+        if let Proof::Password(stamp) = self.proof { Some(stamp) } else { None }
+    }
+
     /// Identifies the connection among the open ones.
     pub(crate) fn connection(&self) -> (SocketAddr, String) {
         (self.address, self.listener.name.clone())
@@ -84,6 +90,8 @@ pub enum Proof {
     AccessToken(Arc<Secret>),
     /// Only the principal matters.
     Principal,
+    /// The peer logged in with this SCRAM password, and can manage tokens only until that is replaced.
+    Password(PasswordStamp),
     /// The peer logged in with a delegation token, so it cannot manage tokens.
     DelegationToken,
 }

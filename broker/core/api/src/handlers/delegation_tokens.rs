@@ -1,6 +1,7 @@
 //! CreateDelegationToken, RenewDelegationToken, ExpireDelegationToken and DescribeDelegationToken (KIP-48, KIP-373).
 //!
-//! All four need a client that has authenticated, and not with a token. A client needs no right for its own tokens.
+//! All four need a client that has authenticated, and neither with a token nor with a password that has been replaced since.
+//! A client needs no right for its own tokens.
 //! Creating a token for another owner needs CreateTokens on that user. Seeing the tokens of others needs Describe on
 //! the token or DescribeTokens on its owner. Logins with a token are in [`login`].
 
@@ -40,7 +41,11 @@ pub(crate) fn refusal(context: &Context<'_>) -> Option<Result<Encoded, Failure>>
         _ => return None,
     };
     let peer = context.peer;
-    let is_refused = matches!(peer.proof, Proof::DelegationToken) || peer.principal == Principal::anonymous();
+    let is_replaced = |stamp| !context.view.image.credentials.is_current(peer.principal.name(), stamp);
+    // The image of a controller's node may lack a password that the forwarding broker already has.
+    let has_old_password = !peer.is_forwarded && peer.password().is_some_and(is_replaced);
+    let is_refused =
+        has_old_password || matches!(peer.proof, Proof::DelegationToken) || peer.principal == Principal::anonymous();
     is_refused.then(|| refuse(context.head))
 }
 
@@ -61,7 +66,8 @@ pub(crate) fn create(
     budget.charge::<Principal>(request.renewers.len())?;
     let renewers =
         request.renewers.iter().map(|one| Principal::new(&one.principal_type, &one.principal_name)).collect();
-    let new = NewToken { owner, requester, renewers, lifetime_ms_max: request.max_lifetime_ms };
+    let password = context.peer.password();
+    let new = NewToken { owner, requester, password, renewers, lifetime_ms_max: request.max_lifetime_ms };
     let now = context.now.wall;
     let decision =
         controller.decide(context.view.config, |cluster, random| decide_create_token(cluster, random, new, now));

@@ -7,6 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use ottla_controller::ActiveController;
+use ottla_metadata::image::PasswordStamp;
 use ottla_vocabulary::{Principal, Secret};
 use ottla_waiting::MaybeReady;
 use ottla_wire::{
@@ -21,6 +22,8 @@ use crate::call::{
 
 /// The version of `DefaultPrincipalData`.
 const PRINCIPAL_VERSION: i16 = 0;
+/// The start of its tagged fields if they hold the stamp of a password: one field, the tag 10000, and eight bytes.
+const PASSWORD_FIELD: [u8; 4] = [1, 0x90, 0x4e, 8];
 
 /// Returns whether the API is forwarded: clients send it to brokers, but only the active controller can answer it.
 pub(crate) fn is_forwarded(api: ApiKey) -> bool {
@@ -59,6 +62,11 @@ pub(crate) fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     };
     let mut request_principal = PRINCIPAL_VERSION.to_be_bytes().to_vec();
     request_principal.extend(principal.to_bytes(PRINCIPAL_VERSION).expect("its version has all of its fields"));
+    if let Some(PasswordStamp(stamp)) = client.password() {
+        // The last byte is the empty list of tagged fields.
+        request_principal.pop();
+        request_principal.extend(PASSWORD_FIELD.into_iter().chain(stamp.to_be_bytes()));
+    }
     // The controller queries Keycloak with the client's token. Kafka leaves the format of a principal to plug-ins.
     if let Proof::AccessToken(token) = &client.proof {
         request_principal.extend(token.reveal().as_bytes());
@@ -86,7 +94,7 @@ pub(crate) fn unwrap_response(response: &EnvelopeResponse<'_>, head: Head) -> Op
             Some(Answer::Reply(Reply { bytes, splices: Vec::new(), mute_ms, errors }))
         }
         (code, _) => {
-            tracing::warn!(target: "ottla_api::envelope", "the controller rejected a forwarded request: {}", code.name());
+            tracing::warn!("the controller rejected a forwarded request: {}", code.name());
             Some(Answer::Close(Close::Refused(code)))
         }
     }
@@ -168,9 +176,15 @@ fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireE
             Err(_) => return Err(WireError::UnknownKey { what: "length of an address", key: 0 }),
         },
     };
-    let proof = match &bytes[reader.position()..] {
+    let (fields, rest) = bytes.split_at(reader.position());
+    let proof = match rest {
         _ if principal.token_authenticated => Proof::DelegationToken,
-        [] => Proof::Principal,
+        [] => match fields.split_last_chunk() {
+            Some((start, stamp)) if start.ends_with(&PASSWORD_FIELD) => {
+                Proof::Password(PasswordStamp(u64::from_be_bytes(*stamp)))
+            }
+            _ => Proof::Principal,
+        },
         token => Proof::AccessToken(Arc::new(Secret::new(String::from_utf8_lossy(token)))),
     };
     let principal = Principal::new(&principal.r#type, &principal.name);
@@ -187,6 +201,18 @@ mod tests {
 
     use super::*;
     use crate::call::served::SERVED;
+    use crate::call::{Listener, ListenerRole};
+
+    #[test]
+    fn the_controller_learns_which_password_a_client_has_used() {
+        let listener = Arc::new(Listener { name: "A".to_owned(), role: ListenerRole::Broker });
+        let peer = Peer::new(Principal::new("User", "carol"), ([127, 0, 0, 1], 1).into(), listener);
+        for password in [None, Some(PasswordStamp(0)), Some(PasswordStamp(u64::MAX - 7))] {
+            let client = Peer { proof: password.map_or(Proof::Principal, Proof::Password), ..peer.clone() };
+            let received = client_of(&peer, &wrap(&client, b"")).unwrap();
+            assert_eq!((received.password(), received.principal), (password, client.principal));
+        }
+    }
 
     #[test]
     fn every_forwarded_response_is_counted_and_gets_the_larger_throttle_time() {

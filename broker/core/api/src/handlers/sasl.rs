@@ -5,6 +5,7 @@
 //! [`Session`], which the client can renew on the same connection (KIP-368). Neither the text nor the timing of a
 //! refusal reveals which users exist. The shell enforces deadlines and delays refusals.
 
+mod basis;
 mod oauth;
 mod state;
 mod token;
@@ -13,12 +14,13 @@ use ottla_config::broker::sasl::MechanismConfig;
 use ottla_metadata::image::Account;
 use ottla_sasl::scram::server::{Challenged, First};
 use ottla_sasl::{SaslError, plain, random_text};
-use ottla_vocabulary::{Duration, Now, SaslMechanism, ScramMechanism};
+use ottla_vocabulary::{Duration, Now, Offset, SaslMechanism, ScramMechanism};
 use ottla_wire::{
     ApiKey, ErrorCode, Message, Reader, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
 };
 
+pub use self::basis::Basis;
 use self::state::{Attempt, Exchange, Identity, Progress, State};
 pub use self::state::{PendingLogin, Session, Step, Unvalidated, Validated};
 use crate::call::gssapi::Negotiated;
@@ -53,6 +55,7 @@ impl Apis {
         }
         let attempt = Attempt {
             now: now.instant,
+            listener: &peer.listener.name,
             sasl,
             credentials: &view.image.credentials,
             cluster_id: view.cluster_id,
@@ -195,11 +198,11 @@ impl Attempt<'_> {
             return Err(Refusal { for_client: why.clone(), why });
         }
         let progress = match (std::mem::take(&mut login.state), mechanism) {
-            (State::Challenged(_, user, challenged), _) => {
-                self.verify(&user, challenged, message).map_err(|error| (Some(user), error))
+            (State::Challenged(_, user, basis, challenged), _) => {
+                self.verify(&user, basis, challenged, message).map_err(|error| (Some(user), error))
             }
             (_, SaslMechanism::Scram(scram)) => self.challenge(exchange, scram, message),
-            (_, SaslMechanism::Plain) if enabled.oauth.is_none() => check_password(enabled, message),
+            (_, SaslMechanism::Plain) if enabled.oauth.is_none() => self.check_password(enabled, message),
             (state, SaslMechanism::Gssapi) => {
                 self.negotiate(state, exchange, enabled, message).map_err(|why| (None, SaslError::Kerberos(why)))
             }
@@ -212,8 +215,9 @@ impl Attempt<'_> {
                 login.state = state;
                 Ok((challenge, None))
             }
-            Progress::Done(answer, Identity { principal, lifetime, delegation_token, access_token }) => {
-                if renewed.is_some_and(|before| before.delegation_token.is_some() != delegation_token.is_some()) {
+            Progress::Done(answer, Identity { principal, lifetime, basis, access_token }) => {
+                let is_token = |basis: Option<&Basis>| matches!(basis, Some(Basis::DelegationToken(_)));
+                if renewed.is_some_and(|before| is_token(before.basis()) != is_token(basis.as_ref())) {
                     let why =
                         "Cannot switch between a password and a delegation token during re-authentication".to_owned();
                     return Err(Refusal { for_client: why.clone(), why });
@@ -224,10 +228,8 @@ impl Attempt<'_> {
                     return Err(Refusal { for_client: why.clone(), why });
                 }
                 let ends = enabled.session_max.into_iter().chain(lifetime).min().map(|lifetime| self.now + lifetime);
-                Ok((
-                    answer,
-                    Some(Session { principal, mechanism, began: self.now, ends, delegation_token, access_token }),
-                ))
+                let basis = basis.map(Box::new);
+                Ok((answer, Some(Session { principal, mechanism, began: self.now, ends, basis, access_token })))
             }
         }
     }
@@ -240,12 +242,19 @@ impl Attempt<'_> {
     ) -> Result<Progress, (Option<String>, SaslError)> {
         let first = First::read(message).map_err(|error| (None, error))?;
         let user = first.user().to_owned();
-        let credential = match first.uses_token() {
-            true => self.tokens.credential(mechanism, &user).map_err(|error| (Some(user.clone()), error))?,
-            false => self.credentials.challenge(&Account::new(&user, mechanism), mechanism, self.cluster_id),
+        let (credential, basis) = if first.uses_token() {
+            let credential = self.tokens.credential(mechanism, &user).map_err(|error| (Some(user.clone()), error))?;
+            (credential, Basis::DelegationToken(user.clone()))
+        } else {
+            // The defaults are those of a decoy, with which no login succeeds.
+            let account = Account::new(&user, mechanism);
+            let created_at = self.credentials.created_at(&account).unwrap_or(Offset::ZERO);
+            let password = self.credentials.stamp(&account).unwrap_or_default();
+            let credential = self.credentials.challenge(&account, mechanism, self.cluster_id);
+            (credential, Basis::Scram { account, created_at, password })
         };
         let (challenge, challenged) = first.challenge(mechanism, &credential, &random_text(self.random));
-        Ok(Progress::Challenge(challenge, State::Challenged(exchange, user, challenged)))
+        Ok(Progress::Challenge(challenge, State::Challenged(exchange, user, basis, challenged)))
     }
 
     /// Handles a GSSAPI message.
@@ -270,26 +279,34 @@ impl Attempt<'_> {
     }
 
     /// Verifies the client's final SCRAM message.
-    fn verify(&self, user: &String, challenged: Challenged, message: &[u8]) -> Result<Progress, SaslError> {
+    fn verify(
+        &self,
+        user: &String,
+        basis: Basis,
+        challenged: Challenged,
+        message: &[u8],
+    ) -> Result<Progress, SaslError> {
         let uses_token = challenged.uses_token();
         let signature = challenged.verify(message)?;
-        if !uses_token {
-            return Ok(Progress::Done(signature, Identity::user(user)));
+        let mut identity = Identity { basis: Some(basis), ..Identity::user(user) };
+        if uses_token {
+            let (token, lifetime) = self.tokens.get(user).ok_or(SaslError::WrongCredentials)?;
+            (identity.principal, identity.lifetime) = (token.owner.clone(), Some(lifetime));
         }
-        let (token, lifetime) = self.tokens.get(user).ok_or(SaslError::WrongCredentials)?;
-        let (principal, delegation_token) = (token.owner.clone(), Some(token.id.clone()));
-        Ok(Progress::Done(
-            signature,
-            Identity { principal, lifetime: Some(lifetime), delegation_token, access_token: None },
-        ))
+        Ok(Progress::Done(signature, identity))
     }
-}
 
-fn check_password(enabled: &MechanismConfig, message: &[u8]) -> Result<Progress, (Option<String>, SaslError)> {
-    let claim = plain::Claim::read(message).map_err(|error| (None, error))?;
-    match claim.verify(enabled.passwords.get(&claim.user)) {
-        Ok(()) => Ok(Progress::Done(Vec::new(), Identity::user(&claim.user))),
-        Err(error) => Err((Some(claim.user), error)),
+    fn check_password(
+        &self,
+        enabled: &MechanismConfig,
+        message: &[u8],
+    ) -> Result<Progress, (Option<String>, SaslError)> {
+        let claim = plain::Claim::read(message).map_err(|error| (None, error))?;
+        if let Err(error) = claim.verify(enabled.passwords.get(&claim.user)) {
+            return Err((Some(claim.user), error));
+        }
+        let basis = Some(Basis::Plain { listener: self.listener.to_owned(), user: claim.user.clone() });
+        Ok(Progress::Done(Vec::new(), Identity { basis, ..Identity::user(&claim.user) }))
     }
 }
 

@@ -114,7 +114,8 @@ pub(crate) fn alter(
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, decision.reply.clone())?;
-    let commit_point = controller.append(&decision.records, context.now);
+    // A user must not prevent its deletion by having more tokens than fit into a batch.
+    let commit_point = controller.append_independent(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
     Ok(Decided::once(commit_point, timeout, reply, move |code| {
         // A user that was already refused keeps its error. But a credential may be missing because of an earlier deletion

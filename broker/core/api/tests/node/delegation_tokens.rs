@@ -12,7 +12,7 @@ use ottla_wire::create_delegation_token_request::CreatableRenewers;
 use ottla_wire::frame::request_frame;
 use ottla_wire::*;
 
-use crate::sasl::{CONFIG, converse, set_password};
+use crate::sasl::{CONFIG, converse, delete_password, is_revoked, set_password};
 use crate::world::{Came, World, later, read};
 
 const TOKENS: &str = "delegation.token.secret.key=secret
@@ -161,11 +161,57 @@ fn a_session_ends_when_its_token_expires_or_is_revoked() {
     world.pass(4000);
     let [kept, revoked] = ids.each_ref().map(|id| log_in(world, &account(id)).unwrap());
     expire(world, &ids[1], -1).unwrap();
-    assert!(world.apis.is_revoked(world.now, &revoked) && !world.apis.is_revoked(world.now, &kept));
+    assert!(is_revoked(world, &revoked) && !is_revoked(world, &kept));
     world.pass(5999);
     assert!(!kept.has_ended(world.now.instant));
     world.pass(1);
-    assert!(kept.has_ended(world.now.instant));
+    assert!(kept.has_ended(world.now.instant) && is_revoked(world, &kept));
+}
+
+#[test]
+fn tokens_end_with_the_password_of_their_owner_or_requester() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut world(folder.path(), TOKENS);
+    let (owner_principal_type, owner_principal_name) = (Some("User".into()), Some("dave".into()));
+    let for_dave = CreateDelegationTokenRequest { owner_principal_type, owner_principal_name, ..Default::default() };
+    let issue = |world: &mut World| [create(world).unwrap(), create_by(world, &for_dave).unwrap()];
+    let are_valid =
+        |world: &World, ids: &[String; 2]| ids.each_ref().map(|id| world.node.image().tokens.get(id).is_some());
+
+    let ids = issue(world);
+    // Neither a first password nor the same one again replaces anything.
+    for user in ["carol", "carol", "dave"] {
+        set_password(world, user, "pencil");
+    }
+    assert_eq!(are_valid(world, &ids), [true, true]);
+    set_password(world, "dave", "new");
+    assert_eq!(are_valid(world, &ids), [true, false]);
+
+    let ids = issue(world);
+    set_password(world, "carol", "new");
+    assert_eq!(are_valid(world, &ids), [false, false]);
+
+    let ids = issue(world);
+    delete_password(world, "carol");
+    set_password(world, "carol", "new");
+    assert_eq!(are_valid(world, &ids), [false, false]);
+}
+
+#[test]
+fn a_connection_cannot_obtain_a_token_with_a_replaced_password() {
+    const REFUSAL: ErrorCode = ErrorCode::DelegationTokenRequestNotAllowed;
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut world(folder.path(), TOKENS);
+    set_password(world, "carol", "pencil");
+    world.peer.proof = log_in(world, "carol/pencil").unwrap().proof();
+    create(world).unwrap();
+    set_password(world, "carol", "new");
+    assert_eq!([create(world).err(), describe(world).err()], [Some(REFUSAL); 2]);
+    // A broker that does not know the new password yet forwards the request.
+    world.peer.is_forwarded = true;
+    assert_eq!(create(world), Err(REFUSAL));
+    world.peer.proof = log_in(world, "carol/new").unwrap().proof();
+    create(world).unwrap();
 }
 
 #[test]

@@ -43,6 +43,15 @@ pub(crate) fn set_password(world: &mut World, name: &'static str, password: &str
     alter(world, &AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() });
 }
 
+pub(crate) fn delete_password(world: &mut World, name: &'static str) {
+    let deletion = ScramCredentialDeletion { name: name.into(), mechanism: MECHANISM.code() };
+    alter(world, &AlterUserScramCredentialsRequest { deletions: vec![deletion].into(), ..Default::default() });
+}
+
+pub(crate) fn is_revoked(world: &World, session: &Session) -> bool {
+    world.apis.is_revoked(world.now, session.basis().unwrap())
+}
+
 fn alter(world: &mut World, request: &AlterUserScramCredentialsRequest<'_>) {
     let answer = world.ask(request, 0);
     let response: AlterUserScramCredentialsResponse<'_> = read(&answer, 0);
@@ -213,9 +222,23 @@ fn a_new_password_counts_at_once() {
     let lets_in = |world: &World, words: &[&str]| converse(world, PendingLogin::default(), words).is_ok();
     set_password(&mut world, "carol", "new");
     assert!(!lets_in(&world, &["SCRAM-SHA-512", "carol/pencil"]) && lets_in(&world, &["SCRAM-SHA-512", "carol/new"]));
-    let deletion = ScramCredentialDeletion { name: "carol".into(), mechanism: MECHANISM.code() };
-    alter(&mut world, &AlterUserScramCredentialsRequest { deletions: vec![deletion].into(), ..Default::default() });
+    delete_password(&mut world, "carol");
     assert!(!lets_in(&world, &["SCRAM-SHA-512", "carol/new"]));
+}
+
+#[test]
+fn a_session_survives_a_new_password_but_not_the_deletion_of_its_user() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut world(folder.path());
+    let log_in = |world: &World, words: [&str; 2]| converse(world, PendingLogin::default(), &words).unwrap();
+    let [carol, alice] = [["SCRAM-SHA-512", "carol/pencil"], ["PLAIN", "alice/pencil"]].map(|how| log_in(world, how));
+    set_password(world, "carol", "new");
+    assert!(!is_revoked(world, &carol));
+    delete_password(world, "carol");
+    assert!(is_revoked(world, &carol) && !is_revoked(world, &alice));
+    set_password(world, "carol", "pencil");
+    assert!(is_revoked(world, &carol), "a check that has missed the gap still notices it");
+    assert!(!is_revoked(world, &log_in(world, ["SCRAM-SHA-512", "carol/pencil"])));
 }
 
 #[test]

@@ -1,4 +1,7 @@
 //! AlterUserScramCredentials: sets and deletes passwords, separately for each user.
+//!
+//! A password that is deleted or replaced takes the user's delegation tokens with it. Kafka keeps them, so there a token
+//! that was created with a stolen password stays valid.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -6,9 +9,10 @@ use std::collections::btree_map::Entry;
 use ottla_sasl::{Credential, ITERATIONS_MAX, ITERATIONS_MIN};
 use ottla_vocabulary::ScramMechanism;
 use ottla_wire::alter_user_scram_credentials_request::{ScramCredentialDeletion, ScramCredentialUpsertion};
-use ottla_wire::{ErrorCode, RemoveUserScramCredentialRecord};
+use ottla_wire::{ErrorCode, MetadataRecord, RemoveUserScramCredentialRecord};
 
 use super::memory::Estimates;
+use super::tokens::revoke_tokens;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::Account;
 use crate::image::credentials::credential_record;
@@ -17,6 +21,8 @@ use crate::image::credentials::credential_record;
 pub type Results = BTreeMap<String, Result<(), Refusal>>;
 
 /// Deletes and sets credentials. A user that is named twice is not changed at all.
+///
+/// The records need not be appended as one batch, but in their order: tokens are removed before their password.
 pub fn decide_alter_scram_credentials(
     context: Context<'_>,
     deletions: &[ScramCredentialDeletion<'_>],
@@ -33,7 +39,23 @@ pub fn decide_alter_scram_credentials(
     let mut estimates = Estimates::new(context);
     let mut admit = |record| estimates.add_settings(std::slice::from_ref(&record)).map(|()| records.push(record));
     let results = decided.into_iter().map(|(user, made)| (user.to_owned(), made.and_then(&mut admit))).collect();
-    Decision::new(records, results)
+    let users = records.iter().filter_map(|record| user_losing_password(context, record)).collect();
+    let mut revocations = revoke_tokens(&context.image.tokens, &users);
+    revocations.extend(records);
+    Decision::new(revocations, results)
+}
+
+/// Returns the user whose password a record ends. A restore sets the same credential again, which ends nothing.
+fn user_losing_password<'a>(context: Context<'_>, record: &'a Record) -> Option<&'a str> {
+    match record {
+        MetadataRecord::RemoveUserScramCredential(removed) => Some(&removed.name),
+        MetadataRecord::UserScramCredential(new) => {
+            let account = Account { user: new.name.to_string(), mechanism: new.mechanism };
+            let old = context.image.credentials.get(&account)?;
+            (*old.stored_key != *new.stored_key).then_some(&new.name)
+        }
+        _ => None,
+    }
 }
 
 fn decide_once<'a>(

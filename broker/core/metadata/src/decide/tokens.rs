@@ -1,4 +1,6 @@
-//! Creates, renews and expires delegation tokens, and removes those that have expired.
+//! Creates, renews and expires delegation tokens, and removes those that have expired or lost their password.
+
+use std::collections::BTreeSet;
 
 use ottla_config::broker::tokens::TokenConfig;
 use ottla_sasl::TokenKey;
@@ -8,7 +10,7 @@ use ottla_wire::{ErrorCode, RemoveDelegationTokenRecord};
 use super::memory::Estimates;
 use super::place::Random;
 use super::{Context, Outcome, Record, Refusal, draw_id, outcome};
-use crate::image::{Token, Tokens};
+use crate::image::{PasswordStamp, Token, Tokens};
 
 /// The maximum number of tokens per requester. Creating a token needs no permission, and every node keeps it in memory.
 const TOKENS_PER_REQUESTER_MAX: usize = 10_000;
@@ -22,6 +24,8 @@ pub struct NewToken {
     pub owner: Principal,
     /// The sender of the request.
     pub requester: Principal,
+    /// The SCRAM password that the requester has logged in with, if it has used one.
+    pub password: Option<PasswordStamp>,
     /// The principals that may renew and expire the token, besides its owner.
     pub renewers: Vec<Principal>,
     /// The longest lifetime. Zero or less asks for the configured maximum.
@@ -46,10 +50,10 @@ pub fn decide_create_token(
     new: NewToken,
     now: Timestamp,
 ) -> Outcome<(Token, Vec<u8>)> {
-    let room = check(&new).and_then(|()| make_room(&context.image.tokens, &new.requester, now));
+    let room = check(context, &new).and_then(|()| make_room(&context.image.tokens, &new.requester, now));
     outcome(room.and_then(|removed| {
         let config = enabled(context)?;
-        let NewToken { owner, requester, renewers, lifetime_ms_max } = new;
+        let NewToken { owner, requester, renewers, lifetime_ms_max, .. } = new;
         let expires_max = after(now, lifetime_ms_max, config.lifetime_max);
         let expires = after(now, i64::MAX, config.validity).min(expires_max);
         let id = draw_id(random, |id| context.image.tokens.get(&id.to_string()).is_none()).to_string();
@@ -87,7 +91,21 @@ pub fn decide_sweep_tokens(context: Context<'_>, now: Timestamp) -> Vec<Record> 
     context.image.tokens.iter().filter(|(_, token)| token.has_expired(now)).map(|(_, token)| removal(token)).collect()
 }
 
-fn check(new: &NewToken) -> Result<(), Refusal> {
+/// Returns the records that remove the tokens that these users own or have requested.
+pub(super) fn revoke_tokens(tokens: &Tokens, users: &BTreeSet<&str>) -> Vec<Record> {
+    if users.is_empty() {
+        return Vec::new();
+    }
+    let is_named = |party: &Principal| party.kind() == "User" && users.contains(party.name());
+    let revoked = tokens.iter().filter(|(_, token)| is_named(&token.owner) || is_named(&token.requester));
+    revoked.map(|(_, token)| removal(token)).collect()
+}
+
+fn check(context: Context<'_>, new: &NewToken) -> Result<(), Refusal> {
+    // The broker has checked this too, but it learns of a new password later than the controller.
+    if new.password.is_some_and(|stamp| !context.image.credentials.is_current(new.requester.name(), stamp)) {
+        return Err(Refusal::of(ErrorCode::DelegationTokenRequestNotAllowed));
+    }
     // A record joins type and name with a colon, so a type with a colon would be read back as another principal.
     if new.owner.kind().contains(':') || new.renewers.iter().any(|renewer| renewer.kind() != "User") {
         return Err(Refusal::of(ErrorCode::InvalidPrincipalType));

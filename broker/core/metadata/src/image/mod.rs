@@ -20,7 +20,7 @@ use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
 
 pub use cluster::{Broker, Cluster, Controller, Endpoint, LevelRange};
 pub use configs::{Configs, Resource, ResourceType, Settings};
-pub use credentials::{Account, Credentials};
+pub use credentials::{Account, Credentials, PasswordStamp};
 pub use ottla_config::features::{self, Features, MetadataVersion};
 pub use partition::{LeaderRecovery, Partition, directory};
 pub use tokens::{Token, Tokens};

@@ -138,7 +138,8 @@ fn tokens_and_the_settings_of_groups_and_topics_leave_room_for_administrators() 
     });
     let of_tokens = filled(45, |controller, user| {
         let owner = Principal::new("User", "alice");
-        let new = NewToken { owner, requester: Principal::new("User", user), renewers: vec![], lifetime_ms_max: 0 };
+        let requester = Principal::new("User", user);
+        let new = NewToken { owner, requester, password: None, renewers: vec![], lifetime_ms_max: 0 };
         controller
             .decide(|context, _, dice| decide_create_token(context, &mut || next(dice), new, Timestamp(0)))
             .map(drop)

@@ -8,6 +8,7 @@ use ottla_sasl::scram::server::Challenged;
 use ottla_vocabulary::{Duration, Instant, Principal, SaslMechanism, Secret, Timestamp};
 use ottla_wire::ApiKey;
 
+use super::basis::Basis;
 use crate::call::gssapi::{Acceptor, Negotiation};
 use crate::call::{Proof, Reply};
 use crate::handlers::delegation_tokens::login::ValidTokens;
@@ -32,7 +33,7 @@ pub(super) enum State {
     /// Waiting for the client's first message.
     Chosen(Exchange),
     /// Waiting for the client's SCRAM proof.
-    Challenged(Exchange, String, Challenged),
+    Challenged(Exchange, String, Basis, Challenged),
     /// Waiting for the client's next GSSAPI message.
     Negotiating(Exchange, Box<dyn Negotiation>),
 }
@@ -58,8 +59,8 @@ pub struct Session {
     pub(super) mechanism: SaslMechanism,
     pub(super) began: Instant,
     pub(super) ends: Option<Instant>,
-    /// The id of the delegation token that the client logged in with.
-    pub(super) delegation_token: Option<String>,
+    /// Boxed, because every connection reserves memory for a session.
+    pub(super) basis: Option<Box<Basis>>,
     pub(super) access_token: Option<Arc<Secret>>,
 }
 
@@ -76,11 +77,16 @@ impl Session {
 
     /// Returns how the client authenticated.
     pub fn proof(&self) -> Proof {
-        if self.delegation_token.is_some() {
-            Proof::DelegationToken
-        } else {
-            self.access_token.clone().map_or(Proof::Principal, Proof::AccessToken)
+        match self.basis() {
+            Some(Basis::DelegationToken(_)) => Proof::DelegationToken,
+            Some(Basis::Scram { password, .. }) => Proof::Password(*password),
+            Some(Basis::Plain { .. }) | None => self.access_token.clone().map_or(Proof::Principal, Proof::AccessToken),
         }
+    }
+
+    /// Returns the user or token whose revocation ends the session. OAuth and Kerberos have none that a node could see.
+    pub fn basis(&self) -> Option<&Basis> {
+        self.basis.as_deref()
     }
 
     /// Returns whether the session expires unless the client renews it.
@@ -158,19 +164,20 @@ pub(super) struct Identity {
     pub(super) principal: Principal,
     /// The remaining lifetime of the client's credential, if it expires.
     pub(super) lifetime: Option<Duration>,
-    pub(super) delegation_token: Option<String>,
+    pub(super) basis: Option<Basis>,
     pub(super) access_token: Option<Arc<Secret>>,
 }
 
 impl Identity {
     pub(super) fn user(name: &str) -> Identity {
-        Identity { principal: Principal::new("User", name), lifetime: None, delegation_token: None, access_token: None }
+        Identity { principal: Principal::new("User", name), lifetime: None, basis: None, access_token: None }
     }
 }
 
 /// The inputs of one step of a login.
 pub(super) struct Attempt<'a> {
     pub(super) now: Instant,
+    pub(super) listener: &'a str,
     pub(super) sasl: &'a SaslConfig,
     pub(super) credentials: &'a Credentials,
     pub(super) cluster_id: &'a str,

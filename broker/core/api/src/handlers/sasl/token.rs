@@ -1,15 +1,14 @@
-//! Logins and sessions with a delegation token.
+//! Logins with a delegation token.
 //!
 //! A client may use a token as soon as one broker has it. So a broker that does not know the token waits for its
 //! metadata before it refuses the login, which clients do not retry.
 
 use ottla_sasl::scram::server::First;
-use ottla_vocabulary::{Duration, Now, SaslMechanism};
+use ottla_vocabulary::{Duration, SaslMechanism};
 use ottla_waiting::before;
 
-use super::state::{Attempt, PendingLogin, Session, State, Step};
+use super::state::{Attempt, PendingLogin, State, Step};
 use crate::call::Apis;
-use crate::handlers::delegation_tokens::login::ValidTokens;
 
 /// How long a login waits for its token: many times the usual lag of metadata, and well within the time for a login.
 /// The refusal of a revoked token takes this long too.
@@ -21,12 +20,6 @@ impl Apis {
         let runtime = self.node.runtime();
         let arrived = self.node.image_satisfies(|image| image.tokens.get(id).is_some());
         before(runtime.sleep_until(runtime.now().instant + ARRIVAL_MAX), arrived).await;
-    }
-
-    /// Returns whether a session began with a delegation token that is no longer valid.
-    pub fn is_revoked(&self, now: Now, session: &Session) -> bool {
-        let is_gone = |id| ValidTokens::at(now.wall, self.known().view(self)).get(id).is_none();
-        session.delegation_token.as_ref().is_some_and(is_gone)
     }
 }
 
