@@ -3,10 +3,11 @@
 //! The server holds no users and no rules. Credentials are good if a broker accepts a SASL login with them. [`Logins`] keeps
 //! a [`Session`] for each set of credentials, and has the brokers check it again while it is in use.
 //!
-//! Reading order: `settings`, `credentials` (what a request presents), `listener` and `verify` (ask the brokers), then this file.
+//! Reading order: `settings`, `credentials` (what a request presents), `listener`, `verify` and `password` (ask the brokers), then this file.
 
 mod credentials;
 mod listener;
+mod password;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -25,14 +26,16 @@ use tokio::time::Instant;
 
 use self::credentials::{Credentials, Fingerprint};
 pub use self::listener::SaslListener;
+pub use self::password::PasswordWatch;
 pub use self::settings::LoginSettings;
+pub use self::verify::check_login;
 use crate::budget;
 use crate::fair::{Caller, Shares, Turns};
 use crate::message::{Request, Response, error};
 
 /// After this time a session is checked again in the background, and after twice this time before its next use. So a
-/// deleted user or an expired token is refused within a minute.
-const RECHECK_AFTER: Duration = Duration::from_secs(30);
+/// deleted user or an expired token is refused within 30 seconds, also by a stream that asks only every few seconds.
+const RECHECK_AFTER: Duration = Duration::from_secs(10);
 /// How long a session outlives its last successful check while the brokers cannot be reached.
 const OUTAGE_MAX: Duration = Duration::from_secs(15 * 60);
 /// How long a session is kept without a request.
@@ -210,7 +213,7 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
     /// Has the brokers check a session again. Returns it, unless there is none or it has ended.
     async fn recheck(&self, fingerprint: Fingerprint) -> Option<Arc<Session<Clients>>> {
         let session = Arc::clone(&self.sessions.lock().get(&fingerprint)?.session);
-        let outcome = tokio::time::timeout(CHECK_TIME_MAX / 2, Box::pin(verify::connect(&session.endpoint))).await;
+        let outcome = tokio::time::timeout(CHECK_TIME_MAX / 2, Box::pin(check_login(&session.endpoint))).await;
         let (mut sessions, now) = (self.sessions.lock(), Instant::now());
         let entry = sessions.get_mut(&fingerprint)?;
         (entry.checked, entry.is_checking, entry.used) = (now, false, now);

@@ -75,7 +75,7 @@ impl Config {
             management: keys.convert("management.listener", "http://HOST:PORT", plaintext)?,
             tls: has_tls.then(|| tls(keys, &login)).transpose()?,
             cors: cors(keys)?,
-            permissions_lifetime: millis(keys, "ottla.permissions.cache.ms", 30_000)?,
+            permissions_lifetime: millis(keys, "ottla.permissions.cache.ms", 20_000)?,
             topic: topic(keys)?,
             // Longer than the brokers need to replace a partition's leader. Confluent's default is half a second.
             timeout: millis(keys, "kafkastore.timeout.ms", 15_000)?,

@@ -104,7 +104,15 @@ pub(crate) async fn respond(
             websocket::open(response, bridge, consumer, has_answered, events)
         }
         None if is_stream => send_events(reader.stream(listener(None)), bridge.is_precise),
-        None => reader.poll(wait, Hop::of(request)).await?,
+        None => reader.poll(bridge, request, wait).await?,
+    })
+}
+
+/// Returns the current session of a request that has had one before.
+async fn log_in(bridge: &Bridge, request: &Request) -> Result<Arc<Session>, Failure> {
+    bridge.logins.session(request).await.map_err(|failure| match failure {
+        LoginFailure::Refused(why) => Failure::new(401, why),
+        LoginFailure::Unavailable(why) => Failure::new(503, why),
     })
 }
 
@@ -122,14 +130,16 @@ fn send_events(stream: BoxStream<'static, Event>, is_precise: bool) -> Response 
 }
 
 impl Reader {
-    async fn poll(self, wait: Duration, hop: Hop) -> Result<Response, Failure> {
+    async fn poll(self, bridge: &Bridge, request: &Request, wait: Duration) -> Result<Response, Failure> {
         let media_type = self.consumer.format.media_type();
         let Some(mut state) = self.wait(Instant::now() + wait).await?.filter(|state| state.cursor.has_records()) else {
             return Ok(response(StatusCode::OK, media_type, "[]"));
         };
+        // The caller's user may have been deleted during a long wait.
+        Box::pin(log_in(bridge, request)).await?;
         let array = self.take(&mut state)?;
         let mut response = response(StatusCode::OK, media_type, state.source.memory.charge(array));
-        state.written = Some(if hop == Hop::Client {
+        state.written = Some(if Hop::of(request) == Hop::Client {
             when_written(&mut response)
         } else {
             // The other replica may be killed before it has passed the response on.
@@ -154,10 +164,7 @@ impl Reader {
     /// Returns a stream's next event, or `None` if the bridge stops.
     async fn next_event(&self, listener: &mut Listener) -> Result<Option<Event>, Failure> {
         let Listener { bridge, request, session, has_answered, due } = listener;
-        let current = bridge.logins.session(request).await.map_err(|failure| match failure {
-            LoginFailure::Refused(why) => Failure::new(401, why),
-            LoginFailure::Unavailable(why) => Failure::new(503, why),
-        })?;
+        let current = log_in(bridge, request).await?;
         let replaced = || Failure::new(409, "a newer poll or stream of the consumer has replaced this one");
         let mut state = self.wait(*due).await?.ok_or_else(replaced)?;
         if self.stop.is_requested() {

@@ -7,7 +7,7 @@ use ottla_config::Properties;
 use ottla_endpoint::Endpoint;
 
 use super::LoginFailure;
-use super::verify::connect;
+use super::verify::check_login;
 use crate::keys::Keys;
 
 const MECHANISMS: &str = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
@@ -21,7 +21,7 @@ pub struct SaslListener {
     /// The listener, without credentials.
     endpoint: Endpoint,
     /// The mechanism for passwords.
-    mechanism: SaslMechanism,
+    pub(super) mechanism: SaslMechanism,
 }
 
 impl SaslListener {
@@ -58,7 +58,7 @@ impl SaslListener {
     /// See [`LoginFailure`].
     pub async fn by_password(&self, own: &Endpoint, user: String, password: Secret) -> Result<Endpoint, LoginFailure> {
         let endpoint = self.endpoint(own, Login { mechanism: self.mechanism, user, password });
-        connect(&endpoint).await.map(|()| endpoint)
+        check_login(&endpoint).await.map(|()| endpoint)
     }
 
     /// Logs in with an OAuth access token.
@@ -68,7 +68,7 @@ impl SaslListener {
     pub async fn by_bearer(&self, own: &Endpoint, token: Secret) -> Result<Endpoint, LoginFailure> {
         let login = Login { mechanism: SaslMechanism::OAuthBearer, user: String::new(), password: token };
         let endpoint = self.endpoint(own, login);
-        connect(&endpoint).await.map(|()| endpoint)
+        check_login(&endpoint).await.map(|()| endpoint)
     }
 
     /// Logs in with a delegation token.
@@ -81,18 +81,23 @@ impl SaslListener {
         endpoint.settings.is_token_login = true;
         let mut backoff = Backoff::new();
         for _ in 1..TOKEN_ATTEMPTS {
-            match connect(&endpoint).await {
+            match check_login(&endpoint).await {
                 Err(LoginFailure::Refused(_)) => backoff.wait().await,
                 settled => return settled.map(|()| endpoint),
             }
         }
-        connect(&endpoint).await.map(|()| endpoint)
+        check_login(&endpoint).await.map(|()| endpoint)
     }
 
-    fn endpoint(&self, own: &Endpoint, login: Login) -> Endpoint {
+    pub(super) fn without_login(&self, own: &Endpoint) -> Endpoint {
         let mut endpoint = self.endpoint.clone();
         endpoint.settings.client_id.clone_from(&own.settings.client_id);
         endpoint.settings.traffic = std::sync::Arc::clone(&own.settings.traffic);
+        endpoint
+    }
+
+    fn endpoint(&self, own: &Endpoint, login: Login) -> Endpoint {
+        let mut endpoint = self.without_login(own);
         endpoint.settings.login = Some(login);
         endpoint
     }

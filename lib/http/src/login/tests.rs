@@ -43,3 +43,17 @@ async fn a_flood_of_passwords_does_not_keep_another_caller_from_the_brokers() {
     assert!(failure.to_string().starts_with("the brokers cannot check"), "{failure}");
     assert!(!flood.iter().any(tokio::task::JoinHandle::is_finished), "the login has waited for the flood");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_session_is_not_used_twenty_seconds_after_its_last_check() {
+    let kafka = Properties::parse("bootstrap.servers=127.0.0.1:1").unwrap();
+    let logins = Logins::start(LoginSettings::default(), Endpoint::without_login(&kafka, "test").unwrap(), |_| ());
+    let (session, caller, now) = (Arc::clone(logins.own()), Caller::at([127, 0, 0, 1].into()), Instant::now());
+    // A check in the background has begun, and does not end.
+    let entry = Entry { session, caller, used: now, checked: now, is_checking: true, accepted: now, renew_at: None };
+    logins.sessions.lock().insert(Fingerprint::default(), entry);
+    for (seconds, is_used) in [(19, true), (1, false)] {
+        tokio::time::advance(Duration::from_secs(seconds)).await;
+        assert_eq!(logins.recent(Fingerprint::default()).is_some(), is_used);
+    }
+}

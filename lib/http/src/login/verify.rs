@@ -58,7 +58,10 @@ pub(super) async fn verify(
 }
 
 /// Checks that a broker accepts an endpoint's login. Callers do not learn the brokers' addresses or messages.
-pub(super) async fn connect(endpoint: &Endpoint) -> Result<(), LoginFailure> {
+///
+/// # Errors
+/// See [`LoginFailure`].
+pub async fn check_login(endpoint: &Endpoint) -> Result<(), LoginFailure> {
     match admin(endpoint).await {
         Ok(_) => Ok(()),
         Err(ClientError::Login {
@@ -66,15 +69,21 @@ pub(super) async fn connect(endpoint: &Endpoint) -> Result<(), LoginFailure> {
             ..
         }) => {
             tracing::debug!(error = %why, "the brokers refused a caller's login");
-            Err(LoginFailure::Refused("the brokers do not accept these credentials".to_owned()))
+            Err(refused())
         }
-        Err(error) => {
-            tracing::warn!(%error, "cannot check a caller's login");
-            Err(LoginFailure::Unavailable(
-                "the brokers cannot check the login now; the server's log says why".to_owned(),
-            ))
-        }
+        Err(error) => Err(unavailable(&error)),
     }
+}
+
+/// Returns the failure for credentials that the brokers do not accept, whatever the reason.
+pub(super) fn refused() -> LoginFailure {
+    LoginFailure::Refused("the brokers do not accept these credentials".to_owned())
+}
+
+/// Logs why a login cannot be checked, and returns the failure for its caller.
+pub(super) fn unavailable(error: &ClientError) -> LoginFailure {
+    tracing::warn!(%error, "cannot check a caller's login");
+    LoginFailure::Unavailable("the brokers cannot check the login now; the server's log says why".to_owned())
 }
 
 async fn admin(endpoint: &Endpoint) -> Result<Admin, ClientError> {
