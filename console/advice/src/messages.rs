@@ -23,6 +23,8 @@ pub struct SearchFacts {
     pub share: f64,
     /// The offsets after the time range that were not read. Their messages may have earlier timestamps.
     pub later: u64,
+    /// An open transaction hides the newest messages.
+    pub meets_open_transaction: bool,
     /// Why it has ended.
     pub end: SearchEnd,
 }
@@ -84,7 +86,10 @@ pub fn describe_search(facts: &SearchFacts) -> (String, String) {
     if 0 < *unchecked && (0 < *found || facts.end != SearchEnd::Complete) {
         detail += &format!(" {} of them could not be checked.", grouped(*unchecked));
     }
-    (sentence, detail)
+    if facts.meets_open_transaction {
+        detail += " An open transaction hides the newest messages until it ends.";
+    }
+    (sentence, detail.trim_start().to_owned())
 }
 
 /// Returns the sentence of a live tail and the line below it. `skipped` counts offsets.

@@ -39,8 +39,6 @@ pub struct Line {
     pub expression: Option<String>,
     /// The direction of reading.
     pub order: Order,
-    /// Leave out open and aborted transactions.
-    pub is_committed_only: bool,
     /// When the search stops.
     pub limits: Limits,
 }
@@ -207,9 +205,11 @@ impl Line {
             ("order", "newest") => self.order = Order::Newest,
             ("order", "oldest") => self.order = Order::Oldest,
             ("order", _) => return Err(must_be("order", "newest or oldest")),
-            ("isolation", "read_committed") => self.is_committed_only = true,
-            ("isolation", "read_uncommitted") => self.is_committed_only = false,
-            ("isolation", _) => return Err(must_be("isolation", "read_committed or read_uncommitted")),
+            ("isolation", "read_committed") => {}
+            ("isolation", _) => {
+                let rule = "read_committed (for other messages, run ottla consume --isolation-level read_uncommitted)";
+                return Err(must_be("isolation", rule));
+            }
             ("late", "yes") => self.includes_late = true,
             ("late", _) => return Err(must_be("late", "yes")),
             ("limit", _) => {
@@ -243,7 +243,6 @@ impl fmt::Display for Line {
             add("header", Some(value.as_ref().map_or(name.clone(), |value| format!("{name}={value}"))));
         }
         add("order", (self.order == Order::Oldest).then(|| "oldest".to_owned()));
-        add("isolation", self.is_committed_only.then(|| "read_committed".to_owned()));
         add("late", self.includes_late.then(|| "yes".to_owned()));
         let (own, usual) = (self.limits, Limits::default());
         add("limit", (own.hits_max != usual.hits_max).then(|| own.hits_max.to_string()));

@@ -119,7 +119,7 @@ fn copy_command(topic: &str, stretches: &[Stretch], to: &str) -> String {
             format!("--partition {partition} --offset {} --count {}", offsets.start, offsets.end - offsets.start);
         format!("{} {place} --end --output json", command(["ottla", "consume", topic]))
     };
-    let produce = command(["ottla", "produce", to, "--json"]);
+    let produce = command(["ottla", "produce", to, "--json", "--timestamp", "now"]);
     match stretches {
         [only] => format!("{} |\n  {produce}", consume(only)),
         _ => format!("{{\n  {}\n}} | {produce}", Vec::from_iter(stretches.iter().map(consume)).join("\n  ")),

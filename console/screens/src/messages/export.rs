@@ -139,7 +139,63 @@ fn timestamp(found: &Match<'_>) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use ottla_client::{NewRecord, NewTopic, TransactionSettings, TransactionalProducer};
+    use ottla_console_cluster::{Cluster, ClusterSettings, Connection, Visitor};
+    use ottla_harness::ottla_broker::OttlaBroker;
+    use ottla_http::{HeaderMap, Method, Request, Uri};
+
     use super::*;
+    use crate::topics::tests::post;
+
+    async fn answer(call: &Call) -> String {
+        let body = Box::pin(crate::route(call)).await.unwrap().into_response().into_body();
+        String::from_utf8(body.collect(1 << 20).await.unwrap().to_vec()).unwrap()
+    }
+
+    #[tokio::test]
+    async fn only_committed_messages_are_exported_and_an_open_transaction_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
+        let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
+        let topic = NewTopic { name: "orders".to_owned(), partitions: Some(1), ..NewTopic::default() };
+        connection.admin().await.unwrap().create_topic(&topic).await.unwrap();
+        let connecting = TransactionalProducer::connect(&connection.bootstrap, TransactionSettings::default(), "t");
+        let mut producer = Box::pin(connecting).await.unwrap();
+        for value in ["was-aborted", "was-committed", "is-open"] {
+            let record = NewRecord { value: Some(value.into()), ..NewRecord::default() };
+            // This waits for the markers of the previous transaction.
+            Box::pin(producer.send("orders", &[record])).await.unwrap();
+            match value {
+                "was-aborted" => Box::pin(producer.abort()).await.unwrap(),
+                "was-committed" => Box::pin(producer.commit()).await.unwrap(),
+                _ => {}
+            }
+        }
+        let cluster = Cluster::start(ClusterSettings::default(), connection);
+        let request = Request {
+            method: Method::GET,
+            uri: Uri::from_static("/?q=orders&as=jsonl"),
+            headers: HeaderMap::new(),
+            body: Bytes::new(),
+            client: ([127, 0, 0, 1], 1).into(),
+            is_tls: false,
+            subject: None,
+        };
+        let (path, visitor) = (["messages", "export"].map(str::to_owned), Visitor::of_console(String::new(), &cluster));
+        let export = answer(&Call::new(&request, &path, Arc::clone(&cluster), visitor).unwrap()).await;
+        let search = answer(&post(&cluster, "messages/search", &json!({"line": "orders"}))).await;
+        for text in [&export, &search] {
+            let shown = ["was-aborted", "was-committed", "is-open"].map(|value| text.contains(value));
+            assert_eq!(shown, [false, true, false], "{text}");
+        }
+        assert!(search.contains("An open transaction hides"), "{search}");
+        let deletion = json!({"step": "preview", "input": {"topic": "orders"}});
+        let preview = answer(&post(&cluster, "topics/delete", &deletion)).await;
+        assert!(preview.contains("A transaction is open"), "{preview}");
+        cluster.close();
+    }
 
     #[test]
     fn a_cell_is_never_a_formula() {

@@ -44,7 +44,7 @@ struct Message {
     time: Option<Time>,
     /// The broker has set the time, not the producer.
     is_append_time: bool,
-    /// It belongs to a transaction, which may be open or aborted.
+    /// It belongs to a committed transaction.
     is_transactional: bool,
     /// The codec of its batch.
     compression: &'static str,
@@ -100,7 +100,7 @@ pub(super) async fn read_exactly<T: Send + 'static>(
 ) -> Result<T, Problem> {
     let ranges = Ranges::from([(partition, offset.max(0)..offset.saturating_add(1))]);
     reader.collect(Merge::new(ranges, Order::Oldest, 1, None), job).await?.pop().ok_or_else(|| {
-        let answer = "There is no message at this offset. Retention or compaction may have removed it.";
+        let answer = "There is no message at this offset. It may be uncommitted, or retention or compaction may have removed it.";
         Problem::new(StatusCode::NOT_FOUND, format_args!("read offset {offset}"), answer, "Search again.")
     })
 }

@@ -18,6 +18,8 @@ pub(super) struct Plan {
     pub(super) ranges: Ranges,
     /// The offsets after the times that are not read.
     pub(super) later: u64,
+    /// True if an open transaction hides offsets that would otherwise be read.
+    pub(super) meets_open_transaction: bool,
     /// The partitions whose offsets are not known.
     pub(super) failures: BTreeMap<i32, Problem>,
     /// The partition to which Java's producers send the wanted key.
@@ -37,7 +39,6 @@ pub(super) async fn prepare(
     let filter = Filter::new(&line, times.clone()).map_err(|error| refused(&error))?;
     let mut source = Source::new(call, &line.topic);
     source.format = format;
-    source.isolation = if line.is_committed_only { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
     let mut reader = source.reader();
     let ((topic_id, count), operations) =
         tokio::try_join!(Box::pin(reader.describe()), Box::pin(call.visitor.topic_operations(&line.topic)))?;
@@ -53,7 +54,17 @@ pub(super) async fn prepare(
     let partitions = partitions(&line, count)?;
     let preferred = line.key.as_ref().filter(|_| 0 < count).map(|key| partition_for_key(key.as_bytes(), count));
     let (ranges, failures) = Default::default();
-    let mut plan = Plan { line, times, topic_id, ranges, later: 0, failures, preferred, operations };
+    let mut plan = Plan {
+        line,
+        times,
+        topic_id,
+        ranges,
+        later: 0,
+        meets_open_transaction: false,
+        failures,
+        preferred,
+        operations,
+    };
     plan.locate(&mut reader, &partitions).await;
     Ok((plan, filter, reader))
 }
@@ -93,6 +104,9 @@ impl Plan {
     async fn locate(&mut self, reader: &mut Reader, partitions: &[i32]) {
         let failures = &mut self.failures;
         let starts = reader.locate(partitions, OffsetQuery::Edge(Edge::Beginning), failures).await;
+        // These come first, so that only an open transaction can keep the committed end below them.
+        let written =
+            reader.locate_at(Isolation::ReadUncommitted, partitions, OffsetQuery::Edge(Edge::End), failures).await;
         let ends = reader.locate(partitions, OffsetQuery::Edge(Edge::End), failures).await;
         let mut bounds = [None, None];
         for (bound, time) in bounds.iter_mut().zip([self.times.start, self.times.end]) {
@@ -106,6 +120,7 @@ impl Plan {
             let at = |found: &BTreeMap<i32, i64>| Some(found[partition]).filter(|at| 0 <= *at).unwrap_or(log.end);
             let times = bounds[0].as_ref().map_or(log.start, at)..bounds[1].as_ref().map_or(log.end, at);
             let (range, later) = plan_offsets(&self.line, &Extent { log, times });
+            self.meets_open_transaction |= ends[partition] <= range.end && ends[partition] < written[partition];
             self.ranges.insert(*partition, range);
             self.later = self.later.saturating_add(later);
         }

@@ -1,4 +1,5 @@
-//! Reads one topic as the visitor: looks up offsets, and fetches windows into a scan.
+//! Reads one topic as the visitor: looks up offsets, and fetches windows into a scan. It reads only committed messages, so
+//! that an export or a copy cannot revive an aborted one.
 //!
 //! Scanning runs on the blocking threads, so that it never delays other requests. It stops at the next record when its
 //! future is dropped.
@@ -40,7 +41,6 @@ static SECRET: LazyLock<[u8; 32]> = LazyLock::new(|| {
 pub(super) struct Source {
     pub(super) topic: String,
     pub(super) masks: Masks,
-    pub(super) isolation: Isolation,
     pub(super) format: Option<Format>,
     pub(super) registry: Option<Arc<Registry>>,
     connection: Connection,
@@ -76,7 +76,6 @@ impl Source {
         Source {
             topic: topic.to_owned(),
             masks: Masks::of_topic(&call.cluster.settings().masks, topic, &*SECRET),
-            isolation: Isolation::ReadUncommitted,
             format: None,
             registry: call.cluster.services().registry,
             connection: call.visitor.connection(),
@@ -127,13 +126,24 @@ impl Reader {
         query: OffsetQuery,
         failures: &mut BTreeMap<i32, Problem>,
     ) -> BTreeMap<i32, i64> {
+        self.locate_at(Isolation::ReadCommitted, partitions, query, failures).await
+    }
+
+    /// Like [`Reader::locate`], at any isolation level.
+    pub(super) async fn locate_at(
+        &mut self,
+        isolation: Isolation,
+        partitions: &[i32],
+        query: OffsetQuery,
+        failures: &mut BTreeMap<i32, Problem>,
+    ) -> BTreeMap<i32, i64> {
         let open = partitions.iter().filter(|partition| !failures.contains_key(partition));
         let mut wanted: BTreeMap<_, _> =
             open.map(|partition| ((self.source.topic.clone(), *partition), query)).collect();
         let (mut found, mut backoff, deadline) = (BTreeMap::new(), Backoff::new(), Instant::now() + RETRY_MAX);
         loop {
             let mut failure = None;
-            for (name, answer) in self.relay.offsets(&wanted, self.source.isolation).await {
+            for (name, answer) in self.relay.offsets(&wanted, isolation).await {
                 match answer {
                     Ok(offset) => drop((wanted.remove(&name), found.insert(name.1, offset.0))),
                     Err(error) => failure = Some(error),
@@ -241,7 +251,7 @@ impl Reader {
     }
 
     async fn fetch(&mut self, partition: i32, offset: Offset, bytes_max: usize) -> Result<Fetched, ClientError> {
-        let (name, isolation) = ((self.source.topic.clone(), partition), self.source.isolation);
+        let (name, isolation) = ((self.source.topic.clone(), partition), Isolation::ReadCommitted);
         let limits = FetchLimits { isolation, wait: Duration::ZERO, bytes_max, partition_bytes_max: bytes_max };
         let (mut backoff, deadline) = (Backoff::new(), Instant::now() + RETRY_MAX);
         if self.relay.topic(&name.0).is_err() {

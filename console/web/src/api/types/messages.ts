@@ -65,7 +65,7 @@ export type OpenMessage = { partition: number, offset: Exact, time: Time | null,
  */
 isAppendTime: boolean,
 /**
- * It belongs to a transaction, which may be open or aborted.
+ * It belongs to a committed transaction.
  */
 isTransactional: boolean,
 /**

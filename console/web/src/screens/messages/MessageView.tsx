@@ -87,7 +87,7 @@ export function MessageView({ message, withPlace, actions }: MessageViewProps) {
           ],
           withPlace && ["Partition", place],
           isKeyShort && ["Key", <Inline key="key" piece={key} />],
-          message.isTransactional && ["Transaction", "Part of one, which may be open or aborted"],
+          message.isTransactional && ["Transaction", "Committed"],
           0 < headers.length && [
             "Headers",
             <ul key="headers" className={styles.headers}>
