@@ -25,6 +25,9 @@ const GROUP_WAIT: Duration = Duration::from_secs(8);
 /// The connections for a group's page are closed after this long without a request.
 const OBSERVER_IDLE_MAX: Duration = Duration::from_secs(20);
 
+/// How long a group's first unread messages are reused, and so shown after the right to read them was revoked.
+const UNREAD_AGE_MAX: Duration = Duration::from_secs(20);
+
 /// A person who is logged in to one cluster. It lives as long as the session.
 pub struct Visitor {
     principal: String,
@@ -45,6 +48,8 @@ enum Identity {
 /// The connections of a group's page, with the last facts, whose unread messages need not be fetched again.
 struct Watch {
     used: Instant,
+    /// When the facts were last read without reusing earlier ones.
+    renewed: Instant,
     observer: Observer,
     facts: Option<GroupFacts>,
 }
@@ -155,11 +160,16 @@ impl Visitor {
 
     async fn observe_group(&self, id: &str) -> Result<Option<GroupFacts>, Problem> {
         let kept = self.observer.lock().take();
-        let (mut observer, before) = match kept {
-            Some(Watch { observer, facts, .. }) => (observer, facts.filter(|facts| facts.id == id)),
+        let (mut observer, before, renewed) = match kept {
+            Some(Watch { observer, facts: Some(facts), renewed, .. })
+                if facts.id == id && renewed.elapsed() < UNREAD_AGE_MAX =>
+            {
+                (observer, Some(facts), renewed)
+            }
+            Some(Watch { observer, .. }) => (observer, None, Instant::now()),
             None => {
                 let Connection { bootstrap, settings } = self.connection();
-                (Observer::connect(&bootstrap, settings).await.tried("connect to the cluster")?, None)
+                (Observer::connect(&bootstrap, settings).await.tried("connect to the cluster")?, None, Instant::now())
             }
         };
         let facts = match &before {
@@ -167,7 +177,7 @@ impl Visitor {
             None => Box::pin(observer.observe_group(id)).await,
         };
         let facts = facts.tried(format!("read group {id}"))?;
-        *self.observer.lock() = Some(Watch { used: Instant::now(), observer, facts: facts.clone() });
+        *self.observer.lock() = Some(Watch { used: Instant::now(), renewed, observer, facts: facts.clone() });
         let slot = Arc::clone(&self.observer);
         tokio::spawn(async move {
             tokio::time::sleep(OBSERVER_IDLE_MAX).await;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use ottla_client::admin::delegation::DelegationToken;
 use ottla_client::{Admin, ClientError, ErrorCode, Secret};
 use ottla_console_cluster::{Problem, Visitor};
-use ottla_http::login::{LoginFailure, SaslListener};
+use ottla_http::login::{LoginFailure, PasswordWatch, SaslListener, check_login};
 use ottla_http::{Endpoint, StatusCode};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -34,8 +34,14 @@ pub(crate) struct Grant {
     pub(crate) proof: Proof,
     pub(crate) served: Arc<Served>,
     pub(crate) visitor: Arc<Visitor>,
-    /// When the brokers were last asked whether they accept the proof.
+    /// The password that the visitor has logged in with, if the proof is something else.
+    pub(crate) password: Option<PasswordWatch>,
+    /// The listener with the proof as its login; `None` for the console's own user.
+    endpoint: Option<Endpoint>,
+    /// When the last [check](Grant::check) ended.
     pub(crate) checked: Mutex<Instant>,
+    /// Held during a check, so that the parallel requests of a page cause one.
+    pub(crate) checking: tokio::sync::Mutex<()>,
 }
 
 /// The credentials that the brokers get.
@@ -58,15 +64,18 @@ pub(crate) enum Denial {
 }
 
 impl Grant {
-    /// Logs in with a Kafka user's password, which is forgotten if a token replaces it.
+    /// Logs in with a Kafka user's password. A SCRAM password is forgotten if a token replaces it.
     pub(crate) async fn by_password(served: &Arc<Served>, user: String, password: Secret) -> Result<Grant, Denial> {
-        let endpoint = listener(served)?.by_password(&served.config.own, user.clone(), password.clone()).await;
-        let endpoint = endpoint.map_err(|failure| denial(served, failure))?;
+        let login = listener(served)?.by_watched_password(&served.config.own, user.clone(), password.clone()).await;
+        let (endpoint, watch) = login.map_err(|failure| denial(served, failure))?;
+        let watching = |grant| Grant { password: Some(watch), ..grant };
         match served.config.identity {
-            Identity::Shared => return Ok(Grant::new(served, user, Proof::Shared, None)),
-            Identity::Token => return Grant::by_token(served, &endpoint, None).await.map_err(Denial::Other),
+            Identity::Shared => return Ok(watching(Grant::new(served, user, Proof::Shared, None))),
+            Identity::Token => {
+                return Grant::by_token(served, &endpoint, None).await.map(watching).map_err(Denial::Other);
+            }
             Identity::Auto => match Grant::by_token(served, &endpoint, None).await {
-                Ok(grant) => return Ok(grant),
+                Ok(grant) => return Ok(watching(grant)),
                 Err(problem) => {
                     tracing::info!(cluster = served.name(), "keeping a password in memory: {}", problem.answer);
                 }
@@ -108,6 +117,19 @@ impl Grant {
         Ok(Grant::new(served, user, proof, Some(endpoint)))
     }
 
+    /// Asks the brokers whether the visitor's password and the proof are still valid. Apache Kafka keeps the tokens of a
+    /// deleted user, so the proof alone does not tell.
+    pub(crate) async fn check(&self) -> Result<(), LoginFailure> {
+        let config = &self.served.config;
+        if let (Some(password), Ok(listener)) = (&self.password, &config.listener) {
+            listener.check_password(&config.own, password).await?;
+        }
+        match &self.endpoint {
+            Some(endpoint) => check_login(endpoint).await,
+            None => Ok(()),
+        }
+    }
+
     /// Returns the name of the proof, for the log.
     pub(crate) fn means(&self) -> &'static str {
         match self.proof {
@@ -144,11 +166,13 @@ impl Grant {
     }
 
     fn new(served: &Arc<Served>, user: String, proof: Proof, endpoint: Option<Endpoint>) -> Grant {
-        let visitor = match endpoint {
+        let visitor = match endpoint.clone() {
             Some(endpoint) => Visitor::new(format!("User:{user}"), connection(endpoint)),
             None => Visitor::of_console(format!("User:{user}"), &served.cluster),
         };
-        Grant { user, proof, served: Arc::clone(served), visitor, checked: Mutex::new(Instant::now()) }
+        let (served, checked, checking) =
+            (Arc::clone(served), Mutex::new(Instant::now()), tokio::sync::Mutex::default());
+        Grant { user, proof, served, visitor, password: None, endpoint, checked, checking }
     }
 }
 

@@ -4,7 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use futures::{StreamExt, stream};
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt, stream};
 use ottla_console_cluster::{Call, Problem};
 use ottla_http::{Body, Method, Request, Response, Route, StatusCode, Stop, empty, header, response};
 use serde_json::Value;
@@ -104,7 +105,17 @@ impl Console {
         let visitor = self.visitor(session.as_ref(), &served).await?;
         let call = Call::new(request, path, Arc::clone(&served.cluster), visitor)?;
         let response = Box::pin(ottla_console_screens::route(&call)).await?.into_response();
-        Ok(cut_at(session.map(|session| session.ended.clone()).unwrap_or_default(), self.stop.clone(), response))
+        let ended = session.as_ref().map(|session| session.ended.clone()).unwrap_or_default();
+        let (console, cluster) = (Arc::clone(self), cluster.to_owned());
+        let is_admitted = move || {
+            let (console, session, served) = (Arc::clone(&console), session.clone(), console.clusters.get(&cluster));
+            async move {
+                let Some(served) = served else { return false };
+                console.visitor(session.as_ref(), &served).await.is_ok()
+            }
+            .boxed()
+        };
+        Ok(cut_at(ended, self.stop.clone(), is_admitted, response))
     }
 
     /// Logs a browser's report without its addresses, which hold search terms.
@@ -128,9 +139,14 @@ fn segments(request: &Request) -> Vec<String> {
     raw.zip(request.segments()).map(unhide).collect()
 }
 
-/// Ends a streamed response when its session ends or the server stops. Only a stream of events ends without an error: a
-/// download that is cut short must not look complete.
-fn cut_at(ended: Stop, stop: Stop, response: Response) -> Response {
+/// Ends a streamed response when its session ends or the server stops. Each chunk is sent only if the visitor `is_admitted`
+/// as for a new request. Only a stream of events ends without an error: a download that is cut short must not look complete.
+fn cut_at(
+    ended: Stop,
+    stop: Stop,
+    is_admitted: impl Fn() -> BoxFuture<'static, bool> + Send + Sync + 'static,
+    response: Response,
+) -> Response {
     let is_events = response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "text/event-stream");
     response.map(|body| {
         let Body::Stream(chunks) = body else { return body };
@@ -140,12 +156,19 @@ fn cut_at(ended: Stop, stop: Stop, response: Response) -> Response {
                 () = stop.requested() => {}
             }
         };
-        let chunks = stream::unfold(Some((chunks, Box::pin(cut))), move |state| async move {
-            let (mut chunks, mut cut) = state?;
-            tokio::select! {
+        let chunks = stream::unfold(Some((chunks, Box::pin(cut), is_admitted)), move |state| async move {
+            let (mut chunks, mut cut, is_admitted) = state?;
+            let admitted = tokio::select! {
                 biased;
-                () = &mut cut => (!is_events).then(|| (Err(io::Error::other("the session has ended")), None)),
-                chunk = chunks.next() => chunk.map(|chunk| (chunk, Some((chunks, cut)))),
+                () = &mut cut => None,
+                admitted = async {
+                    let chunk = chunks.next().await;
+                    is_admitted().await.then_some(chunk)
+                } => admitted,
+            };
+            match admitted {
+                Some(chunk) => chunk.map(|chunk| (chunk, Some((chunks, cut, is_admitted)))),
+                None => (!is_events).then(|| (Err(io::Error::other("the session has ended")), None)),
             }
         });
         Body::Stream(chunks.boxed())
@@ -154,6 +177,9 @@ fn cut_at(ended: Stop, stop: Stop, response: Response) -> Response {
 
 #[cfg(test)]
 mod tests {
+    use std::future::ready;
+    use std::sync::atomic::AtomicUsize;
+
     use ottla_http::Bytes;
 
     use super::*;
@@ -169,9 +195,20 @@ mod tests {
     async fn a_download_fails_at_logout_and_a_stream_of_events_just_ends() {
         for (kind, is_complete) in [("application/octet-stream", false), ("text/event-stream", true)] {
             let (ended, endless) = (Stop::default(), Body::stream(stream::pending::<Bytes>()));
-            let body = cut_at(ended.clone(), Stop::default(), response(StatusCode::OK, kind, endless)).into_body();
+            let response = response(StatusCode::OK, kind, endless);
+            let body = cut_at(ended.clone(), Stop::default(), || ready(true).boxed(), response).into_body();
             ended.request();
             assert_eq!(body.collect(0).await.is_ok(), is_complete, "{kind}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_stream_sends_nothing_to_a_visitor_who_is_no_longer_admitted() {
+        let events = Body::stream(stream::iter(["a", "b", "c"].map(Bytes::from)));
+        let checks = AtomicUsize::new(0);
+        let is_admitted = move || ready(checks.fetch_add(1, Relaxed) != 1).boxed();
+        let response = response(StatusCode::OK, "text/event-stream", events);
+        let body = cut_at(Stop::default(), Stop::default(), is_admitted, response).into_body();
+        assert_eq!(body.collect(9).await.unwrap(), "a");
     }
 }

@@ -156,6 +156,7 @@ impl Console {
         session.ended.request();
         self.sessions.all.lock().retain(|_, other| !Arc::ptr_eq(other, session));
         let grants = std::mem::take(&mut *session.grants.lock());
+        grants.values().for_each(|grant| grant.visitor.leave());
         join_all(grants.into_values().map(|grant| self.give_up(grant))).await;
     }
 

@@ -1,12 +1,14 @@
 //! Finds the visitor of a request to a cluster, and keeps that visitor's grant valid.
 //!
-//! Apache Kafka keeps serving a connection whose token was revoked, and the console shows much from its own image. So a
-//! grant that is in use is presented to the brokers again regularly, and the session ends if they refuse it.
+//! Apache Kafka keeps serving the connections of a deleted user or a revoked token, and the console shows much from its own
+//! image. So a grant that is in use, by requests or by an open stream, is checked regularly, and the session ends if the
+//! brokers refuse it.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_console_cluster::{Problem, Visitor};
+use ottla_http::login::LoginFailure;
 use ottla_http::{Request, StatusCode};
 use ottla_oauth::Rejection;
 use ottla_oauth::code_flow::Tokens;
@@ -20,10 +22,11 @@ use crate::grant::{Denial, Grant, Proof, unable, unavailable};
 use crate::sessions::{Login, Session};
 
 /// The time after which a grant is checked again, in the background.
-const RECHECK_AFTER: Duration = Duration::from_secs(30);
-/// The time after which a request waits for that check, and the longest wait. Brokers that are down must not hide the page.
-const RECHECK_BEFORE_USE_AFTER: Duration = Duration::from_secs(90);
-const RECHECK_WAIT: Duration = Duration::from_secs(2);
+const RECHECK_AFTER: Duration = Duration::from_secs(10);
+/// The time after which a request waits for that check. It bounds how long a deleted user is served.
+const RECHECK_BEFORE_USE_AFTER: Duration = Duration::from_secs(20);
+/// The time limit for a check. Ottla refuses a revoked token after two seconds, and brokers that hang must not hide the page.
+const RECHECK_WAIT: Duration = Duration::from_secs(5);
 /// How long a request waits for a new grant.
 pub(crate) const GRANT_WAIT: Duration = Duration::from_secs(15);
 
@@ -57,14 +60,7 @@ impl Console {
                 timeout(GRANT_WAIT, granting).await.ok().and_then(Result::ok).ok_or_else(|| unavailable(served))??
             }
         };
-        let age = {
-            let mut checked = grant.checked.lock();
-            let age = checked.elapsed();
-            if RECHECK_AFTER <= age {
-                *checked = Instant::now();
-            }
-            age
-        };
+        let age = grant.checked.lock().elapsed();
         if RECHECK_AFTER <= age {
             let checking = tokio::spawn(Arc::clone(self).recheck(Arc::clone(session), Arc::clone(&grant)));
             if RECHECK_BEFORE_USE_AFTER <= age {
@@ -75,11 +71,27 @@ impl Console {
     }
 
     async fn recheck(self: Arc<Self>, session: Arc<Session>, grant: Arc<Grant>) {
-        let checked = Box::pin(Grant::by_proof(&grant.served, grant.user.clone(), grant.proof.clone())).await;
+        let _turn = grant.checking.lock().await;
+        if grant.checked.lock().elapsed() < RECHECK_AFTER || session.ended.is_requested() {
+            return;
+        }
+        let (checked, ()) =
+            tokio::join!(timeout(RECHECK_WAIT, Box::pin(grant.check())), Box::pin(self.recheck_at_provider(&session)));
         let is_in_use = session.grant(grant.served.name()).is_some_and(|current| Arc::ptr_eq(&current, &grant));
-        if is_in_use && matches!(checked, Err(Denial::Refused)) {
+        if is_in_use && matches!(checked, Ok(Err(LoginFailure::Refused(_)))) {
             self.end_refused(&session, &grant.served).await;
         }
+        *grant.checked.lock() = Instant::now();
+    }
+
+    /// Ends the session if the identity provider refuses to renew its access token. The brokers know nothing of the
+    /// provider's users when the console acts with a delegation token or as itself.
+    async fn recheck_at_provider(self: &Arc<Self>, session: &Arc<Session>) {
+        let Login::Provider(tokens) = &session.login else { return };
+        let _turn = session.granting.lock().await;
+        let can_refresh = tokens.lock().0.refresh.is_some();
+        // A provider that is down ends no session, and its client has logged the cause.
+        drop(self.bearer(session, tokens, can_refresh).await);
     }
 
     async fn obtain(self: Arc<Self>, session: Arc<Session>, served: Arc<Served>) -> Result<Arc<Grant>, Problem> {
@@ -91,7 +103,14 @@ impl Console {
         let is_lasting = |grant: &&Arc<Grant>| matches!(grant.proof, Proof::Token(_) | Proof::Password(_));
         let granted = match (previous.as_ref().filter(is_lasting), &session.login) {
             // The cluster's settings have changed.
-            (Some(old), _) => Box::pin(Grant::by_proof(&served, old.user.clone(), old.proof.clone())).await,
+            (Some(old), _) => {
+                let mut granted = Box::pin(Grant::by_proof(&served, old.user.clone(), old.proof.clone())).await;
+                if let Ok(grant) = &mut granted {
+                    grant.password.clone_from(&old.password);
+                    *grant.checked.get_mut() = *old.checked.lock();
+                }
+                granted
+            }
             (None, Login::Key | Login::Password(_)) => return Err(logged_out()),
             (None, Login::Certificate) => {
                 let user = served.config.principal_rules.apply(&session.name).filter(|user| !user.is_empty());
@@ -128,12 +147,12 @@ impl Console {
         }
     }
 
-    /// Returns an access token that stays valid for a while. If a grant `is_waiting` for one in vain, the session ends.
+    /// Returns an access token that stays valid for a while. If one `is_required` and there is none, the session ends.
     async fn bearer(
         self: &Arc<Self>,
         session: &Arc<Session>,
         stored: &Mutex<(Tokens, Instant)>,
-        is_waiting: bool,
+        is_required: bool,
     ) -> Result<Option<Proof>, Problem> {
         let usable = |(tokens, issued): &(Tokens, Instant)| {
             let renew_at = *issued + tokens.lifetime * 3 / 4;
@@ -153,7 +172,7 @@ impl Console {
                 Ok(usable(&stored.lock()))
             }
             // A delegation token needs no access token.
-            Err(_) if !is_waiting => Ok(None),
+            Err(_) if !is_required => Ok(None),
             Err(Rejection::Invalid(_)) => {
                 self.end(session).await;
                 Err(logged_out())

@@ -25,8 +25,9 @@ use crate::{Connection, Operation, Operations, Problem};
 /// The time for which an answer is used, and so the time that a revoked right takes to hide something.
 const FRESH_MAX: Duration = Duration::from_secs(10);
 
-/// The time for which an answer is used while the brokers serve the console but not the visitor.
-const STALE_MAX: Duration = Duration::from_secs(120);
+/// The time for which an answer is used while the brokers serve the console but not the visitor. A right that was revoked
+/// meanwhile must end within 30 seconds.
+const STALE_MAX: Duration = Duration::from_secs(25);
 
 /// The timeout of each request, and of all together.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -60,8 +61,8 @@ pub(super) struct Remembered {
 }
 
 impl Visitor {
-    /// Returns what the visitor may see, or `None` for everything, and the reason if that answer is old. An image that
-    /// `is_stale` is shown with the rights that the visitor had then.
+    /// Returns what the visitor may see, or `None` for everything, and the reason if that answer is old. If the image
+    /// `is_stale` and the brokers do not answer the visitor either, the last answer is used however old it is.
     pub(crate) async fn sight(
         &self,
         image: &Image,
@@ -71,26 +72,24 @@ impl Visitor {
             return Ok((None, None));
         }
         let mut remembered = self.remembered.lock().await;
-        if let Some((_, sight)) = remembered.sight.as_ref().filter(|_| is_stale) {
-            return Ok((Some(Arc::clone(sight)), None));
-        }
+        // Brokers that hang must delay the page only briefly and rarely.
+        let is_outage = is_stale && remembered.sight.is_some();
         let is_fresh = remembered.asked.is_some_and(|(at, version)| match remembered.failure {
+            _ if is_outage => at.elapsed() < FRESH_MAX,
             Some(_) => at.elapsed() < TIMEOUT,
             None => at.elapsed() < FRESH_MAX && image.names_version <= version,
         });
         if !is_fresh {
+            let wait = if is_outage { TIMEOUT } else { WAIT_MAX };
             let late = ClientError::Timeout {
                 address: "the cluster".to_owned(),
                 request: "Metadata",
-                millis: WAIT_MAX.as_millis(),
+                millis: wait.as_millis(),
             };
-            let answer = timeout(WAIT_MAX, Box::pin(self.ask(image))).await.unwrap_or(Err(late));
+            let answer = timeout(wait, Box::pin(self.ask(image))).await.unwrap_or(Err(late));
             remembered.store(answer, image.names_version);
         }
-        match (&remembered.sight, remembered.failure.clone()) {
-            (Some((_, sight)), failure) => Ok((Some(Arc::clone(sight)), failure)),
-            (None, failure) => Err(failure.expect("an attempt leaves a sight or a failure")),
-        }
+        remembered.usable(is_stale).map(|(sight, failure)| (Some(sight), failure))
     }
 
     async fn ask(&self, image: &Image) -> Result<Sight, ClientError> {
@@ -116,13 +115,21 @@ impl Remembered {
             Ok(sight) => (self.sight, self.failure) = (Some((Instant::now(), Arc::new(sight))), None),
             Err(error) => {
                 let mut problem = Problem::of_client("check your rights", &error);
-                let is_refused = matches!(error, ClientError::Login { .. });
-                if is_refused {
+                if matches!(error, ClientError::Login { .. }) {
                     problem.status = StatusCode::UNAUTHORIZED.as_u16();
+                    self.sight = None;
                 }
-                self.sight.take_if(|(at, _)| is_refused || STALE_MAX < at.elapsed());
                 self.failure = Some(problem);
             }
+        }
+    }
+
+    /// Returns the last answer, with the failure of any later attempt, unless it is too old.
+    fn usable(&self, is_stale: bool) -> Result<(Arc<Sight>, Option<Problem>), Problem> {
+        match (&self.sight, self.failure.clone()) {
+            (Some((at, _)), Some(failure)) if !is_stale && STALE_MAX < at.elapsed() => Err(failure),
+            (Some((_, sight)), failure) => Ok((Arc::clone(sight), failure)),
+            (None, failure) => Err(failure.expect("an attempt leaves a sight or a failure")),
         }
     }
 }
@@ -196,4 +203,20 @@ fn read_allowed(answer: &Answer<'_>) -> Result<Vec<String>, ClientError> {
     // Brokers check the right before they look for the coordinator.
     let is_allowed = |code: i16| matches!(code.into(), ErrorCode::None | ErrorCode::CoordinatorNotAvailable);
     Ok(response.coordinators.iter().filter(|one| is_allowed(one.error_code)).map(|one| one.key.into_owned()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn old_rights_are_asked_for_again_and_used_only_while_the_cluster_is_down() {
+        let (visitor, image) = (Visitor::new("User:alice".to_owned(), Connection::default()), Image::default());
+        let (cluster, topics, groups, report) = Default::default();
+        visitor.remembered.lock().await.store(Ok(Sight { cluster, topics, groups, report }), image.names_version);
+        tokio::time::advance(Duration::from_secs(30)).await;
+        let (sight, failure) = visitor.sight(&image, true).await.unwrap();
+        assert!(sight.is_some() && failure.is_some());
+        assert!(visitor.sight(&image, false).await.is_err());
+    }
 }

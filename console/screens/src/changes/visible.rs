@@ -16,8 +16,9 @@ use tokio::time::timeout;
 const GROUPS_MAX: usize = 16;
 const TOPICS_MAX: usize = 2000;
 
-/// How long the brokers' answers are used, and how many are kept for all visitors.
-const ANSWER_AGE_MAX: Duration = Duration::from_secs(60);
+/// How long the brokers' answers are used, so that a revoked right ends within 30 seconds, and how many are kept for all
+/// visitors.
+const ANSWER_AGE_MAX: Duration = Duration::from_secs(20);
 const ANSWERS_MAX: usize = 10_000;
 
 /// How long a page waits for the answers.

@@ -11,11 +11,31 @@ export interface Session {
   clusters: { name: string; readOnly: boolean; user: string | null }[];
 }
 
+/** The tabs of a browser share one cookie, so they tell each other whose session it is. */
+const tabs = new BroadcastChannel("ottla-session");
+tabs.onmessage = ({ data }) => keepUser(data);
+
+/** The user whose data this tab has loaded. */
+let shownUser: Session["user"] | undefined;
+
+/** Loads the page again if another user has logged in, so that nothing of the previous one stays on it. */
+function keepUser(user: Session["user"]) {
+  if (shownUser !== undefined && shownUser !== user) location.reload();
+}
+
+async function readSession(): Promise<Session> {
+  const session = await request<Session>("/api/session");
+  keepUser(session.user);
+  shownUser = session.user;
+  tabs.postMessage(session.user);
+  return session;
+}
+
 /** Clusters come and go with their resources, so the list is read again; sooner while there is nothing to show. */
 export function useSession() {
   return useQuery<Session, Failure>({
     queryKey: ["/api/session"],
-    queryFn: () => request("/api/session"),
+    queryFn: readSession,
     staleTime: 10_000,
     refetchInterval: ({ state }) => (state.data?.clusters.length ? 60_000 : 3000),
   });
