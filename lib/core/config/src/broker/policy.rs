@@ -14,6 +14,8 @@ pub const KEYCLOAK: &str = "io.strimzi.kafka.oauth.server.authorizer.KeycloakAut
 
 const OPA_PREFIX: &str = "opa.authorizer.";
 const KEYCLOAK_PREFIX: &str = "strimzi.authorization.";
+/// How long a service's decision is used by default, so that a revoked right ends within 30 seconds.
+const DECISION_SECONDS: u32 = 20;
 
 /// The service that decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +37,8 @@ pub struct OpaConfig {
     pub cache_max: u32,
     /// How long a decision is cached.
     pub cache_expiry: Duration,
+    /// Whether a decision that is in use outlasts its expiry while the server is unavailable. False if the expiry is configured.
+    pub outlasts_outage: bool,
 }
 
 /// Where a Rego policy is evaluated.
@@ -138,7 +142,8 @@ fn opa(options: &mut Options) -> PolicyConfig {
         engine,
         allows_on_error: options.flag("allow.on.error", false),
         cache_max: options.number("cache.maximum.size", 0, 50_000),
-        cache_expiry: options.seconds("cache.expire.after.seconds", 0, 3600),
+        outlasts_outage: !options.has("cache.expire.after.seconds"),
+        cache_expiry: options.seconds("cache.expire.after.seconds", 0, DECISION_SECONDS),
     })
 }
 
@@ -154,7 +159,7 @@ fn keycloak(options: &mut Options) -> PolicyConfig {
         client_id,
         cluster_name: options.text("kafka.cluster.name").unwrap_or_else(|| "kafka-cluster".to_owned()),
         delegates: options.flag("delegate.to.kafka.acl", false),
-        refresh: options.seconds("grants.refresh.period.seconds", 0, 60),
+        refresh: options.seconds("grants.refresh.period.seconds", 0, DECISION_SECONDS),
         refreshes_max: options.number("grants.refresh.pool.size", 1, 5),
         idle_max: options.seconds("grants.max.idle.time.seconds", 1, 300),
         sweep: options.seconds("grants.gc.period.seconds", 1, 300),

@@ -120,6 +120,11 @@ impl Options {
         self.unread.is_empty()
     }
 
+    /// Returns whether an option is set, and has not been read yet.
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.unread.contains_key(name)
+    }
+
     /// Returns the remarks, with an error for each option that was not read.
     pub(super) fn finish(mut self) -> Vec<Remark> {
         for name in std::mem::take(&mut self.unread).into_keys() {
