@@ -60,14 +60,13 @@ fn empty(status: StatusCode) -> Response {
     crate::empty(status).map(|_| Default::default())
 }
 
-/// Logs under the targets that the same failures have on the API port.
 fn log(failure: Failure) {
     match failure {
         Failure::Accept(error) => {
-            tracing::warn!(target: "ottla_http::server", "cannot accept an HTTP connection: {error}");
+            tracing::warn!("cannot accept an HTTP connection: {error}");
         }
         Failure::Broken(_, error) => {
-            tracing::debug!(target: "ottla_http::exchange", %error, "an HTTP connection failed");
+            tracing::debug!(%error, "an HTTP connection failed");
         }
         Failure::Stalled(_) => {}
     }

@@ -168,7 +168,7 @@ impl Failure {
         match self {
             Failure::Unreadable(error) => Close::Body { api, version, reason: error.to_string() },
             Failure::Unwritable(error) => {
-                tracing::error!(target: "ottla_api::answer", api, version, "cannot encode the response: {error}");
+                tracing::error!(api, version, "cannot encode the response: {error}");
                 Close::Unwritable(error.to_string())
             }
             Failure::NoController => Close::NoController,

@@ -46,7 +46,7 @@ pub(super) fn forward(apis: &Arc<Apis>, context: &Context<'_>, frame: &[u8], beg
                             Ok(Some(answer)) => return answer,
                             Ok(None) => {}
                             Err(error) => {
-                                tracing::debug!(target: "ottla_api::envelope", controller = %address, "cannot forward a request: {error}");
+                                tracing::debug!(controller = %address, "cannot forward a request: {error}");
                             }
                         }
                         node.runtime().sleep_until(node.runtime().now().instant + BACKOFF).await;

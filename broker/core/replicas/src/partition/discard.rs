@@ -9,9 +9,6 @@ use ottla_vocabulary::{Now, Offset};
 use super::replicate::divergence_point;
 use super::{Copied, LogState, Partition, Wanted};
 
-/// The logger of a follower's truncations.
-const LOGGER: &str = "ottla_replicas::partition::replicate";
-
 impl Partition {
     /// Applies a response that [is a cut](Copied::is_cut).
     pub(super) fn cut(
@@ -25,7 +22,7 @@ impl Partition {
         let log = &mut state.log;
         let committed = log.partition_start()..log.high_watermark();
         let Some((epoch, epoch_end)) = copied.diverging else {
-            tracing::info!(target: LOGGER, partition = %self.name, start = copied.log_start.0, "restarting the log at the leader's log start offset");
+            tracing::info!(partition = %self.name, start = copied.log_start.0, "restarting the log at the leader's log start offset");
             let reset = points.reset_to(&self.name, log, copied.log_start, now);
             if reset.is_ok() || log.failure().is_some() {
                 self.report_loss(committed.start.max(copied.log_start)..committed.end);
@@ -43,7 +40,7 @@ impl Partition {
         // A leader that has copied a compacted log does not know the epochs in its gaps.
         let is_in_gap = committed.end <= epoch_end
             && copied.removals.map_or(log.settings().compaction.is_some(), |removals| epoch_end < removals.end);
-        tracing::info!(target: LOGGER, partition = %self.name, end = end.0, from = log.log_end().0, "truncating the log to match the leader");
+        tracing::info!(partition = %self.name, end = end.0, from = log.log_end().0, "truncating the log to match the leader");
         // The records that go may have replaced older values, which the leader still has.
         let cut = match committed.start < end && end < log.compacted_end() {
             true => self.start_afresh(points, state, now),
@@ -64,7 +61,7 @@ impl Partition {
         now: Now,
     ) -> Result<(), FileError> {
         let log = &mut state.log;
-        tracing::info!(target: LOGGER, partition = %self.name, end = log.log_end().0, "copying the log again, because compaction has removed records that this replica needs");
+        tracing::info!(partition = %self.name, end = log.log_end().0, "copying the log again, because compaction has removed records that this replica needs");
         state.is_copy_stale = true;
         points.reset_to(&self.name, log, log.partition_start(), now)
     }
@@ -78,7 +75,7 @@ impl Partition {
 
     fn report_loss(&self, lost: Range<Offset>) {
         if !lost.is_empty() {
-            tracing::warn!(target: LOGGER, partition = %self.name, from = lost.start.0, end = lost.end.0, "discarding committed records");
+            tracing::warn!(partition = %self.name, from = lost.start.0, end = lost.end.0, "discarding committed records");
             self.directory().discarded_committed.fetch_add(lost.end.0.abs_diff(lost.start.0), Ordering::Relaxed);
         }
     }

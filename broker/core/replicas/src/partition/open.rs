@@ -25,7 +25,6 @@ impl Partition {
                 // Opening is retried every second, but logged only once.
                 if self.status().phase != Phase::Refused {
                     tracing::error!(
-                        target: "ottla_replicas::replicas::folders",
                         partition = %self.name,
                         "open the partition's log: {error}"
                     );
