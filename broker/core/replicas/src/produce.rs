@@ -33,7 +33,7 @@ pub const OWN_WORK_MIN: Duration = Duration::from_secs(5);
 pub struct ProduceOptions {
     /// The request version, which determines the valid batch formats.
     pub version: i16,
-    /// The user whose share of memory a new producer takes. Batches of diskless topics have none, and count as one user's.
+    /// The user whose share of memory a new producer takes. Batches without one count as one user's.
     pub principal: Option<Principal>,
     /// When a batch is acknowledged.
     pub acks: Acks,

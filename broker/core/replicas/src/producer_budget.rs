@@ -94,7 +94,7 @@ impl ProducerBudget {
             user.next_warning = now + WARNING_INTERVAL;
             drop(users);
             tracing::warn!(
-                principal = ?principal.map_or_else(|| "(diskless topics)".to_owned(), Principal::to_string),
+                principal = ?principal.map_or_else(|| "(unknown)".to_owned(), Principal::to_string),
                 "refusing a user's new producers until idle ones expire; reuse producers, or raise the broker's memory limit"
             );
         }

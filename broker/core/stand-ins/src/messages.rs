@@ -9,7 +9,7 @@ use ottla_peers::{PeerError, accepted};
 use ottla_replicas::partition::{Acks, NotWritten, Written};
 use ottla_replicas::produce::Relayed;
 use ottla_vocabulary::{
-    BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicId,
+    BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Principal, Timestamp, TopicId,
 };
 use ottla_wire::fetch_request::{Delivery, ParcelRange, RelayedBatch, RelayedProduce, ReplicaState};
 use ottla_wire::fetch_response::{self, BatchReceipt, RecordError};
@@ -39,6 +39,7 @@ pub(crate) fn delivery(stream: StreamId, first_number: i64, produces: &[Produce]
         acks: fields.acks.code(),
         timeout_ms: i32::try_from(fields.deadline.since(now).as_millis()).unwrap_or(i32::MAX),
         batches: batches.iter().map(relayed_batch).collect(),
+        principal: fields.principal.as_ref().map(Principal::to_string).unwrap_or_default().into(),
     });
     request(stream, Delivery { first_number, produces: produces.collect(), ..Delivery::default() })
 }
@@ -60,6 +61,7 @@ pub(crate) fn read_delivery(request: &FetchRequest<'_>, arrived: Instant) -> (St
     let produces = request.delivery.produces.iter().filter(|one| !one.batches.is_empty()).map(|produce| Produce {
         fields: RequestFields {
             connection: produce.connection,
+            principal: produce.principal.split_once(':').map(|(kind, name)| Principal::new(kind, name)),
             transactional_id: produce.transactional_id.map(Into::into),
             version: produce.produce_version,
             acks: Acks::of(produce.acks).unwrap_or(Acks::All),
@@ -175,6 +177,17 @@ mod tests {
     use ottla_wire::{ErrorCode, Message};
 
     use super::*;
+
+    #[test]
+    fn a_delivery_names_the_user_of_each_produce_if_its_sender_knows_it() {
+        let mut produces = ["a", "b"].map(|text| crate::produce::tests::produce(1, text));
+        produces[1].fields.principal = None;
+        let stream = StreamId { stand_in: NodeId(2), broker_epoch: BrokerEpoch(3), serial: 1 };
+        let bytes = delivery(stream, 0, &produces, Instant::default()).to_bytes(FetchRequest::VERSION_MAX).unwrap();
+        let request = Message::from_bytes(&bytes, FetchRequest::VERSION_MAX).unwrap();
+        let users = read_delivery(&request, Instant::default()).1.into_iter().map(|produce| produce.fields.principal);
+        assert_eq!(Vec::from_iter(users), [Some(Principal::new("User", "CN=a:b")), None]);
+    }
 
     #[test]
     fn outcomes_survive_their_encoding_and_an_older_broker_ends_the_stream() {

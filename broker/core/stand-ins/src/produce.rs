@@ -7,7 +7,7 @@ use ottla_records::BatchHeader;
 use ottla_replicas::openings::OpeningBatch;
 use ottla_replicas::partition::{Acks, NotWritten, Written};
 use ottla_replicas::produce::{OWN_WORK_MIN, Relayed};
-use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, TopicId};
+use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, Principal, TopicId};
 
 /// The longest time that a batch is held: the default of `delivery.timeout.ms`.
 const TIMEOUT_MAX: Duration = Duration::from_secs(120);
@@ -23,6 +23,8 @@ pub type Outcome = Result<Written, NotWritten>;
 pub struct RequestFields {
     /// Identifies the client's connection. Two connections with one number only wait for each other.
     pub connection: u32,
+    /// The client's user, whose share of memory a new producer takes. A stand-in of release 1.0 does not name it.
+    pub principal: Option<Principal>,
     /// Set if a batch is transactional.
     pub transactional_id: Option<Arc<str>>,
     /// The version of the request.
@@ -90,7 +92,8 @@ impl RequestFields {
 
     /// Returns an upper bound for what a batch of this length takes in memory and in a delivery.
     pub(crate) fn size_of(&self, batch_bytes: usize) -> usize {
-        BATCH_OVERHEAD + self.transactional_id.as_ref().map_or(0, |id| id.len()) + batch_bytes
+        let principal_bytes = self.principal.as_ref().map_or(0, |one| one.kind().len() + one.name().len());
+        BATCH_OVERHEAD + principal_bytes + self.transactional_id.as_ref().map_or(0, |id| id.len()) + batch_bytes
     }
 }
 
@@ -108,7 +111,15 @@ pub(crate) mod tests {
     /// Returns a produce of one batch.
     pub(crate) fn produce(connection: u32, text: &'static str) -> Produce {
         let (acks, deadline) = (Acks::All, Instant::default());
-        let fields = RequestFields { connection, transactional_id: None, version: 9, acks, deadline, is_routed: true };
+        let fields = RequestFields {
+            connection,
+            principal: Some(Principal::new("User", "CN=a:b")),
+            transactional_id: None,
+            version: 9,
+            acks,
+            deadline,
+            is_routed: true,
+        };
         let relayed = Relayed { pointer: None, follows_refusal: false };
         let (topic, index, epoch) = (TopicId::default(), PartitionIndex(0), LeaderEpoch(0));
         Produce { fields, batches: vec![Batch { topic, index, epoch, bytes: text.into(), relayed }], is_urgent: false }

@@ -2,6 +2,7 @@
 
 mod calls;
 mod librdkafka;
+mod producers;
 mod routed_faults;
 mod routed_flows;
 mod routed_produces;

@@ -61,7 +61,7 @@ impl StandIns {
         }));
         let options = ProduceOptions {
             version: fields.version,
-            principal: None,
+            principal: fields.principal.clone(),
             acks: fields.acks,
             timeout: fields.deadline.since(now.instant),
             admission: Admission::Unchecked,

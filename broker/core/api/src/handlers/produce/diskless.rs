@@ -36,6 +36,7 @@ pub(super) fn hold<'a>(
     }
     let fields = RequestFields {
         connection: crc32c_of_two(context.peer.address.to_string().as_bytes(), context.peer.listener.name.as_bytes()),
+        principal: options.principal.clone(),
         transactional_id: transactional_id.map(Arc::from),
         version: options.version,
         acks: options.acks,

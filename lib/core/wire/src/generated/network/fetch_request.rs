@@ -550,19 +550,28 @@ pub struct RelayedProduce<'a> {
     pub timeout_ms: i32,
     /// Versions 12+.
     pub batches: Array<'a, RelayedBatch<'a>>,
+    /// Versions 12+, tag 10000 in 12+, ignorable.
+    pub principal: Cow<'a, str>,
 }
 
 impl<'a> Element<'a> for RelayedProduce<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             connection: reader.uint32()?,
             transactional_id: reader.nullable_string(form)?,
             produce_version: reader.int16()?,
             acks: reader.int16()?,
             timeout_ms: reader.int32()?,
             batches: reader.array(form)?,
+            principal: Cow::Borrowed(""),
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.principal = reader.string(form)?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -573,7 +582,10 @@ impl<'a> Element<'a> for RelayedProduce<'a> {
         writer.int16(self.acks);
         writer.int32(self.timeout_ms);
         writer.array(&self.batches, form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if !self.principal.is_empty() {
+            tags.field(10000, |writer| writer.string(&self.principal, form))?;
+        }
         Ok(())
     }
 }
