@@ -1,6 +1,9 @@
 //! This node's end of the audit trail: logs events, and queues those that the metadata log does not have.
 //!
 //! The crate `node` takes them from the queue to the audit topic.
+//!
+//! Users share the memory of the queue, and that of the counts of recurring events. The last quarter of each is only for
+//! users who hold less than remains, so that one user's flood costs the others no event.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -24,6 +27,8 @@ const SHARDS: usize = 16;
 const PERIOD: Duration = Duration::from_secs(3600);
 /// The bytes that leave the queue at once. They must fit into the queue of the smallest broker.
 const PORTION_BYTES: usize = 32 << 10;
+/// Stands for the user of gaps, and of the events of other brokers.
+const NO_USER: u64 = 0;
 /// No other lock is taken while one of these is held.
 const RANK: Rank = Rank(u8::MAX);
 
@@ -58,14 +63,18 @@ pub struct TrailMeters {
 
 #[derive(Debug)]
 struct Queue {
-    events: VecDeque<String>,
+    /// Each with the hash of its user.
+    events: VecDeque<(u64, String)>,
     bytes: u64,
+    bytes_by_user: BTreeMap<u64, u64>,
     memory: Charge,
 }
 
 #[derive(Debug)]
 struct Counts {
-    by_hash: BTreeMap<u64, u8>,
+    /// By the hashes of the user and of the event.
+    by_hash: BTreeMap<(u64, u64), u8>,
+    entries_by_user: BTreeMap<u64, u64>,
     period_end: Instant,
     memory: Charge,
 }
@@ -73,7 +82,14 @@ struct Counts {
 impl Trail {
     /// Creates the trail of a node.
     pub fn new(config: &BrokerConfig, salt: Uuid, usage: &Arc<Usage>) -> Trail {
-        let counts = || Counts { by_hash: BTreeMap::new(), period_end: Instant::default(), memory: usage.charge(0) };
+        let counts = || Counts {
+            by_hash: BTreeMap::new(),
+            entries_by_user: BTreeMap::new(),
+            period_end: Instant::default(),
+            memory: usage.charge(0),
+        };
+        let queue =
+            Queue { events: VecDeque::new(), bytes: 0, bytes_by_user: BTreeMap::new(), memory: usage.charge(0) };
         Trail {
             meters: TrailMeters::default(),
             node: config.node_id,
@@ -81,7 +97,7 @@ impl Trail {
             // A separate controller has no credentials for the brokers' listener.
             is_queued: config.ottla.audit.has_topic() && config.roles.broker,
             bytes_max: (config.memory_budget(Part::Meters) / 8).min(BYTES_MAX),
-            queue: Lock::new(RANK, Queue { events: VecDeque::new(), bytes: 0, memory: usage.charge(0) }),
+            queue: Lock::new(RANK, queue),
             counts: std::array::from_fn(|_| Lock::new(RANK, counts())),
             unreported: AtomicU64::new(0),
             lines: LogLimit::default(),
@@ -116,7 +132,7 @@ impl Trail {
     /// Logs and queues an event that is no change of metadata.
     pub fn record(&self, mut event: Event, now: Instant) {
         event.node = Some(self.node.0);
-        // Logins, reads and writes must not displace changes. Their counts already bound their lines.
+        // Logins, reads and writes must not displace changes. Each gets its line, or a flood could hide one.
         let bytes_max = if event.action.is_access() {
             Trail::log(&event, None);
             self.bytes_max / 2
@@ -124,42 +140,30 @@ impl Trail {
             self.lines.write(now, |omitted_before| Trail::log(&event, omitted_before));
             self.bytes_max
         };
-        if self.is_queued && !self.push(&event.to_json(), bytes_max) {
+        let user = event.author.as_ref().map_or(NO_USER, |author| self.hash(&author.principal));
+        if self.is_queued && !self.push(user, &event.to_json(), bytes_max) {
             self.on_dropped(now);
         }
     }
 
-    /// Counts a recurring event, and returns its number in this hour. Returns `None` if there is no room for the count.
-    pub fn count(&self, key: impl Hash, now: Instant) -> Option<u8> {
-        let mut hasher = DefaultHasher::new();
-        (self.salt, key).hash(&mut hasher);
-        let hash = hasher.finish();
-        self.counts[hash as usize % SHARDS].with(|counts| {
+    /// Counts a user's recurring event, and returns its number in this hour. A count for which there is no room starts
+    /// again, so a flood repeats events and never hides one.
+    pub fn count(&self, user: impl Hash, event: impl Hash, now: Instant) -> u8 {
+        let user = self.hash(user);
+        let event = self.hash((user, event));
+        self.counts[event as usize % SHARDS].with(|counts| {
             if counts.period_end <= now {
                 counts.by_hash.clear();
+                counts.entries_by_user.clear();
                 counts.period_end = now + PERIOD;
             }
-            if let Some(count) = counts.by_hash.get_mut(&hash) {
+            if let Some(count) = counts.by_hash.get_mut(&(user, event)) {
                 *count = count.saturating_add(1);
-                return Some(*count);
+                return *count;
             }
-            let bytes = (counts.by_hash.len() as u64 + 1) * ENTRY_BYTES;
-            if self.bytes_max < bytes * SHARDS as u64 {
-                return None;
-            }
-            counts.memory.resize(bytes);
-            counts.by_hash.insert(hash, 1);
-            Some(1)
+            counts.begin((user, event), self.bytes_max / ENTRY_BYTES / SHARDS as u64);
+            1
         })
-    }
-
-    /// Counts an access, and returns whether it is the first of its kind in this hour.
-    pub fn is_first(&self, key: impl Hash, now: Instant) -> bool {
-        let count = self.count(key, now);
-        if count.is_none() {
-            self.on_dropped(now);
-        }
-        count == Some(1)
     }
 
     /// Counts an event for which there is no room.
@@ -177,7 +181,7 @@ impl Trail {
             return;
         }
         let gap = Event::new(now.wall.0, Action::Gap, Kind::Cluster, "").with("events", None, Some(&count.to_string()));
-        if self.push(&Event { node: Some(self.node.0), ..gap }.to_json(), self.bytes_max) {
+        if self.push(NO_USER, &Event { node: Some(self.node.0), ..gap }.to_json(), self.bytes_max) {
             self.unreported.fetch_sub(count, Ordering::Relaxed);
             self.meters.gaps.fetch_add(1, Ordering::Relaxed);
         }
@@ -197,14 +201,14 @@ impl Trail {
 
     /// Queues another broker's events, one in each line. Returns false if they must be offered again.
     pub fn accept(&self, lines: &str) -> bool {
-        self.is_queued && self.push(lines, self.bytes_max / 2)
+        self.is_queued && self.push(NO_USER, lines, self.bytes_max / 2)
     }
 
     /// Returns whether these lines are the oldest queued events.
     pub fn starts_with(&self, lines: &str) -> bool {
         self.queue.with(|queue| {
             let mut events = queue.events.iter();
-            lines.lines().all(|line| events.next().is_some_and(|event| event == line))
+            lines.lines().all(|line| events.next().is_some_and(|(_, event)| event == line))
         })
     }
 
@@ -221,31 +225,75 @@ impl Trail {
                 bytes += event.len();
                 bytes == event.len() || bytes <= PORTION_BYTES
             };
-            queue.events.iter().take_while(fits).cloned().collect()
+            queue.events.iter().map(|(_, event)| event).take_while(fits).cloned().collect()
         })
     }
 
     /// Removes the events that [`Trail::oldest`] has returned.
     pub fn remove(&self, count: usize) {
         self.queue.with(|queue| {
-            let freed: u64 = queue.events.drain(..count).map(|event| event.len() as u64 + ENTRY_BYTES).sum();
+            for (user, event) in queue.events.drain(..count) {
+                let bytes = event.len() as u64 + ENTRY_BYTES;
+                queue.bytes -= bytes;
+                let held = queue.bytes_by_user.entry(user).or_default();
+                *held -= bytes;
+                if *held == 0 {
+                    queue.bytes_by_user.remove(&user);
+                }
+            }
             queue.events.shrink_to(2 * queue.events.len());
-            queue.bytes -= freed;
             queue.memory.resize(queue.bytes);
         });
     }
 
     /// Queues all lines or none. An empty queue takes any, so that a large event cannot block its sender.
-    fn push(&self, lines: &str, bytes_max: u64) -> bool {
+    fn push(&self, user: u64, lines: &str, bytes_max: u64) -> bool {
         let bytes: u64 = lines.lines().map(|line| line.len() as u64 + ENTRY_BYTES).sum();
         self.queue.with(|queue| {
-            let fits = queue.events.is_empty() || queue.bytes + bytes <= bytes_max;
+            let held = queue.bytes_by_user.get(&user).copied().unwrap_or(0);
+            let fits = queue.events.is_empty() || has_room(queue.bytes + bytes, held, bytes_max);
             if fits {
-                queue.events.extend(lines.lines().map(str::to_owned));
+                queue.events.extend(lines.lines().map(|line| (user, line.to_owned())));
+                queue.bytes_by_user.insert(user, held + bytes);
                 queue.bytes += bytes;
                 queue.memory.resize(queue.bytes);
             }
             fits
         })
     }
+
+    fn hash(&self, key: impl Hash) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        (self.salt, key).hash(&mut hasher);
+        hasher.finish()
+    }
+}
+
+impl Counts {
+    /// Begins a count. A user without room gives up another of its counts, or else gets none.
+    fn begin(&mut self, (user, event): (u64, u64), entries_max: u64) {
+        let held = self.entries_by_user.get(&user).copied().unwrap_or(0);
+        if has_room(self.entries() + 2, held, entries_max) {
+            self.entries_by_user.insert(user, held + 1);
+        } else {
+            // The next hash is a random choice.
+            let mut own = self
+                .by_hash
+                .range((user, event)..=(user, u64::MAX))
+                .chain(self.by_hash.range((user, 0)..(user, event)));
+            let Some((&forgotten, _)) = own.next() else { return };
+            self.by_hash.remove(&forgotten);
+        }
+        self.by_hash.insert((user, event), 1);
+        self.memory.resize(self.entries() * ENTRY_BYTES);
+    }
+
+    fn entries(&self) -> u64 {
+        (self.by_hash.len() + self.entries_by_user.len()) as u64
+    }
+}
+
+/// Returns whether all users may reach this total through one who holds so much already.
+fn has_room(total: u64, held: u64, total_max: u64) -> bool {
+    total <= total_max / 4 * 3 || total + held <= total_max
 }

@@ -55,8 +55,8 @@ impl Apis {
             return;
         }
         let trail = &self.node.view().audit;
-        let key = (Action::Login, &peer.principal, peer.address.ip(), &peer.listener.name, mechanism);
-        if trail.is_first(key, now.instant) {
+        let key = (Action::Login, peer.address.ip(), &peer.listener.name, mechanism);
+        if trail.count(&peer.principal, key, now.instant) == 1 {
             let event = Event::new(now.wall.0, Action::Login, Kind::User, peer.principal.name())
                 .with("listener", None, Some(&peer.listener.name))
                 .with("mechanism", None, Some(mechanism.map_or("certificate", SaslMechanism::name)));
@@ -101,8 +101,8 @@ impl Context<'_> {
 
     /// Counts an access, and returns its event unless this hour has had one.
     pub(crate) fn first_access(&self, action: Action, resource: Resource<'_>) -> Option<Event> {
-        let key = (action, &self.peer.principal, self.peer.address.ip(), resource);
-        let is_first = self.view.trail.is_first(key, self.now.instant);
+        let key = (action, self.peer.address.ip(), resource);
+        let is_first = self.view.trail.count(&self.peer.principal, key, self.now.instant) == 1;
         is_first.then(|| self.event(action, kind_of(resource.kind()), resource.name()))
     }
 }
@@ -159,8 +159,8 @@ impl Attempt {
         for run in targets.chunk_by(|one, next| one.group == next.group && one.topic == next.topic) {
             let topic = run[0].topic.as_ref().map_or("", TopicName::as_str);
             let (kind, name) = run[0].group.as_ref().map_or((Kind::Topic, topic), |id| (Kind::Group, id.as_str()));
-            let key = (self.action, &self.author.principal, &self.author.address, name, topic, is_certain);
-            if self.is_commit && self.trail.count(key, self.now.instant).is_some_and(|count| COMMITS_MAX < count) {
+            let key = (self.action, &self.author.address, name, topic, is_certain);
+            if self.is_commit && COMMITS_MAX < self.trail.count(&self.author.principal, key, self.now.instant) {
                 continue;
             }
             for part in run.chunks(PARTITIONS_MAX) {

@@ -10,6 +10,7 @@ use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 use ottla_wire::delete_acls_request::DeleteAclsFilter;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_wire::fetch_request::FetchTopic;
 use ottla_wire::frame::request_frame;
 use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_wire::trash::{ERASED, PURGE, READ};
@@ -17,7 +18,7 @@ use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarker
 use ottla_wire::{
     AlterReplicaLogDirsRequest, CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsResponse,
     DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest,
-    DeleteTopicsResponse, DescribeLogDirsRequest, ErrorCode, OffsetCommitRequest, WriteTxnMarkersRequest,
+    DeleteTopicsResponse, DescribeLogDirsRequest, ErrorCode, FetchRequest, OffsetCommitRequest, WriteTxnMarkersRequest,
 };
 
 use crate::configs::{alter, is_fine};
@@ -221,6 +222,35 @@ fn access_is_recorded_once_and_a_flood_leaves_a_gap_but_displaces_no_change() {
     world.pass(11_000);
     let actions = Vec::from_iter(events(&mut world).iter().map(|event| event.action));
     assert!(actions.contains(&Action::Gap) && actions.contains(&Action::DeleteRecords));
+}
+
+#[test]
+fn the_flood_of_one_user_hides_no_access_and_lifts_no_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = audited(&folder, "ottla.audit.access.enable=true\nottla.memory.limit.bytes=33554432");
+    assert_eq!([world.create("t", 1), world.create("__consumer_offsets", 1)], [0, 0]);
+    world.pass(1000);
+    let missing = |number| FetchTopic {
+        topic: format!("missing-{number}").into(),
+        partitions: vec![Default::default()].into(),
+        ..Default::default()
+    };
+    world.send(&FetchRequest { topics: (0..4000).map(missing).collect(), ..Default::default() }, 12);
+    // The queue is still full for the other user, and has drained when the first one returns.
+    for user in ["other", "deploy"] {
+        world.peer.principal = Principal::new("User", user);
+        world.fetch("t", 0, (0, -1), 0);
+        (0..15).for_each(|offset| commit(&mut world, "g", offset));
+        world.pass(3000);
+    }
+    let events = events(&mut world);
+    for user in ["User:other", "User:deploy"] {
+        let count = |action, name| {
+            let own = events.iter().filter(|event| event.author.as_ref().is_some_and(|one| one.principal == user));
+            own.filter(|event| event.action == action && event.name == name).count()
+        };
+        assert_eq!([count(Action::Read, "t"), count(Action::SetOffsets, "g")], [1, 10], "{user}");
+    }
 }
 
 #[test]
