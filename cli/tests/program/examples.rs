@@ -29,7 +29,9 @@ pub(crate) fn run_examples(shell: &Shell, command: &str) {
 
 #[test]
 fn every_command_has_examples_that_run() {
-    let mut cluster = Cluster::start(Shape::Combined(3)).unwrap();
+    // The examples move replicas between the brokers, and empty one of them.
+    let mut cluster =
+        Cluster::start_with(Shape::Combined(3), |_| vec!["default.replication.factor=1".to_owned()]).unwrap();
     cluster.create("all-brokers-are-there", 1, 3, 1).unwrap();
     let shell = Shell::new(&cluster.brokers()[&1]);
     let help = shell.run("ottla --help");

@@ -136,6 +136,53 @@ fn after_commands(commands: &[&str]) -> Controller {
 }
 
 #[test]
+fn a_topic_keeps_up_to_three_copies_unless_somebody_says_otherwise() {
+    const TWO: &str = "min.insync.replicas=2";
+    let cases: [(&[&str], &str, usize, &str); 12] = [
+        (&[], "", 3, TWO),
+        (&["register 4", "heartbeat 4"], "", 3, TWO),
+        (&["heartbeat 3 want-fence"], "", 3, TWO),
+        (&["heartbeat 3 want-shutdown"], "", 3, TWO),
+        (&["unregister 3"], "", 2, ""),
+        (&["unregister 2", "unregister 3"], "", 1, ""),
+        (&["file x ottla.topic.policy.replicas.max=2"], "", 2, ""),
+        (&["file x default.replication.factor=1"], "", 1, ""),
+        (&["file x min.insync.replicas=1"], "", 3, ""),
+        (&["alter broker/ set=min.insync.replicas:3"], "", 3, ""),
+        (&[], "configs=min.insync.replicas:1", 3, "min.insync.replicas=1"),
+        (&[], "rf=3", 3, ""),
+    ];
+    for (commands, options, replicas, settings) in cases {
+        let create = format!("create-topic t {options}");
+        let controller = after_commands(&[&["file x default.replication.factor=unset"], commands, &[&create]].concat());
+        let found = (controller.partition("t").replicas.len(), controller.settings("t"));
+        assert_eq!(found, (replicas, settings.to_owned()), "{commands:?} {options}");
+    }
+}
+
+#[test]
+fn a_new_cluster_waits_for_the_brokers_that_its_offsets_topic_needs_unless_it_is_one_node() {
+    let mut controller = Controller::new();
+    let mut perform = |commands: &str| commands.split(", ").flat_map(|one| controller.perform(one)).collect::<String>();
+    perform("file x default.replication.factor=unset offsets.topic.replication.factor=3");
+    perform("activate, register 1, heartbeat 1, create-topic alone");
+    assert!(perform("file x controller.quorum.auto.join.enable=true, create-topic t").contains("only 1 broker(s)"));
+    perform("file x controller.quorum.auto.join.enable=false, register-controller 2");
+    assert!(perform("create-topic t").contains("only 1 broker(s) are registered"));
+    perform("register 2, register 3, create-topic t");
+    assert_eq!(["alone", "t"].map(|topic| controller.partition(topic).replicas.len()), [1, 3]);
+}
+
+#[test]
+fn replacing_the_settings_of_a_topic_keeps_our_own_keys_unless_it_names_them() {
+    let own = "ottla.deletion.protection:true,ottla.hold:wait,ottla.import:true,ottla.trash.retention.ms:9";
+    let mut controller = after_commands(&[&format!("create-topic t configs=flush.ms:5,{own}")]);
+    controller.perform("replace topic/t configs=retention.ms:7,ottla.deletion.protection:false");
+    let expected = "ottla.deletion.protection=false ottla.hold=wait ottla.import=true ottla.trash.retention.ms=9";
+    assert_eq!(controller.settings("t"), format!("{expected} retention.ms=7"));
+}
+
+#[test]
 fn a_replica_is_no_longer_eligible_once_a_leader_commits_without_it() {
     let mut controller = after_commands(&[
         "create-topic t assign=1+2 configs=min.insync.replicas:2",

@@ -54,7 +54,7 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
             ];
             (config.share_state.partitions, config.share_state.replication_factor, configs)
         }
-        _ => (config.topics.partitions, config.topics.replication_factor, Vec::new()),
+        _ => (config.topics.partitions, config.topics.replication_factor.unwrap_or(-1), Vec::new()),
     };
     let configs = configs
         .into_iter()

@@ -65,6 +65,9 @@ pub fn decide_incremental_alter_configs(
 }
 
 /// Replaces the whole configuration of resources (the legacy API). The reply has one result per resource, in order.
+///
+/// Our own keys stay unless the request names them. They guard a resource or hold the state of a migration, and a tool
+/// that was written for Kafka does not know them.
 pub fn decide_alter_configs(
     context: Context<'_>,
     resources: &[(Resource, Settings)],
@@ -75,6 +78,7 @@ pub fn decide_alter_configs(
     let replace = |(resource, settings): &(Resource, Settings)| {
         let known = context.image.configs.get(resource);
         let gone = known.into_iter().flat_map(|known| known.keys()).filter(|name| !settings.contains_key(*name));
+        let gone = gone.filter(|name| !name.starts_with(OWN_PREFIX));
         let gone = gone.map(|name| ConfigChange { name: name.clone(), operation: Operation::Delete });
         let set = settings.iter().map(|(name, value)| ConfigChange::set(name, value));
         alter(context, resource, &set.chain(gone).collect::<Vec<_>>(), false, forwarded, &mut policy)
@@ -154,7 +158,8 @@ fn clear_elr_of(context: Context<'_>, name: &str) -> Vec<Record> {
     cleared.map(Record::from).collect()
 }
 
-const MIN_ISR: &str = "min.insync.replicas";
+pub(super) const MIN_ISR: &str = "min.insync.replicas";
+const OWN_PREFIX: &str = "ottla.";
 const CORDONED: &str = "cordoned.log.dirs";
 /// The longest value that a record can hold. Kafka counts UTF-16 code units here, but the encoding limits bytes.
 const VALUE_BYTES_MAX: usize = 32_767;

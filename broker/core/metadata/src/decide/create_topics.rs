@@ -14,8 +14,8 @@ use super::configs::{ConfigChange, alter_new_topic};
 use super::diskless::check_diskless;
 use super::effective::effective;
 use super::memory::Estimates;
-use super::place::{Random, place, placer};
-use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome, topic_policy};
+use super::place::{Random, place, placer, placer_with_stopped};
+use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, copies, draw_id, outcome, topic_policy};
 use crate::METADATA_TOPIC;
 use crate::image::{Partition, Resource, Settings};
 
@@ -96,11 +96,24 @@ fn create_topic(
     ids: &mut BTreeSet<Uuid>,
 ) -> Result<(Vec<Record>, CreatableTopicResult<'static>), Refusal> {
     let name = check_name(context, &topic.name)?;
-    let settings = settings(topic)?;
+    let mut settings = settings(topic)?;
+    let is_unspecified = topic.replication_factor == -1 && topic.assignments.is_empty();
+    let derived_factor = match context.config.topics.replication_factor {
+        None if is_unspecified => Some(copies::replication_factor(context, &name, partition_count(context, topic))),
+        _ => None,
+    };
+    if let Some(factor) = derived_factor {
+        copies::add_minimum(context, &name, factor as usize, &mut settings);
+    }
     let changes: Vec<ConfigChange> = settings.iter().map(|(key, value)| ConfigChange::set(key, value)).collect();
     let config_records = alter_new_topic(context, &Resource::topic(name.as_str()), &changes)?;
-    let partitions =
-        if topic.assignments.is_empty() { placed(context, topic, placer, random)? } else { assigned(context, topic)? };
+    let partitions = match derived_factor {
+        _ if !topic.assignments.is_empty() => assigned(context, topic)?,
+        Some(factor) if placer.brokers().len() < factor as usize => {
+            placed(context, topic, derived_factor, &mut placer_with_stopped(context), random)?
+        }
+        _ => placed(context, topic, derived_factor, placer, random)?,
+    };
     // After the placement, so that a cluster that is still starting reports its missing brokers, which clients retry.
     check_diskless(context, name.as_str(), &Properties::new(), &settings.iter().collect())?;
     topic_policy::check_new(context, &name, &partitions)?;
@@ -117,13 +130,16 @@ fn create_topic(
     Ok((records, result))
 }
 
-fn check_partition_total(context: Context<'_>, topics: &[CreatableTopic<'_>]) -> Result<(), Refusal> {
-    let wanted = |topic: &CreatableTopic<'_>| match topic.num_partitions {
+fn partition_count(context: Context<'_>, topic: &CreatableTopic<'_>) -> usize {
+    match topic.num_partitions {
         _ if !topic.assignments.is_empty() => topic.assignments.len(),
         -1 => context.config.topics.partitions as usize,
         count => usize::try_from(count).unwrap_or(0),
-    };
-    let total: usize = topics.iter().map(wanted).sum();
+    }
+}
+
+fn check_partition_total(context: Context<'_>, topics: &[CreatableTopic<'_>]) -> Result<(), Refusal> {
+    let total: usize = topics.iter().map(|topic| partition_count(context, topic)).sum();
     if RECORDS_MAX < total {
         let message = "Excessively large number of partitions per request.";
         return Err(Refusal::new(ErrorCode::PolicyViolation, message));
@@ -203,12 +219,13 @@ fn assigned(context: Context<'_>, topic: &CreatableTopic<'_>) -> Result<Vec<Part
 fn placed(
     context: Context<'_>,
     topic: &CreatableTopic<'_>,
+    derived_factor: Option<i16>,
     placer: &mut Placer<'_>,
     random: &mut Random<'_>,
 ) -> Result<Vec<Partition>, Refusal> {
     let defaults = &context.config.topics;
     let replication_factor = match topic.replication_factor {
-        -1 => defaults.replication_factor,
+        -1 => defaults.replication_factor.or(derived_factor).expect("a factor is derived if none is configured"),
         factor if factor <= 0 => {
             let message = "Replication factor must be larger than 0, or -1 to use the default value.";
             return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));

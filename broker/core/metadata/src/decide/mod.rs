@@ -8,6 +8,7 @@ pub mod activate;
 pub mod alter_partition;
 pub mod assign_directories;
 pub mod configs;
+mod copies;
 pub mod create_acls;
 pub mod create_partitions;
 pub mod create_topics;

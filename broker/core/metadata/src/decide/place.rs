@@ -8,7 +8,7 @@ use ottla_vocabulary::NodeId;
 use ottla_wire::ErrorCode;
 
 use super::{Context, Refusal};
-use crate::image::Topic;
+use crate::image::{Broker, Topic};
 
 /// A source of random numbers.
 pub type Random<'a> = dyn FnMut() -> u64 + 'a;
@@ -16,14 +16,23 @@ pub type Random<'a> = dyn FnMut() -> u64 + 'a;
 /// Returns a placer for the brokers that take new replicas. One placer serves all topics of a request, so that each
 /// topic counts the replicas of those before it.
 pub(super) fn placer<'a>(context: Context<'a>) -> Placer<'a> {
+    placer_of(context, |broker| !broker.in_controlled_shutdown)
+}
+
+/// Like [`placer`], but a broker that is stopping or has stopped cleanly takes replicas too, like one that has crashed.
+pub(super) fn placer_with_stopped(context: Context<'_>) -> Placer<'_> {
+    placer_of(context, |_| true)
+}
+
+fn placer_of(context: Context<'_>, takes_replicas: fn(&Broker) -> bool) -> Placer<'_> {
     let brokers = context.image.cluster.brokers.values();
-    let usable = brokers.filter(|broker| !broker.in_controlled_shutdown && broker.has_uncordoned_directory());
+    let usable = brokers.filter(|broker| takes_replicas(broker) && broker.has_uncordoned_directory());
     Placer::new(usable.map(|broker| {
         let held = context.image.topics.holdings(broker.id);
         Candidate {
             id: broker.id,
             rack: broker.rack.as_deref(),
-            is_fenced: broker.fenced,
+            is_fenced: !broker.is_active(),
             is_emptied: context.config.ottla.emptied.has_broker(broker.id),
             used_percent: context.used_percents.get(&broker.id).copied(),
             replicas: held.replicas,

@@ -46,6 +46,11 @@ pub(super) fn check_replicas(
     check(policy.replicas, &topic.name, "replica(s)", Some(partition.target_factor()), count)
 }
 
+/// Returns the highest replication factor that a new topic may have, if there is a limit.
+pub(super) fn replicas_max(context: Context<'_>, name: &TopicName, partitions: usize) -> Option<usize> {
+    policy_for(context, name, partitions)?.replicas.max.map(|(_, max)| max)
+}
+
 /// Returns the rules, unless a topic with this name and number of partitions is exempt.
 fn policy_for<'a>(context: Context<'a>, name: &TopicName, partitions: usize) -> Option<&'a TopicPolicy> {
     let config = &context.config.ottla;

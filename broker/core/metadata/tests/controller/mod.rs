@@ -128,6 +128,12 @@ impl Controller {
         Controller { harness, sessions, config, now, dice: 42, features }
     }
 
+    /// Returns the settings of a topic, as `key=value` with spaces between them.
+    pub(crate) fn settings(&self, topic: &str) -> String {
+        let settings = self.harness.state.image().configs.properties(&Resource::topic(topic));
+        Vec::from_iter(settings.iter().map(|(name, value)| format!("{name}={value}"))).join(" ")
+    }
+
     /// Returns the first partition of a topic.
     pub(crate) fn partition(&self, topic: &str) -> Arc<Partition> {
         let topic = self.harness.state.image().topics.by_text(topic).expect("a topic");
@@ -234,7 +240,10 @@ impl Controller {
     fn file(&mut self, command: &Command<'_>) -> Vec<String> {
         let mut file = self.config.layers.file.clone();
         for (name, value) in &command.options {
-            file.set(*name, *value);
+            match *value {
+                "unset" => drop(file.remove(name)),
+                _ => file.set(*name, *value),
+            }
         }
         self.config = BrokerConfig::load(&file).expect("a good configuration").0;
         vec![]

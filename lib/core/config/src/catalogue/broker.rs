@@ -38,7 +38,8 @@ pub(super) const BROKER: &[Key] = &[
     ),
     int("default.replication.factor", "1")
         .by("topic creation")
-        .doc("The replication factor of a topic that is created without one."),
+        .doc("The replication factor of a topic that is created without one. If unset, the topic gets up to three replicas, and \
+             with three a `min.insync.replicas` of 2."),
     int("delete.records.purgatory.purge.interval.requests", "1")
         .no_effect("completed requests are removed immediately, so there is nothing to purge")
         .doc("The number of requests after which completed DeleteRecords requests are purged from the purgatory."),

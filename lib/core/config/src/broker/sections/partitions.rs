@@ -76,17 +76,18 @@ pub struct TopicCreation {
     pub deletion: bool,
     /// `num.partitions`.
     pub partitions: u32,
-    /// `default.replication.factor`.
-    pub replication_factor: i16,
+    /// `default.replication.factor`, if it is set.
+    pub replication_factor: Option<i16>,
 }
 
 impl TopicCreation {
     pub(crate) fn read(values: &Values) -> TopicCreation {
+        const FACTOR: &str = "default.replication.factor";
         TopicCreation {
             auto_create: values.boolean("auto.create.topics.enable"),
             deletion: values.boolean("delete.topic.enable"),
             partitions: values.size("num.partitions"),
-            replication_factor: values.short("default.replication.factor"),
+            replication_factor: values.is_set(FACTOR).then(|| values.short(FACTOR)),
         }
     }
 }
