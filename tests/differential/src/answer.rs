@@ -138,8 +138,9 @@ impl Normalizer<'_> {
     fn part(&mut self, part: &Struct, value: &Value) -> Tree {
         let Value::Struct(values) = value else { return leaf("null") };
         let version = self.decoded.version;
-        let fields: Vec<_> =
-            part.fields.iter().zip(values).filter(|(field, _)| field.versions.contains(version)).collect();
+        // Kafka has no trash, and its clients skip that tagged field.
+        let is_compared = |field: &Field| field.versions.contains(version) && field.name != "TrashBytes";
+        let fields: Vec<_> = part.fields.iter().zip(values).filter(|(field, _)| is_compared(field)).collect();
         self.learn_topic(&fields);
         Tree::Branch(fields.iter().map(|(field, value)| (field.name.clone(), self.field(field, value))).collect())
     }

@@ -211,11 +211,12 @@ fn properties(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32]
     // Some nodes take many resume points. The others keep records unsynced for long enough to lose them.
     let checkpoint_ms = if id % 3 == 0 { 10_000 } else { 60_000 };
     let session_ms = super::consumers::SESSION.as_millis();
+    // Runs that check the trash turn it on. The others check that a deleted topic is erased.
     format!(
         "process.roles={}\nnode.id={id}\nlisteners={}\ncontroller.listener.names=CONTROLLER\n{quorum}\n\
          log.dirs={},{}\ncontroller.quorum.fetch.max.bytes=1000\noffsets.topic.replication.factor={replicas}\n\
          offsets.topic.num.partitions=2\ntransaction.state.log.replication.factor={replicas}\n\
-         transaction.state.log.num.partitions=1\n\
+         transaction.state.log.num.partitions=1\nottla.trash.retention.ms=0\n\
          log.index.interval.bytes=1\nlog.flush.offset.checkpoint.interval.ms={checkpoint_ms}\n\
          metadata.log.max.record.bytes.between.snapshots=4000\nbroker.rack=rack-{id}\n\
          group.initial.rebalance.delay.ms=300\ngroup.consumer.session.timeout.ms={session_ms}\n\

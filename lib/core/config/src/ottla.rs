@@ -305,7 +305,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
     (
         trash::RETENTION,
         "0 or more",
-        "0",
+        "86400000",
         "The time for which a deleted topic stays in the [trash](../trash.md), unless it sets this key itself. With 0, it is erased at once.",
     ),
     (

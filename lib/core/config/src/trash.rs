@@ -8,6 +8,8 @@ use crate::unlisted::Keys;
 pub const RETENTION: &str = "ottla.trash.retention.ms";
 /// The key of [`TrashConfig::used_percent_max`].
 pub const USED_PERCENT_MAX: &str = "ottla.trash.disk.used.percent.max";
+/// The default of [`TrashConfig::retention_ms`]: one day.
+pub const RETENTION_MS_DEFAULT: i64 = 86_400_000;
 
 /// The settings of the trash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +22,7 @@ pub struct TrashConfig {
 
 impl Default for TrashConfig {
     fn default() -> TrashConfig {
-        TrashConfig { retention_ms: 0, used_percent_max: 80 }
+        TrashConfig { retention_ms: RETENTION_MS_DEFAULT, used_percent_max: 80 }
     }
 }
 

@@ -35,7 +35,7 @@ const EARLIEST_LOCAL: i64 = -4;
 const PROPERTIES: &str = "transaction.partition.verification.enable=false log.initial.task.delay.ms=1 \
     log.retention.check.interval.ms=100 remote.log.metadata.manager.listener.name=PLAINTEXT \
     rlmm.config.remote.log.metadata.topic.replication.factor=1 rlmm.config.remote.log.metadata.topic.min.isr=1 \
-    rlmm.config.remote.log.metadata.topic.num.partitions=1";
+    rlmm.config.remote.log.metadata.topic.num.partitions=1 ottla.trash.retention.ms=0";
 
 fn properties(root: &Path, compresses: bool) -> Vec<String> {
     let mut lines = settings(&format!(
