@@ -53,6 +53,9 @@ OttlaCommittedRecordsDiscarded:
   before the first scrape: {fires: '@,pod="p"', series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': _x40 7x49, 'up{@}': 1x90}}
   a restart without a loss: {series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': _x40 0x49, 'up{@}': 1x90}}
   long ago, and then a restart: {series: {'ottla_log_discarded_committed_offsets_total{@,pod="p"}': 7x49 0x40, 'up{@}': 1x90}}
+OttlaJournalDamaged:
+  kept: {fires: '@,pod="p"', series: {'ottla_log_damaged_journals{@,pod="p",directory="a"}': _x9 1x80}}
+  none: {series: {'ottla_log_damaged_journals{@,pod="p",directory="a"}': '0x90'}}
 OttlaDiskFailed:
   offline: {fires: '@,pod="p"', series: {'kafka_log_logmanager_offlinelogdirectorycount{@,pod="p"}': 0x9 1x80}}
   online: {series: {'kafka_log_logmanager_offlinelogdirectorycount{@,pod="p"}': '0x90'}}

@@ -76,6 +76,10 @@ groups:
         expr: max by (namespace, strimzi_io_cluster, pod) (increase(ottla_held_batches_dropped_total[30m])) > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} has dropped records with acks=0 for a topic that a migration holds."}
+      - alert: OttlaJournalDamaged
+        expr: max by (namespace, strimzi_io_cluster, pod) (ottla_log_damaged_journals) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} has found a damaged journal, and may have lost acknowledged records."}
       - alert: OttlaDiskFailed
         expr: max by (namespace, strimzi_io_cluster, pod) (kafka_log_logmanager_offlinelogdirectorycount) > 0
         for: 1m

@@ -50,7 +50,12 @@ pub(crate) fn brokers_fail(testbed: &mut Testbed) {
     testbed.pods.stop(BROKERS[2]);
     std::fs::remove_file(&directory).unwrap();
     std::fs::rename(directory.with_extension("away"), &directory).unwrap();
+    let kept = directory.join("ottla-journal.damaged-1");
+    std::fs::write(&kept, "").unwrap();
     testbed.pods.start(BROKERS[2]);
+    assert_eq!(testbed.await_alert("OttlaJournalDamaged")["pod"], BROKERS[2]);
+    std::fs::remove_file(&kept).unwrap();
+    testbed.await_quiet(&["OttlaJournalDamaged"]);
     testbed.await_success("ottla topics delete single --if-exists; ottla topics delete strict --if-exists");
 }
 

@@ -45,6 +45,10 @@ pub const SYNC_FAILED: &str = "ottla-sync-failed";
 /// Specific to Ottla; Kafka ignores it.
 pub const UNREPORTED: &str = "ottla-unreported";
 
+/// Marks a log that may have had records in a damaged journal, until its replica is in sync again. Specific to Ottla;
+/// Kafka ignores it.
+pub const DAMAGED: &str = "ottla-damaged";
+
 /// Describes a deleted topic or replica that is kept in the trash. Specific to Ottla; Kafka removes it with its folder.
 pub const TRASH_NOTE: &str = "ottla-trash";
 /// Prefix of the files with the groups' offsets of such a topic. The partition of their coordinator follows.
@@ -58,6 +62,8 @@ pub const LOCK: &str = ".lock";
 pub const META_PROPERTIES: &str = "meta.properties";
 /// The [journal](crate::journal) of a log directory. Specific to Ottla.
 pub const JOURNAL: &str = "ottla-journal";
+/// Prefix of a journal that was kept because it is damaged. A number follows.
+pub const DAMAGED_JOURNAL: &str = "ottla-journal.damaged-";
 /// The clean shutdown marker.
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// The earlier broker incarnations whose writes are intact. Specific to Ottla; Kafka ignores it.

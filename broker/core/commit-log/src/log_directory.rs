@@ -14,7 +14,7 @@ use crate::clean_shutdown::{self, CleanShutdown};
 use crate::deletion::Deletions;
 use crate::files::{FileError, Files, HeldLock};
 use crate::journal::{self, Journal};
-use crate::layout::{LOCK, LOG, PARTITION_METADATA, PartitionFolder};
+use crate::layout::{DAMAGED, LOCK, LOG, PARTITION_METADATA, PartitionFolder};
 use crate::log::Log;
 use crate::meta_properties::{self, MetaProperties, MetaPropertiesError};
 use crate::partition_metadata;
@@ -39,6 +39,7 @@ pub struct LogDirectory {
     pub(crate) journal: Option<Arc<Journal>>,
     /// A full disk has kept the journal of an earlier process from being removed after its replay.
     pub(crate) has_empty_journal: bool,
+    pub(crate) damaged_journals: Vec<PathBuf>,
     pub(crate) lock: Box<dyn HeldLock>,
 }
 
@@ -92,6 +93,7 @@ impl LogDirectory {
         let meta = meta_properties::read_with_marks(&*files, path)?;
         let has_empty_journal =
             journal::recover(&*files, path, meta.as_ref().is_some_and(|(_, marks)| marks.has_journal))?;
+        let damaged_journals = journal::kept_files(&*files, path)?;
         let clean_stop = clean_shutdown::read(&*files, path)?;
         let mut past_incarnations = past_incarnations::read(&*files, path)?;
         past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
@@ -126,6 +128,7 @@ impl LogDirectory {
             deletions: Deletions::default(),
             journal: None,
             has_empty_journal,
+            damaged_journals,
             lock,
         })
     }
@@ -358,7 +361,9 @@ impl FoundLog {
         if let Some(topic) = topic.filter(|_| !clean_stop && checkpointed.recovery_point == Offset::ZERO) {
             partition_metadata::rewrite_if_lost(&*files, &folder, topic)?;
         }
-        let (mut log, recovery) = Log::open_reporting(files.clone(), folder, settings, checkpointed, now, report)?;
+        let is_damaged = files.facts(&folder.join(DAMAGED))?.is_some();
+        let (mut log, mut recovery) = Log::open_reporting(files.clone(), folder, settings, checkpointed, now, report)?;
+        recovery.lost_synced |= is_damaged;
         if recovery.lost_synced {
             // This comes first, because the checkpoint is the only other evidence of the loss.
             let _refused = past_incarnations::forget(&*files, directory);

@@ -54,7 +54,7 @@ pub struct Recovery {
     pub bytes_checked: u64,
     /// Bytes truncated, starting at the first invalid batch.
     pub bytes_cut: u64,
-    /// Whether synced records were missing or truncated, which means that the disk lost data.
+    /// Whether the disk lost data: synced records were missing or truncated, or their journal was damaged.
     pub lost_synced: bool,
 }
 

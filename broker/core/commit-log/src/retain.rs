@@ -152,6 +152,11 @@ impl Log {
         (!to_delete.is_empty()).then(|| SegmentRemoval { files: self.files.clone(), to_delete })
     }
 
+    /// Returns whether any `.deleted` file awaits its removal.
+    pub fn has_deleted_files(&self) -> bool {
+        !self.to_delete.is_empty()
+    }
+
     /// Records the outcome of a removal.
     ///
     /// # Errors

@@ -36,6 +36,21 @@ impl Log {
         Ok(true)
     }
 
+    /// Rolls a new segment if all records of the active one were deleted, so that retention removes it.
+    ///
+    /// # Errors
+    /// As [`Log::roll`].
+    pub fn roll_if_emptied(&mut self, now: Now) -> Result<(), FileError> {
+        if self.has_only_deleted() {
+            self.roll(now)?;
+        }
+        Ok(())
+    }
+
+    fn has_only_deleted(&mut self) -> bool {
+        self.log_start == self.log_end && 0 < self.active().1.size()
+    }
+
     /// Rolls a new segment so that the active one can be removed.
     pub(crate) fn roll_to_remove(&mut self, now: Now) -> Result<(), FileError> {
         let end = self.log_end;
@@ -47,8 +62,10 @@ impl Log {
     /// an index can represent.
     pub(crate) fn roll_before(&mut self, batch: &BatchSummary, base: Offset, now: Now) -> Result<bool, FileError> {
         let settings = self.settings.clone();
+        // New records would keep the deleted ones on the disk.
+        let has_only_deleted = self.has_only_deleted();
         let (place, active) = self.active();
-        if !active.must_roll(place, batch, &settings, now.wall)? {
+        if !has_only_deleted && !active.must_roll(place, batch, &settings, now.wall)? {
             return Ok(false);
         }
         let leaps = self.is_leap(batch.last_offset);

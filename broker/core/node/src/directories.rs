@@ -43,6 +43,12 @@ pub(crate) async fn open_directories(
         disks.later(disk_of(place), Work::Arrange, move || -> Result<_, DirectoryError> {
             read_ahead(&team, &files, &path);
             let mut directory = LogDirectory::open(files, &path)?;
+            for kept in directory.damaged_journals() {
+                tracing::error!(
+                    "{}: the journal was damaged, so partitions without another replica may have lost acknowledged records; check them, and then delete this file",
+                    kept.display()
+                );
+            }
             let is_own = directory.meta().is_some_and(|meta| meta.node_id == node_id);
             if let Some(bytes) = journal_bytes.filter(|_| is_own) {
                 create_journal(&mut directory, bytes.get())?;

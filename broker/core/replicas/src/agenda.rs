@@ -25,9 +25,14 @@ pub(crate) enum Chore {
     Load,
     /// Recovering a log that has failed.
     Repair,
+    /// Unlinking the files of removed segments.
+    Unlink,
+    /// Removing the mark that a damaged journal has left.
+    Unmark,
 }
 
-const CHORES: [Chore; 5] = [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load, Chore::Repair];
+const CHORES: [Chore; 7] =
+    [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load, Chore::Repair, Chore::Unlink, Chore::Unmark];
 
 /// Visiting this many partitions takes about 0.1 ms.
 const QUICK_VISIT_MAX: usize = 256;

@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use ottla_commit_log::{Checkpointed, FileError, LogDirectory, RecoveryPoints, Tails};
+use ottla_commit_log::{Checkpointed, FileError, Files, LogDirectory, RecoveryPoints, Tails};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
 use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, ranks};
+use parking_lot::Mutex;
 
 use crate::agenda::Agenda;
 use crate::directory_health::DirectoryHealth;
@@ -54,6 +55,8 @@ pub struct Directory {
     pub(crate) recovery_points: Option<RecoveryPoints>,
     /// Set if the directory has a journal.
     pub(crate) group_commit: Option<Arc<GroupCommit>>,
+    /// The damaged journals that nobody has removed yet.
+    pub(crate) damaged_journals: Mutex<Vec<PathBuf>>,
     /// Set if the directory is in `log.dirs`, and could be opened.
     pub trash: Option<Arc<Trash>>,
     /// The threads that open the logs found at startup.
@@ -105,6 +108,7 @@ impl Directory {
             trash: None,
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             group_commit: files.as_ref().and_then(LogDirectory::journal).map(GroupCommit::new),
+            damaged_journals: Mutex::new(files.iter().flat_map(LogDirectory::damaged_journals).cloned().collect()),
             files: Lock::new(ranks::DIRECTORY, files),
         }
     }
@@ -126,6 +130,18 @@ impl Directory {
     /// Returns why the directory has failed, if it has.
     pub fn failure(&self) -> Option<&str> {
         self.health.failure()
+    }
+
+    /// Returns the number of damaged journals that it keeps.
+    pub fn damaged_journal_count(&self) -> usize {
+        self.damaged_journals.lock().len()
+    }
+
+    /// Stops counting the damaged journals that an administrator has removed. May block on the disk.
+    pub(crate) fn forget_removed_journals(&self, files: &dyn Files) {
+        let mut kept = self.damaged_journals.lock().clone();
+        kept.retain(|path| !matches!(files.facts(path), Ok(None)));
+        *self.damaged_journals.lock() = kept;
     }
 
     /// Returns its trash, unless the directory has failed.

@@ -100,7 +100,12 @@ impl Schedule {
 impl Replicas {
     /// Maintains one directory until the task is dropped.
     pub async fn maintain(self: Arc<Self>, place: usize) {
-        before(Arc::clone(&self).keep_recovery_points(place), self.keep_up(place)).await;
+        let logs = before(Arc::clone(&self).keep_recovery_points(place), Arc::clone(&self).keep_up(place));
+        let directory = self.directory(place);
+        match &directory.group_commit {
+            Some(group_commit) => _ = before(group_commit.maintain(&self.disks, &directory), logs).await,
+            None => _ = logs.await,
+        }
     }
 
     /// Syncs all logs and checkpoints them, periodically. That can take long, so nothing else waits for it.
@@ -193,6 +198,9 @@ impl Replicas {
 
     fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
         self.listed(place, Chore::Repair).iter().for_each(|partition| partition.repair(&self.disks, now));
+        self.listed(place, Chore::Unlink).iter().for_each(|partition| unlink(partition, now));
+        self.listed(place, Chore::Unmark).iter().for_each(|partition| self.unmark_if_in_sync(partition));
+        self.directories[place].forget_removed_journals(&*self.files);
         if tasks.producers {
             let partitions = self.of_directory(place);
             // Early expiration bounds memory, so it applies even while the wall clock is not trusted.
@@ -289,7 +297,7 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 /// Applies retention to a log. Without `expires`, only the size limit applies. Offloaded records need current metadata.
 fn retain(replicas: &Replicas, partition: &Partition, expires: bool, now: Now) {
     let view = &replicas.view;
-    let Some((retained, work)) = partition.trim(|log| {
+    let Some((retained, has_deleted_files)) = partition.trim(|log| {
         let may_remove = partition.may_remove(view, replicas.disks.runtime().now().instant);
         let is_current = may_remove && view.is_registered(&view.image());
         partition.apply_settings(log);
@@ -303,16 +311,18 @@ fn retain(replicas: &Replicas, partition: &Partition, expires: bool, now: Now) {
         if partition.remote.is_none() && (log.has_offloaded() || partition.settings.load().tiering.is_enabled) {
             tracing::error!(partition = %partition.name, "remote.log.storage.system.enable: must be true while a topic uses tiered storage (got false)");
         }
-        let retained = dropped.and(expired).and(log.retain(expires, now));
+        let rolled = log.roll_if_emptied(now);
+        let retained = dropped.and(expired).and(rolled).and(log.retain(expires, now));
         partition.apply_settings(log);
         log.rest();
-        (retained, log.begin_removal(now))
+        (retained, log.has_deleted_files())
     }) else {
         return;
     };
-    let outcome = work.map(SegmentRemoval::run);
-    let finished = outcome.and_then(|outcome| partition.with_log(|log| Log::finish_removal(log, outcome)));
-    match retained.and_then(|removed| finished.unwrap_or(Ok(())).map(|()| removed)) {
+    if has_deleted_files {
+        unlink(partition, now);
+    }
+    match retained {
         Ok(0) => {}
         Ok(removed) => {
             partition.refresh();
@@ -320,6 +330,23 @@ fn retain(replicas: &Replicas, partition: &Partition, expires: bool, now: Now) {
         }
         Err(error) => {
             partition.refresh(); // some may have been removed
+            tracing::error!(partition = %partition.name, "remove old segments: {error}");
+            partition.directory().health.on_refusal(&error);
+        }
+    }
+}
+
+/// Unlinks the files of removed segments whose delay has passed, and returns for the others. After an error, the next
+/// retention check tries again.
+fn unlink(partition: &Partition, now: Now) {
+    let outcome = partition.with_log(|log| log.begin_removal(now)).flatten().map(SegmentRemoval::run);
+    let has_more = partition.with_log(|log| {
+        outcome.map_or(Ok(()), |outcome| log.finish_removal(outcome)).map(|()| log.has_deleted_files())
+    });
+    match has_more {
+        Some(Ok(true)) => partition.schedule(Chore::Unlink),
+        Some(Ok(false)) | None => {}
+        Some(Err(error)) => {
             tracing::error!(partition = %partition.name, "remove old segments: {error}");
             partition.directory().health.on_refusal(&error);
         }

@@ -47,6 +47,7 @@ fn logs(page: &mut Page, node: &Node) {
         page.add("kafka_log_logmanager_remaininglogstorecover", &[&path], opening);
         let segments = directory.unscanned_segments.load(Ordering::Relaxed);
         page.add("kafka_log_logmanager_remainingsegmentstorecover", &[&path, "0"], segments);
+        page.add("ottla_log_damaged_journals", &[&path], directory.damaged_journal_count());
         if let Some(trash) = &directory.trash {
             page.add("ottla_trash_bytes", &[&path], trash.bytes.load(Ordering::Relaxed));
             page.add("ottla_trash_replicas", &[&path], trash.replicas.load(Ordering::Relaxed));

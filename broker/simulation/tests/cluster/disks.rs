@@ -52,9 +52,30 @@ fn a_broker_whose_disk_lost_synced_records_does_not_lead() {
     assert!(ledger.audit(&mut cluster, damaged).unwrap());
 }
 
+#[test]
+fn all_replicas_remove_the_segment_of_an_emptied_partition() {
+    let (mut cluster, mut ledger) = started_with(35, false);
+    let first = leader(&cluster, 0);
+    // One follower learns of the deletion together with new records.
+    cluster.end((first + 1) % 3, Death::Kill);
+    cluster.pass(12_000).unwrap();
+    assert_eq!(delete_before(&mut cluster, first, -1), ErrorCode::None);
+    write(&mut cluster, &mut ledger, first);
+    cluster.start((first + 1) % 3);
+    let has_segment = |cluster: &Cluster, place| {
+        let path = |directory| segment_path(&Path::new(directory).join("flights-0"), Offset(0), LOG);
+        DIRECTORIES.into_iter().any(|directory| cluster.disk(place).facts(&path(directory)).unwrap().is_some())
+    };
+    assert!(cluster.until(45_000, |cluster| (0..3).all(|place| !has_segment(cluster, place))).unwrap());
+}
+
 /// Deletes the first record of partition 0 on all replicas.
 fn delete_first(cluster: &mut Cluster, place: usize) -> ErrorCode {
-    let records = DeleteRecordsPartition { partition_index: 0, offset: 1 };
+    delete_before(cluster, place, 1)
+}
+
+fn delete_before(cluster: &mut Cluster, place: usize, offset: i64) -> ErrorCode {
+    let records = DeleteRecordsPartition { partition_index: 0, offset };
     let topic = DeleteRecordsTopic { name: "flights".into(), partitions: vec![records].into() };
     let request = DeleteRecordsRequest { topics: vec![topic].into(), timeout_ms: 3000 };
     let bytes = cluster.ask(place, &request, 2, 10_000).unwrap().unwrap();

@@ -1,10 +1,15 @@
 //! Clusters whose log directories have journals. `OTTLA_JOURNAL_SEEDS=0..1000` selects a long run.
 
+use std::io::IoSlice;
 use std::ops::Range;
+use std::path::Path;
 
+use ottla_commit_log::Files;
+use ottla_commit_log::layout::{JOURNAL, LOG, segment_path};
 use ottla_simulation::cluster::mutant::Mutant;
 use ottla_simulation::cluster::trouble::run_journaled;
-use ottla_simulation::cluster::{Cluster, Layout, THREE};
+use ottla_simulation::cluster::{Cluster, DIRECTORIES, Death, Layout, THREE};
+use ottla_vocabulary::Offset;
 use ottla_wire::create_topics_request::CreatableTopicConfig;
 
 use crate::lanes::{create, produce_to_all};
@@ -60,4 +65,43 @@ fn leaders_and_followers_wait_for_the_journal_and_share_its_sync() {
         assert!((1..=3).contains(&syncs.len()), "{syncs:?}");
     }
     assert!(produce_to_all(&mut cluster, topic, 32, 5000).is_some());
+}
+
+#[test]
+fn a_last_leader_whose_journal_was_damaged_copies_its_records_from_a_follower() {
+    let mut cluster = Cluster::new(Layout { controllers: 1, ..THREE }, 3);
+    (0..3).for_each(|place| cluster.configure(place, "ottla.journal.bytes=262144"));
+    cluster.start_all();
+    assert!(cluster.until(30_000, |cluster| (0..3).all(|place| cluster.serves(place))).unwrap());
+    let config = |(name, value): (&'static str, &'static str)| CreatableTopicConfig {
+        name: name.into(),
+        value: Some(value.into()),
+    };
+    let topic = create(&mut cluster, 1, [("flush.messages", "1"), ("min.insync.replicas", "2")].map(config).into());
+    (0..6).for_each(|_| assert!(produce_to_all(&mut cluster, topic, 1, 5000).is_some()));
+    // If all replicas lose power, the partition waits for its last leader.
+    cluster.end(1, Death::PowerLoss);
+    cluster.pass(12_000).unwrap();
+    let segment = |directory: &str| segment_path(&Path::new(directory).join("wide-0"), Offset::ZERO, LOG);
+    let found = DIRECTORIES.into_iter().find_map(|one| Some((one, cluster.disk(0).facts(&segment(one)).unwrap()?)));
+    let (directory, facts) = found.unwrap();
+    cluster.end(0, Death::PowerLoss);
+    // Only the first record was synced in the segment, and the page of the third is damaged.
+    cluster.disk(0).file(&segment(directory)).truncate(facts.length / 6).unwrap();
+    let journal = cluster.disk(0).file(&Path::new(directory).join(JOURNAL));
+    journal.write_at(3 * 4096, &[IoSlice::new(&[0; 4096])]).unwrap();
+    // A second start finds no damaged journal to replay, and must not vouch for the log either.
+    for _ in 0..2 {
+        cluster.start(0);
+        assert!(cluster.until(30_000, |cluster| cluster.serves(0)).unwrap());
+        cluster.pass(3000).unwrap();
+        cluster.end(0, Death::Kill);
+    }
+    assert_eq!(cluster.stored(0, "wide-0").len(), 2);
+    cluster.start(0);
+    assert!(cluster.until(30_000, |cluster| cluster.serves(0)).unwrap());
+    cluster.start(1);
+    let is_whole =
+        |cluster: &Cluster| cluster.serves(1) && (0..2).all(|place| cluster.stored(place, "wide-0").len() == 6);
+    assert!(cluster.until(30_000, is_whole).unwrap());
 }

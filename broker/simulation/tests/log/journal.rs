@@ -1,6 +1,7 @@
 //! Crash tests of logs that share a small journal, while they roll, are truncated, and are deleted and created again.
 
 use std::error::Error;
+use std::io::IoSlice;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -115,7 +116,10 @@ fn script(disk: &SimulatedDisk, models: &mut [Model], seed: u64) -> Outcome<u64>
         }
         if 50 <= journal.used_percent() && random.percent(40) {
             logs.iter_mut().try_for_each(Log::flush)?;
-            journal.free(journal.written());
+            journal.free(journal.written())?;
+            journal.erase(journal.written().saturating_sub(random.below(3)))?;
+        } else if random.percent(20) {
+            journal.confirm()?;
         }
     }
     logs.into_iter().try_for_each(|log| log.close(Now::default()).map(drop))?;
@@ -139,6 +143,9 @@ fn interrupted(seed: u64, fault: Fault) -> impl Iterator<Item = (u64, SimulatedD
 /// Recovers all logs, and compares them with their models.
 fn check(disk: &SimulatedDisk, models: &[Model]) -> Outcome {
     let mut directory = open(disk)?;
+    if !directory.damaged_journals().is_empty() {
+        return Err("a torn write was taken for damage".into());
+    }
     for (index, model) in models.iter().enumerate() {
         let mut found = Vec::new();
         if directory.has_found(&partition(index), TopicId(Uuid::ONE)) {
@@ -195,6 +202,55 @@ fn records_are_lost_without_a_replay_but_only_in_a_marked_directory() {
         losses += u32::from(is_lost);
     }
     assert!(0 < losses);
+}
+
+/// Returns a disk whose log has five records, of which the last four are in the journal, each in a commit of its own.
+fn with_four_commits() -> Outcome<SimulatedDisk> {
+    let disk = SimulatedDisk::new(0);
+    let mut directory = open(&disk)?;
+    directory.write_meta(MetaProperties { cluster_id: "c".to_owned(), node_id: NodeId(1), directory_id: None })?;
+    directory.create_journal(16 * 4096)?;
+    let journal = directory.journal().unwrap();
+    let mut log = create(&mut directory, 0)?;
+    let mut random = Random::new(1);
+    for _ in 0..5 {
+        append(&mut log, &mut Model::default(), 0, &mut random)?;
+        let mut pages = journal.begin();
+        match log.copy_to_journal(&journal, &mut pages) {
+            Some(copied) => journal.commit(pages).map(|()| log.on_journaled(copied))?,
+            None => log.flush()?,
+        }
+    }
+    journal.confirm()?;
+    Ok(disk)
+}
+
+#[test]
+fn damage_to_any_synced_page_is_reported_and_the_file_is_kept() {
+    let before = with_four_commits().unwrap();
+    let path = Path::new(DATA).join(JOURNAL);
+    // The ring begins after two headers. Its last pages are unused.
+    for (page, is_needed) in [(2, true), (3, true), (5, true), (12, false)] {
+        for (position, bytes) in [(100, &[0xaa][..]), (0, &[0; 4096])] {
+            let disk = before.after_power_loss(page);
+            disk.file(&path).write_at(page * 4096 + position, &[IoSlice::new(bytes)]).unwrap();
+            disk.file(&path).sync().unwrap();
+            let damaged = read_whole(&disk, &path, u64::MAX).unwrap();
+            // The power fails at any step of the first start.
+            for operation in (0..60).step_by(if (page, position) == (3, 100) { 1 } else { 59 }) {
+                let first = disk.after_kill(0);
+                first.plan(operation, Fault::PowerLoss);
+                drop(open(&first));
+                let second = first.after_power_loss(operation);
+                let mut directory = open(&second).unwrap();
+                let (_, recovery) = directory.open_log(&partition(0), Arc::default(), Now::default()).unwrap();
+                let kept = directory.damaged_journals().iter().map(|path| read_whole(&second, path, u64::MAX).unwrap());
+                let expected = if is_needed { vec![damaged.clone()] } else { Vec::new() };
+                assert!(Vec::from_iter(kept) == expected, "page {page}, operation {operation}");
+                assert_eq!((recovery.lost_synced, is_marked(&second)), (is_needed, false));
+            }
+        }
+    }
 }
 
 #[test]

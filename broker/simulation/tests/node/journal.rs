@@ -1,8 +1,10 @@
 //! A node whose synced topics share a journal.
 
+use std::io::IoSlice;
 use std::path::Path;
 
 use ottla_commit_log::Files;
+use ottla_commit_log::files::read_whole;
 use ottla_simulation::SimulatedDisk;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
@@ -74,6 +76,25 @@ fn a_full_journal_loses_nothing_and_is_replayed_whatever_the_next_setting_is() {
         let whole = metrics.partitions.iter().filter(|one| one.log_end.0 == i64::from(sequence + 1));
         assert_eq!(whole.filter(|one| one.topic.as_str() == "wide").count(), PARTITIONS as usize, "after {sequence}");
     }
+}
+
+#[test]
+fn a_damaged_last_commit_is_counted_until_its_file_is_deleted() {
+    let world = with_topic(SimulatedDisk::new(1), 1 << 16);
+    let path = Path::new("/data/ottla-journal");
+    assert_eq!(produce(&world, 1), PARTITIONS);
+    world.pass(3000);
+    let disk = world.disk.after_power_loss(1);
+    let last = read_whole(&disk, path, u64::MAX).unwrap().unwrap().iter().rposition(|byte| *byte != 0).unwrap();
+    disk.file(path).write_at(last as u64, &[IoSlice::new(&[0])]).unwrap();
+    let after = start(disk, 1 << 16);
+    let count = || after.apis.node().replicas.directories()[0].damaged_journal_count();
+    after.pass(3000);
+    assert_eq!((count(), after.apis.node().replicas.has_lost()), (1, true));
+    assert_eq!(after.disk.facts(Path::new("/data/wide-0/ottla-damaged")), Ok(None), "the only replica leads again");
+    after.disk.remove(Path::new("/data/ottla-journal.damaged-1")).unwrap();
+    after.pass(2000);
+    assert_eq!(count(), 0);
 }
 
 #[test]

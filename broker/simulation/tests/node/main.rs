@@ -7,6 +7,7 @@ mod cleaner;
 mod cost;
 mod deletions;
 mod descriptors;
+mod erasure;
 mod fetches;
 mod journal;
 mod power;

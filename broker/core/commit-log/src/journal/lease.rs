@@ -119,3 +119,8 @@ impl Log {
 pub(super) fn lease_path(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!("{JOURNAL}-{number}{DELETED}"))
 }
+
+/// Returns whether a file in a log's folder is a lease.
+pub(super) fn is_lease(name: &str) -> bool {
+    name.starts_with(JOURNAL) && name.ends_with(DELETED)
+}

@@ -7,19 +7,21 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::lease::lease_path;
-use super::pages::{Entry, PAGE_BYTES, entries};
-use super::{STEP_PAGES, empty, remove_empty};
+use super::pages::{self, Entry, PAGE_BYTES, Progress};
+use super::{STEP_PAGES, damage, empty, remove_empty};
 use crate::files::{FileError, FileOperation, Files, LogFile};
 use crate::layout::{JOURNAL, LOG, segment_path};
 use crate::past_incarnations;
 
-/// Replays and removes the journal of a directory, if it has one. A file without the mark in `meta.properties` is the
-/// leftover of an interrupted creation or removal. Returns whether an empty journal remains.
+/// Replays the journal of a directory, if it has one, and removes it unless it is damaged. A file without the mark in
+/// `meta.properties` is the leftover of an interrupted creation or removal. Returns whether an empty journal remains.
 pub(crate) fn recover(files: &dyn Files, directory: &Path, is_marked: bool) -> Result<bool, FileError> {
-    if is_marked {
-        replay(files, directory)?;
-    } else if files.facts(&directory.join(JOURNAL))?.is_none() {
+    if !is_marked && files.facts(&directory.join(JOURNAL))?.is_none() {
         return Ok(false);
+    }
+    let found = if is_marked { replay(files, directory)? } else { read(files, directory, |_| Ok(()))? };
+    if damage::is_damaged(&found) {
+        return damage::set_aside(files, directory).map(|()| false);
     }
     empty(files, directory)?;
     match remove_empty(files, directory) {
@@ -29,25 +31,41 @@ pub(crate) fn recover(files: &dyn Files, directory: &Path, is_marked: bool) -> R
     }
 }
 
-fn replay(files: &dyn Files, directory: &Path) -> Result<(), FileError> {
-    let journal = files.file(&directory.join(JOURNAL));
+/// Restores the entries of all intact pages, and returns the progress of each page.
+fn replay(files: &dyn Files, directory: &Path) -> Result<Vec<Option<Progress>>, FileError> {
     let mut segments = BTreeMap::new();
-    let mut buffer = vec![0; STEP_PAGES * PAGE_BYTES];
-    for position in (0..journal.length()?).step_by(buffer.len()) {
-        let read = journal.read_at(position, &mut buffer)?;
-        for entry in buffer[..read].chunks(PAGE_BYTES).flat_map(entries) {
-            if let btree_map::Entry::Vacant(vacant) = segments.entry(entry.lease) {
-                vacant.insert(leased_segment(files, directory, &entry)?);
-            }
-            let Some(segment) = &segments[&entry.lease] else { continue };
-            // A read makes the kernel read ahead. A write alone would fetch each page of the segment on its own.
-            segment.read_at(entry.position.into(), &mut [0; PAGE_BYTES])?;
-            segment.write_at(entry.position.into(), &[IoSlice::new(entry.bytes)])?;
+    let found = read(files, directory, |entry| {
+        if let btree_map::Entry::Vacant(vacant) = segments.entry(entry.lease) {
+            vacant.insert(leased_segment(files, directory, &entry)?);
         }
-    }
+        let Some(segment) = &segments[&entry.lease] else { return Ok(()) };
+        // A read makes the kernel read ahead. A write alone would fetch each page of the segment on its own.
+        segment.read_at(entry.position.into(), &mut [0; PAGE_BYTES])?;
+        segment.write_at(entry.position.into(), &[IoSlice::new(entry.bytes)])
+    })?;
     let synced = segments.values().flatten().try_for_each(|segment| segment.sync());
     // A failed sync may also have lost writes that a killed process left in the page cache.
-    synced.inspect_err(|_| drop(past_incarnations::forget(files, directory)))
+    synced.inspect_err(|_| drop(past_incarnations::forget(files, directory)))?;
+    Ok(found)
+}
+
+/// Passes each entry to a function, and returns the progress of each page.
+fn read(
+    files: &dyn Files,
+    directory: &Path,
+    mut visit: impl FnMut(Entry<'_>) -> Result<(), FileError>,
+) -> Result<Vec<Option<Progress>>, FileError> {
+    let journal = files.file(&directory.join(JOURNAL));
+    let mut found = Vec::new();
+    let mut buffer = vec![0; STEP_PAGES * PAGE_BYTES];
+    for position in (0..journal.length()?).step_by(buffer.len()) {
+        let length = journal.read_at(position, &mut buffer)?;
+        for (progress, mut entries) in buffer[..length].chunks(PAGE_BYTES).map(pages::read) {
+            found.push(progress);
+            entries.try_for_each(&mut visit)?;
+        }
+    }
+    Ok(found)
 }
 
 /// Returns the segment of an entry, unless the entry is void.

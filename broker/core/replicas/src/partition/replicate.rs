@@ -219,8 +219,9 @@ impl Partition {
         now: Now,
     ) -> Result<(), AppendError> {
         let log = &mut state.log;
-        if copied.overlaps(log.log_end()) {
-            log.advance_log_start(copied.log_start)?; // only an empty log can restart before its end
+        // Only an empty log can restart before its end, and an emptied one rolls before it takes new records.
+        if copied.overlaps(log.log_end()) || copied.log_start == log.log_end() {
+            log.advance_log_start(copied.log_start)?;
         }
         recovery_points.restart_for(&self.name, log, (copied.log_start, copied.records), now)?;
         let replication = Replication {

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_commit_log::layout::UNREPORTED;
+use ottla_commit_log::layout::{DAMAGED, UNREPORTED};
 use ottla_commit_log::{FileError, Log};
 use ottla_vocabulary::{Offset, TopicPartition};
 use ottla_waiting::{Disk, Work};
 
 use super::Replicas;
+use crate::agenda::Chore;
 use crate::partition::{Partition, Phase};
 
 /// The logs found at startup, kept until the broker has registered.
@@ -71,13 +72,35 @@ impl Replicas {
         Ok(())
     }
 
-    /// Leaves a log out of the list if it was found without any of its records.
+    /// Leaves a log out of the list if it was found without any of its records, or after a damaged journal.
     pub(super) fn on_recovered(&self, partition: &Partition, log: &Log, lost_synced: bool) -> Result<(), FileError> {
         let is_marked = || self.files.facts(&log.folder().join(UNREPORTED)).map(|mark| mark.is_some());
         if (lost_synced && log.log_start() == log.log_end()) || (log.log_end() == Offset::ZERO && is_marked()?) {
             self.note_unreported(partition, log);
         }
+        if lost_synced && self.files.facts(&log.folder().join(DAMAGED))?.is_some() {
+            self.held.with(|held| held.as_mut().map(|held| held.found.remove(&partition.name)));
+            partition.schedule(Chore::Unmark);
+        }
         Ok(())
+    }
+
+    /// Removes the mark [`DAMAGED`] once the replica leads or has caught up. If a restart listed the log before that, the
+    /// controller would take it for one that has been found again.
+    pub(crate) fn unmark_if_in_sync(&self, partition: &Partition) {
+        let image = self.view.image();
+        let topic = image.topics.by_name(&partition.name.topic);
+        let described = topic.and_then(|topic| topic.partition(partition.name.partition));
+        let is_in_sync = described.is_some_and(|one| one.leader.is_some() && one.isr.contains(&self.own));
+        if !is_in_sync || !self.view.is_registered(&image) {
+            return partition.schedule(Chore::Unmark);
+        }
+        let Some(folder) = partition.with_log(|log| log.folder().to_owned()) else { return };
+        let removed = self.files.remove(&folder.join(DAMAGED)).and_then(|()| self.files.sync_folder(&folder));
+        if let Err(error) = removed {
+            tracing::error!(partition = %partition.name, "remove the mark of a damaged journal: {error}");
+            partition.directory().health.on_refusal(&error);
+        }
     }
 
     fn note_unreported(&self, partition: &Partition, log: &Log) {
