@@ -113,7 +113,13 @@ fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
     assert!(namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_null());
     assert!(!admits_clients(namespace));
 
-    end(namespace, RESTORE, "Complete", "done");
+    // Consent replaces a Job that has refused to restore expired records.
+    assert!(!job(namespace, RESTORE).to_string().contains("--accept-expired-records"));
+    annotate(kafka, "restore-accept-loss", "all");
+    assert!(report(namespace, kafka, "NotReady").contains("must be \"expired-records\""));
+    annotate(kafka, "restore-accept-loss", "expired-records");
+    assert_eq!(report(namespace, kafka, "NotReady"), "Restoring True waiting for Job my-cluster-restore");
+    assert!(end(namespace, RESTORE, "Complete", "done").to_string().contains("--accept-expired-records"));
     assert_eq!(report(namespace, kafka, "NotReady"), "Restoring True opening the listeners");
     assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
     assert!(!namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_object());

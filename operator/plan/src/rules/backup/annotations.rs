@@ -19,6 +19,7 @@ const BACKUP_MEMORY: &str = "ottla.io/backup-memory";
 pub(crate) const RESTORE_PREFIX: &str = "ottla.io/restore-";
 pub(super) const RESTORE_FROM: &str = "ottla.io/restore-from";
 const RESTORE_MEMORY: &str = "ottla.io/restore-memory";
+const RESTORE_ACCEPT_LOSS: &str = "ottla.io/restore-accept-loss";
 const RESTORE_TIME: &str = "ottla.io/restore-time";
 const RESTORE_SOURCE: &str = "ottla.io/restore-source";
 pub(crate) const RESTORE_TOPIC_CONFIG: &str = "ottla.io/restore-topic-config";
@@ -88,7 +89,7 @@ pub(super) fn backup(kafka: &Kafka) -> Result<Option<Request>, String> {
 }
 
 pub(super) fn restore(kafka: &Kafka) -> Result<Option<Request>, String> {
-    let known = [RESTORE_FROM, RESTORE_TIME, RESTORE_SOURCE, RESTORE_TOPIC_CONFIG, RESTORE_MEMORY];
+    let known = [RESTORE_FROM, RESTORE_TIME, RESTORE_SOURCE, RESTORE_TOPIC_CONFIG, RESTORE_ACCEPT_LOSS, RESTORE_MEMORY];
     let Some(secret) = secret(kafka, RESTORE_PREFIX, &known)? else { return Ok(None) };
     let mut arguments = vec!["restore".to_owned()];
     if let Some(text) = kafka.annotation(RESTORE_TIME) {
@@ -102,6 +103,11 @@ pub(super) fn restore(kafka: &Kafka) -> Result<Option<Request>, String> {
             .split_once('=')
             .ok_or_else(|| invalid(RESTORE_TOPIC_CONFIG, "KEY=VALUE, separated by spaces", setting))?;
         arguments.extend(["--topic-config", key, value].map(str::to_owned));
+    }
+    match kafka.annotation(RESTORE_ACCEPT_LOSS) {
+        None => {}
+        Some("expired-records") => arguments.push("--accept-expired-records".to_owned()),
+        Some(other) => return Err(invalid(RESTORE_ACCEPT_LOSS, "\"expired-records\"", other)),
     }
     Ok(Some(Request { task: "restore", secret, arguments, memory: memory(kafka, RESTORE_MEMORY)?, every_ms: None }))
 }
