@@ -37,7 +37,7 @@ pub(crate) struct Arguments {
     /// A client's properties file for the old cluster: bootstrap.servers, its login, and any schema.registry.url.
     #[arg(long, value_name = "FILE")]
     from: PathBuf,
-    /// Let the mirror lock moved topics and groups on the old cluster with ACLs. Otherwise you confirm each move.
+    /// Let the mirror lock moved topics and groups on the old cluster. Otherwise you confirm each move.
     #[arg(long)]
     fence: bool,
     /// The topics to move, as regular expressions separated by commas.

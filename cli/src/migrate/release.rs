@@ -48,7 +48,7 @@ pub(crate) struct Arguments {
     #[arg(long, group = "subject", conflicts_with_all = ["topic", "group"])]
     all: bool,
     /// Confirm that the old producers and consumers have stopped for good, so that topics and groups move even if they
-    /// cannot be fenced. Also accepts the warnings of --finish and --unfence.
+    /// cannot be fenced. Also lets --unfence go on if the new cluster is lost.
     #[arg(long)]
     confirm: bool,
     /// Open them at once, because the mirror or the old cluster is lost, or a share group cannot finish. Records that

@@ -16,7 +16,7 @@ use clap::Args;
 use ottla_client::{Admin, Answers, ClientError, Offset, Topic};
 use ottla_config::catalogue::IMPORT_KEY;
 use ottla_mirror::schemas::subjects_of;
-use ottla_mirroring::arrival::carry_config;
+use ottla_mirroring::arrival::{carry_config, is_safer};
 use ottla_mirroring::filter::Patterns;
 use ottla_mirroring::migration::{Stage, Status};
 use ottla_mirroring::settings::MIGRATION;
@@ -192,12 +192,9 @@ impl Comparison {
                     format!("has {partitions} on the old cluster, and {} on the new", new.partitions.len()),
                 );
             }
-            self.findings.compare_values(
-                "setting",
-                name,
-                &carry_config(&self.settings, &old_config).values,
-                Some(&new_config),
-            );
+            let mut expected = carry_config(&self.settings, &old_config).values;
+            expected.retain(|key, value| !new_config.get(key).is_some_and(|new| is_safer(key, new, value)));
+            self.findings.compare_values("setting", name, &expected, Some(&new_config));
             let cleanup = Cleanup::of(&old_config, arguments.once_compacted.contains(name));
             pairs.push(Pair { old: old.clone(), new, cleanup, is_importing });
         }

@@ -294,9 +294,8 @@ fn a_forced_topic_is_cut_over_at_the_end_of_its_copy() {
 }
 
 #[test]
-fn a_lost_migration_is_forced_and_finished_with_a_warning_about_denials() {
+fn a_lost_migration_is_forced_and_finished_with_its_denials() {
     let (shell, _broker) = Shell::with_broker(&SECURED);
-    shell.run("ottla acls add --deny-principal 'User:*' --host 0.0.0.0 --operation Write --topic ottla-migration.old");
     shell.run("ottla acls add --deny-principal User:bob --operation Read --topic orders");
     shell.run("ottla topics create orders && ottla topics create restored -c ottla.import=true");
     hold(&shell, "topic", "orders");
@@ -305,12 +304,8 @@ fn a_lost_migration_is_forced_and_finished_with_a_warning_about_denials() {
     assert_eq!(shell.cells("ottla migrate release --all --force", "name"), "orders; shop");
     shell.await_cells("ottla migrate release --all --force", "name", "");
 
-    for has_users in ["true", "false"] {
-        let config = json!({"ottla.migration": "true", "ottla.migration.kafka.users": has_users});
-        publish(&shell, "summary", &json!({"config": config}));
-        shell.fails("ottla migrate release --finish", "User:bob");
-    }
-    shell.run("ottla migrate release --finish --confirm");
+    publish(&shell, "summary", &json!({"config": {"ottla.migration": "true"}}));
+    shell.run("ottla migrate release --finish");
     shell.await_cells("ottla acls list", "principal", "User:bob");
     await_text(&shell, "ottla migrate release --finish", "no migration to finish");
 }
@@ -320,7 +315,8 @@ fn a_mirror_completes_a_release_and_only_its_fences_are_removed() {
     let clusters = Clusters::start();
     let Clusters { old, new, .. } = &clusters;
     // An empty topic needs no task.
-    old.run("ottla topics create orders && ottla acls add --allow-principal User:ada --operation Write --topic orders");
+    old.run("ottla topics create orders -c max.message.bytes=5000");
+    old.run("ottla acls add --allow-principal User:ada --operation Write --topic orders");
     old.run("ottla acls add --deny-principal 'User:*' --operation Write --topic frozen");
     let mirror = start_mirror(&clusters);
     await_text(new, "ottla migrate status", "is ready. 0 of 1 topic");
@@ -329,9 +325,7 @@ fn a_mirror_completes_a_release_and_only_its_fences_are_removed() {
     }
     new.run("echo new | ottla produce orders");
     clusters.verify("", &[]);
-    // Super users pass the fence.
-    old.run("echo late | ottla produce orders");
-    await_text(new, "ottla migrate status", "1 offset beyond the cut-over");
+    assert!(!old.command("echo late | ottla produce orders").output().unwrap().status.success(), "as a super user");
 
     let unfence = "ottla migrate release --unfence --from old.properties";
     new.fails(&format!("{unfence} --timeout 1s"), "the mirror still reports");
@@ -339,4 +333,6 @@ fn a_mirror_completes_a_release_and_only_its_fences_are_removed() {
     publish(new, "summary", &json!({"atMs": 1}));
     assert_eq!(new.run(unfence), "removed 1 fence from the old cluster\n");
     old.await_cells("ottla acls list --principal 'User:*'", "name", "frozen");
+    await_text(old, "ottla configs describe --topic orders", "5000");
+    old.run("echo back | ottla produce orders");
 }

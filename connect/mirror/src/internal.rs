@@ -16,7 +16,7 @@ use ottla_mirroring::policy::HEARTBEATS_TOPIC;
 use parking_lot::Mutex;
 
 use crate::report::{Failure, Report, is_denied};
-use crate::{Context, Endpoint, SettingError};
+use crate::{Context, Endpoint, SettingError, replication_factor};
 
 /// The pause after a failed attempt to use one of these topics.
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -83,7 +83,8 @@ impl InternalTopic {
         // The active segment is never compacted, and a checkpoint task reads all of it when it starts.
         let config = [("cleanup.policy", "compact"), ("segment.bytes", "16777216")];
         let config = BTreeMap::from(config.map(|(key, value)| (key.to_owned(), value.to_owned())));
-        let (name, replication_factor) = (self.name.clone(), self.replication_factor);
+        let name = self.name.clone();
+        let replication_factor = replication_factor(&mut admin, self.replication_factor).await?;
         match admin.create_topic(&NewTopic { name, partitions: Some(1), replication_factor, config }).await {
             Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) || is_denied(&error) => Ok(()),
             created => created,

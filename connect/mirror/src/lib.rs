@@ -11,9 +11,11 @@ mod heartbeat;
 mod internal;
 mod opposite;
 mod reading;
+mod replicas;
 mod report;
 pub mod rights;
 pub mod schemas;
+pub mod seals;
 mod source;
 
 use ottla_mirroring::client::Role;
@@ -23,6 +25,7 @@ use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
 
 pub use endpoint::{Endpoint, read_endpoint};
+pub use replicas::replication_factor;
 pub use report::{ClientKind, Report, Sample};
 
 /// Everything that a worker gives a task.

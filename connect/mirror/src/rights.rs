@@ -35,7 +35,7 @@ const NAMING_KEYS: [(&str, &[&str]); 4] = [
 /// The ACLs of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Acls {
-    /// All rules, except for [`Rights::foreign`], and the fences and banners of migrations.
+    /// All rules, except for [`Rights::foreign`], and the fences of migrations.
     Rules(BTreeSet<Rule>),
     /// The brokers allow everything.
     NoAuthorizer,

@@ -28,7 +28,7 @@ use ottla_client::{ClientError, Isolation};
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::kind::assigned_partitions;
 use ottla_mirroring::offsets::{self, Stored};
-use ottla_mirroring::settings::codec;
+use ottla_mirroring::settings::{ACCEPT_MISSED, codec};
 use ottla_records::{Codec, Decompressor};
 use ottla_vocabulary::{NodeId, Offset};
 use serde_json::Value;
@@ -37,6 +37,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::opposite::Opposite;
+use crate::report::Failure;
 use crate::{Commit, Context, SettingError};
 use audit::{Audit, Auditor};
 use lanes::{Lanes, Recovered};
@@ -386,6 +387,23 @@ impl<'a> Mirror<'a> {
         for (index, result) in std::iter::successors(Some(first), |_| self.recovered.try_recv().ok()) {
             self.partitions[index].on_recovered(self.context, result, self.codec);
         }
+        self.context.report.outcome("missed records", self.check_missed());
+    }
+
+    /// Fails while any partition has missed records that the user has not accepted.
+    fn check_missed(&self) -> Result<(), Failure> {
+        /// Keeps the task's status small. Further partitions are named once these are accepted.
+        const ENTRIES_MAX: usize = 100;
+        let entries = self.partitions.iter().filter_map(|one| Some(one.missed?.entry(&one.source.name)));
+        let entries = Vec::from_iter(entries.take(ENTRIES_MAX)).join(",");
+        if entries.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::lasting(format!(
+            "{} has deleted records before they were copied, and the mirror continues after them; to accept the loss of \
+             these offsets, add this to {ACCEPT_MISSED}: {entries}",
+            self.context.source()
+        )))
     }
 
     fn start_survey(&mut self) {

@@ -22,11 +22,9 @@ pub fn plan_rules(settings: &Settings, rules: &[Rule], topics: &[String]) -> BTr
     let copies_wildcard = settings.mirrored_name(ALL_NAMES).is_some_and(|name| name == ALL_NAMES);
     let mut planned = BTreeSet::new();
     let mut denials = Vec::new();
-    // The copied permissions by source topic. A copy that replaces its source will also get permissions from users.
-    let mut permitted: BTreeMap<&str, Vec<Operation>> = BTreeMap::new();
-    if settings.keeps_offsets {
-        permitted.extend(topics.iter().map(|topic| (topic.as_str(), Vec::new())));
-    }
+    // The copied permissions by source topic. A copy without any needs denials too, since the target may grant its own.
+    let mut permitted: BTreeMap<&str, Vec<Operation>> =
+        topics.iter().map(|topic| (topic.as_str(), Vec::new())).collect();
     for rule in rules.iter().filter(|rule| rule.pattern.resource_type == ResourceType::Topic) {
         let is_literal = rule.pattern.pattern_type == PatternType::Literal;
         let names = match rule.permission {

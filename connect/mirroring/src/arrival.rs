@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_config::catalogue;
 
+use crate::migration::fencing::{SEAL_KEY, is_seal};
 use crate::settings::{Config, Settings};
 use crate::topics::{DISKLESS, OWN_PREFIX, affects_retention};
 
@@ -52,6 +53,7 @@ fn is_object_name(name: &str) -> bool {
 /// Divides the effective configuration of a source topic.
 pub fn carry_config(settings: &Settings, effective: &Config) -> Carried {
     let mut source = effective.clone();
+    source.retain(|key, value| key != SEAL_KEY || !is_seal(value));
     if !settings.excluded_configs.matches(TIMESTAMP_DIFFERENCE)
         && let Some(difference) = source.remove(TIMESTAMP_DIFFERENCE)
     {
@@ -75,17 +77,26 @@ pub fn carry_config(settings: &Settings, effective: &Config) -> Carried {
 /// Returns the overrides to set on a copy, which is `None` until it exists, and the left keys that deserve a note.
 ///
 /// Retention is never inherited, because a lowered default would delete records. No override is deleted, because it hides
-/// the default that would take its place.
+/// the default that would take its place. A default of the source never replaces a [safer](is_safer) value.
 pub fn plan_overrides(settings: &Settings, source: &TopicConfig, copy: Option<&TopicConfig>) -> Carried {
     let is_pinned = |key: &str| source.overrides.contains_key(key) || affects_retention(key);
     let mut carried = carry_config(settings, &source.effective);
     carried.values.retain(|key, value| match copy {
         None => is_pinned(key),
         Some(copy) if is_pinned(key) => copy.overrides.get(key) != Some(&*value),
-        Some(copy) => copy.effective.get(key) != Some(&*value),
+        Some(copy) => copy.effective.get(key).is_none_or(|own| own != value && !is_safer(key, own, value)),
     });
     carried.left.retain(|key, _| is_pinned(key));
     carried
+}
+
+/// Returns whether one value of a key protects acknowledged records better than another.
+pub fn is_safer(key: &str, one: &str, other: &str) -> bool {
+    match key {
+        "min.insync.replicas" => other.parse::<i32>().ok() < one.parse().ok(),
+        "unclean.leader.election.enable" => (one, other) == ("false", "true"),
+        _ => false,
+    }
 }
 
 /// Returns the quotas of an entity, or the settings of a group, to write: those that the target lacks, and those that the

@@ -8,7 +8,10 @@ use ottla_vocabulary::Secret;
 
 use crate::settings::{Config, SettingError, list};
 
-pub(crate) const UNKNOWN: &str = "the native mirror does not have this setting";
+/// The reason for a key that has no effect in Java either, such as a misspelled one.
+pub const UNKNOWN: &str = "the mirror does not know this setting";
+/// The reason for a key that only Java honors.
+pub const JAVA_ONLY: &str = "the native mirror does not have this setting";
 /// The reason for a handler class that only Java can run.
 pub const FOREIGN_HANDLER: &str = "the native mirror has only the handlers of Kafka, Strimzi and Amazon MSK";
 
@@ -83,6 +86,57 @@ const TUNING: [&str; 39] = [
     "session.timeout.ms",
     "socket.connection.setup.timeout.max.ms",
     "socket.connection.setup.timeout.ms",
+];
+
+/// The prefixes of the remaining keys that Java's clients, connectors or workers honor.
+const OF_JAVA: &[&str] = &[
+    "access.control.allow.",
+    "allow.auto.create.topics",
+    "bootstrap.controllers",
+    "compression.gzip.level",
+    "compression.lz4.level",
+    "compression.zstd.level",
+    "config.providers",
+    "connector.plugin.version",
+    "exclude.internal.topics",
+    "group.id",
+    "group.instance.id",
+    "group.protocol",
+    "group.remote.assignor",
+    "header.converter.",
+    "key.converter.",
+    "key.deserializer",
+    "key.serializer",
+    "listeners.",
+    "metadata.recovery.",
+    "metrics.context.",
+    "metrics.jmx.",
+    "offsets.storage.topic",
+    "partitioner.",
+    "predicates.",
+    "prometheus.metrics.reporter.",
+    "response.http.headers.config",
+    "sasl.kerberos.",
+    "sasl.login.",
+    "sasl.oauthbearer.",
+    "security.providers",
+    "ssl.cipher.suites",
+    "ssl.client.auth",
+    "ssl.enabled.protocols",
+    "ssl.engine.factory.class",
+    "ssl.keymanager.algorithm",
+    "ssl.provider",
+    "ssl.secure.random.implementation",
+    "ssl.trustmanager.algorithm",
+    "topic.creation.",
+    "transaction.boundary",
+    "transaction.timeout.ms",
+    "transaction.two.phase.commit.enable",
+    "transactional.id",
+    "transforms.",
+    "value.converter.",
+    "value.deserializer",
+    "value.serializer",
 ];
 
 /// One of the clients that a connector has in Java.
@@ -180,8 +234,13 @@ pub fn unsupported(key: &str, value: &str) -> Option<&'static str> {
         "metric.reporters" => list(value)
             .any(|class| !class.starts_with("io.strimzi.kafka.metrics.") && !class.ends_with(".JmxReporter"))
             .then_some("the native mirror cannot run Java metrics reporters"),
-        _ => Some(UNKNOWN),
+        _ => Some(foreign_reason(key)),
     }
+}
+
+/// Returns the reason for a key that the native mirror does not have: [`JAVA_ONLY`] or [`UNKNOWN`].
+pub(crate) fn foreign_reason(key: &str) -> &'static str {
+    if OF_JAVA.iter().any(|prefix| key.starts_with(prefix)) { JAVA_ONLY } else { UNKNOWN }
 }
 
 /// Returns whether a client logs in to Amazon MSK with an identity of IAM.

@@ -119,7 +119,11 @@ impl Copier {
 
     /// Returns the cursor after the acknowledged records.
     pub fn cursor(&self) -> Cursor {
-        self.progress.cursor()
+        let mut cursor = self.progress.cursor();
+        if self.queue.is_empty() && cursor.position < self.fetch_offset {
+            cursor.examined = cursor.examined.max(self.fetch_offset);
+        }
+        cursor
     }
 
     /// Returns the source offset to fetch next.

@@ -102,6 +102,8 @@ pub fn decide_start(
             page: 0,
             run,
             needs_audit: false,
+            examined: Offset::ZERO,
+            missed: None,
         })
     };
     if !standing.imports {
@@ -124,7 +126,13 @@ pub fn decide_start(
     if logs.target_end == Offset::ZERO && logs.source_start < asked {
         return Err(Obstacle::SkipsHistory(asked)); // Java's MirrorMaker leaves such offsets behind
     }
-    Ok(begin(logs.target_end.max(logs.source_start).max(asked), logs.target_end))
+    let next = logs.target_end.max(asked);
+    let mut progress = begin(next.max(logs.source_start), logs.target_end);
+    // An empty copy starts wherever its source does.
+    if Offset::ZERO < logs.target_end {
+        progress.miss(next..logs.source_start);
+    }
+    Ok(progress)
 }
 
 /// The records in some offsets of a log. After a cut-over, the end of the target belongs to its producers, so only a

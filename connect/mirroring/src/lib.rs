@@ -6,7 +6,7 @@
 //! | [`filter`], [`policy`], [`topics`], [`acls`] | which topics are mirrored, under which names, with which configuration and ACLs |
 //! | [`batches`], [`copier`] | the way of a batch from the source to the target |
 //! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
-//! | [`audit`] | finding the keys whose tombstones the mirror has missed |
+//! | [`missed`], [`audit`] | the records and tombstones that the source has deleted before they were copied |
 //! | [`runs`], [`translation`], [`sharing`], [`formats`] | translating the offsets of groups |
 //! | [`identical`] | keeping the offsets of the source, and the cut-over |
 //! | [`arrival`], [`migration`] | moving in: the settings that arrive, and when topics and groups change clusters |
@@ -24,6 +24,7 @@ pub mod formats;
 pub mod identical;
 pub mod kind;
 pub mod migration;
+pub mod missed;
 pub mod offsets;
 pub mod policy;
 pub mod progress;

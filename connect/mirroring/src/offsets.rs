@@ -7,6 +7,7 @@ use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence,
 use serde_json::{Value, json};
 
 use crate::kind::{Kind, PartitionName};
+use crate::missed::Missed;
 use crate::progress::Cursor;
 use crate::runs::{Run, TopicIds};
 
@@ -16,6 +17,10 @@ const CURSOR: &str = "ottla";
 const SOURCE_EPOCH: &str = "ottlaEpoch";
 /// The field that is present if [`Cursor::needs_audit`].
 const AUDIT: &str = "ottlaAudit";
+/// The field that holds [`Cursor::examined`].
+const EXAMINED: &str = "ottlaExamined";
+/// The field that holds [`Cursor::missed`].
+const MISSED: &str = "ottlaMissed";
 /// The first word of an encoded cursor.
 const VERSION: &str = "1";
 
@@ -54,7 +59,7 @@ pub fn partition_name(alias: &str, partition: &Value) -> Option<PartitionName> {
 
 /// Returns Connect's source offset for a cursor.
 pub fn source_offset(cursor: &Cursor) -> Value {
-    let Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page, run, needs_audit } = cursor;
+    let Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page, run, .. } = cursor;
     let numbers = [
         position.0,
         target_end.0,
@@ -72,8 +77,14 @@ pub fn source_offset(cursor: &Cursor) -> Value {
     if *source_epoch != LeaderEpoch::NONE {
         offset[SOURCE_EPOCH] = json!(source_epoch.0);
     }
-    if *needs_audit {
+    if cursor.needs_audit {
         offset[AUDIT] = json!(true);
+    }
+    if cursor.examined != Offset::ZERO {
+        offset[EXAMINED] = json!(cursor.examined.0);
+    }
+    if let Some(missed) = cursor.missed {
+        offset[MISSED] = json!(missed.to_string());
     }
     offset
 }
@@ -87,7 +98,13 @@ pub fn stored(offset: &Value) -> Stored {
         Some(cursor) if cursor.position == position => {
             let epoch = offset[SOURCE_EPOCH].as_u64().and_then(|epoch| i32::try_from(epoch).ok());
             let source_epoch = epoch.map_or(LeaderEpoch::NONE, LeaderEpoch);
-            Stored::Cursor(Cursor { source_epoch, needs_audit: offset[AUDIT] == true, ..cursor })
+            Stored::Cursor(Cursor {
+                source_epoch,
+                needs_audit: offset[AUDIT] == true,
+                examined: offset[EXAMINED].as_i64().map_or(Offset::ZERO, Offset),
+                missed: offset[MISSED].as_str().and_then(Missed::parse),
+                ..cursor
+            })
         }
         _ if position <= Offset::ZERO => Stored::Nothing,
         _ => Stored::Position(position),
@@ -140,5 +157,7 @@ fn parse_cursor(text: &str) -> Option<Cursor> {
         page,
         run: Run { source: Offset(source), target: Offset(target), count },
         needs_audit: false,
+        examined: Offset::ZERO,
+        missed: None,
     })
 }

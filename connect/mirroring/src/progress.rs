@@ -7,6 +7,8 @@ use std::ops::Range;
 
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence};
 
+use crate::missed::Missed;
+use crate::offsets::Stored;
 use crate::runs::{PAGE_RUNS_MAX, Page, Run, TopicIds};
 use crate::sharing::Gap;
 
@@ -34,6 +36,11 @@ pub struct Cursor {
     pub run: Run,
     /// Whether the mirror has passed holes since its last successful [audit](crate::audit).
     pub needs_audit: bool,
+    /// The end of the transaction markers and aborted records that follow `position`, or zero. The source may delete those
+    /// without a loss.
+    pub examined: Offset,
+    /// The missed records that the user has not accepted.
+    pub missed: Option<Missed>,
 }
 
 /// A cursor, and the runs that have not been saved.
@@ -49,13 +56,23 @@ pub struct Progress {
     gap: Option<Range<Offset>>,
     /// The producer id before the cursor's, whose last records may be in a gap. It is not stored.
     former_producer: Option<ProducerId>,
+    /// The records that the recovery has found to be missed, until [`Progress::settle_missed`].
+    newly_missed: Option<Missed>,
 }
 
 impl Progress {
     /// Continues from a stored cursor.
     pub fn resume(cursor: Cursor) -> Progress {
         let open = Page { ids: cursor.ids, number: cursor.page, runs: vec![cursor.run] };
-        Progress { cursor, closed: Vec::new(), open, is_open_changed: false, gap: None, former_producer: None }
+        Progress {
+            cursor,
+            closed: Vec::new(),
+            open,
+            is_open_changed: false,
+            gap: None,
+            former_producer: None,
+            newly_missed: None,
+        }
     }
 
     /// Starts from a new cursor, whose run has yet to be saved.
@@ -89,6 +106,22 @@ impl Progress {
     /// Moves to another source offset, after the source has rejected the position.
     pub fn seek(&mut self, position: Offset) {
         (self.cursor.position, self.cursor.source_epoch) = (position, LeaderEpoch::NONE);
+        self.cursor.examined = Offset::ZERO;
+    }
+
+    /// Notes that the records at these source offsets will never be copied.
+    pub fn miss(&mut self, offsets: Range<Offset>) {
+        let first = offsets.start.max(self.cursor.examined);
+        if first < offsets.end {
+            self.newly_missed = Some(Missed { first, last: Offset(offsets.end.0 - 1) });
+        }
+    }
+
+    /// Ends a recovery from `stored`. The cursor gets the earlier and the new missed records, unless they are accepted.
+    pub fn settle_missed(&mut self, stored: Stored, is_accepted: impl Fn(Missed) -> bool) {
+        let earlier = if let Stored::Cursor(cursor) = stored { cursor.missed } else { None };
+        let all = earlier.into_iter().chain(self.newly_missed.take());
+        self.cursor.missed = all.filter(|missed| !is_accepted(*missed)).reduce(Missed::merged);
     }
 
     /// Continues with an unused producer id, after the target has rejected the current one.
@@ -130,6 +163,7 @@ impl Progress {
         self.cursor.run = *self.open.runs.last().expect("a page has a run");
         (self.cursor.position, self.cursor.target_end) = (run.source_end(), run.target_end());
         self.cursor.source_epoch = source_epoch;
+        self.cursor.examined = Offset::ZERO;
     }
 
     /// Returns the gap that the runs since the last call have left on the target.

@@ -59,6 +59,8 @@ pub(crate) fn begin_run(position: Option<Offset>, page: i64, logs: Logs, produce
         page,
         run,
         needs_audit: false,
+        examined: Offset::ZERO,
+        missed: None,
     })
 }
 
@@ -108,8 +110,10 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
 ///
 /// [`Pages::mirrored_before`]: crate::translation::Pages::mirrored_before
 pub fn refill(cursor: Cursor, kept: Option<Offset>, logs: Logs, producer: ProducerId) -> Progress {
-    let position = kept.map(|kept| kept.min(cursor.run.source).max(logs.source_start));
-    begin_run(position, cursor.page + 1, logs, producer)
+    let lost = kept.map(|kept| kept.min(cursor.run.source));
+    let mut progress = begin_run(lost.map(|lost| lost.max(logs.source_start)), cursor.page + 1, logs, producer);
+    progress.miss(lost.unwrap_or(cursor.run.source)..logs.source_start);
+    progress
 }
 
 /// Returns the last mirrored record that both logs may still have, if a topic has a new id. If they do have it, the topic

@@ -15,11 +15,12 @@ use ottla_records::Codec;
 
 use crate::client::{self, Role};
 use crate::filter::{Filter, Patterns};
-use crate::kind::Kind;
+use crate::kind::{Kind, PartitionName};
+use crate::missed::Missed;
 use crate::policy::Policy;
 pub use definitions::{DEFINITIONS, Definition};
 pub use migration::{FENCE, KAFKA_USERS, MIGRATION, PUBLISHED, is_migration};
-pub use support::unsupported;
+pub use support::{is_unknown, unsupported};
 
 /// The configuration of a worker, a connector, a task or a client.
 pub type Config = BTreeMap<String, String>;
@@ -36,9 +37,11 @@ pub const SKIP_FOREIGN: &str = "ottla.skip.foreign.records.topics";
 pub const FAILBACK: &str = "ottla.failback.to";
 /// The setting that names the compacted source topics whose records a failback copies even after newer ones.
 pub const COPY_LATE: &str = "ottla.failback.late.records.topics";
-/// The setting with which copied ACLs are deleted when the source revokes them. It is off by default, because the source
-/// also revokes the rules of applications that have moved to the target.
+/// The setting with which a copy loses the permissions that its source revokes. Users turn it off to
+/// remove the source's rules of applications that have moved to the target.
 pub const REVOKE_ACLS: &str = "ottla.revoke.acls";
+/// The setting that lists the [`Missed::entry`] of each loss that the user accepts.
+pub const ACCEPT_MISSED: &str = "ottla.accept.missed.records";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -76,7 +79,7 @@ pub struct Settings {
     pub storage_topics: Vec<String>,
     /// Whether heartbeats are mirrored regardless of the topic filter.
     pub mirrors_heartbeats: bool,
-    /// The replication factor of mirrored topics; `None` for the brokers' default.
+    /// The replication factor of mirrored topics; `None` for [the default](crate::topics::decide_replicas).
     pub replication_factor: Option<i16>,
     /// How often topics are listed.
     pub refresh_topics: Option<Duration>,
@@ -92,6 +95,8 @@ pub struct Settings {
     pub sync_acls: Option<Duration>,
     /// See [`REVOKE_ACLS`].
     pub revokes_acls: bool,
+    /// See [`ACCEPT_MISSED`].
+    pub accepted_missed: Vec<String>,
     /// Whether aborted and open transactions are left out.
     pub reads_committed: bool,
     /// Whether a partition without a valid position starts at its end instead of its beginning.
@@ -171,6 +176,12 @@ impl Settings {
         self.skip_foreign.as_ref().is_some_and(|topics| topics.matches(topic))
     }
 
+    /// Returns whether the user accepts that a copy lacks these records. A migration loses nothing by them: its copies
+    /// start where their sources do, and its groups read the source until they move.
+    pub fn accepts(&self, partition: &PartitionName, missed: Missed) -> bool {
+        self.migrates || self.accepted_missed.contains(&missed.entry(partition))
+    }
+
     /// Returns the name of MirrorMaker's offset syncs topic.
     pub fn syncs_topic(&self) -> String {
         let other = if self.has_syncs_on_target { &self.policy.source } else { &self.policy.target };
@@ -215,9 +226,10 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
             format!("applies only to a source connector with {FAILBACK}; remove it"),
         ));
     }
-    if settings.revokes_acls && !(settings.sync_acls.is_some() && kind == Kind::Source) {
-        let message = "applies only to a source connector with sync.topic.acls.enabled=true; remove it";
-        errors.push(SettingError::new(REVOKE_ACLS, message));
+    for key in [REVOKE_ACLS, ACCEPT_MISSED] {
+        if kind != Kind::Source && config.contains_key(key) {
+            errors.push(SettingError::new(key, "applies only to a source connector; move it there"));
+        }
     }
     errors.extend(failback_error(&settings).map(|message| SettingError::new(FAILBACK, message)));
     errors.extend(support::all_unsupported(config));
@@ -309,6 +321,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         forces_target_defaults: config.get("use.defaults.from").is_some_and(|side| side.trim() == "target"),
         sync_acls: reader.interval("sync.topic.acls"),
         revokes_acls: reader.boolean(REVOKE_ACLS),
+        accepted_missed: list(reader.text(ACCEPT_MISSED)).map(str::to_owned).collect(),
         reads_committed: !consumer_has("isolation.level", "read_uncommitted"),
         starts_at_end: consumer_has("auto.offset.reset", "latest"),
         start_group: Some(reader.text(START_FROM_GROUP).to_owned()).filter(|group| !group.is_empty()),
@@ -371,7 +384,7 @@ impl<'a> Reader<'a> {
     fn replication_factor(&mut self, key: &str) -> Option<i16> {
         let factor = self.text(key).parse().unwrap_or(0);
         if factor == 0 || factor < -1 {
-            self.reject(key, "must be a number of replicas, or -1 for the brokers' default");
+            self.reject(key, "must be a number of replicas, or -1 for the default");
         }
         (0 < factor).then_some(factor)
     }

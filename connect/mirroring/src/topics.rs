@@ -1,8 +1,11 @@
-//! Decides which configuration and which retention a mirrored topic gets.
+//! Decides which replicas, which configuration and which retention a mirrored topic gets.
 
 use std::collections::BTreeMap;
 
 use crate::settings::{Settings, list};
+
+/// The fewest replicas of a topic whose replication factor is -1, if the cluster has that many brokers.
+pub const REPLICAS_MIN: usize = 3;
 
 /// The keys that decide how long records are kept. A copy that will replace its source must not take them from the target.
 const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
@@ -35,6 +38,14 @@ pub enum Origin {
     Static,
     /// Kafka's default.
     Default,
+}
+
+/// Returns the replication factor that takes the place of -1, or `None` if the brokers' `default` is to be used.
+pub fn decide_replicas(brokers: usize, default: Option<usize>) -> Option<i16> {
+    let wanted = brokers.min(REPLICAS_MIN);
+    // A small cluster that hides its default may be a large one that is starting. Its default then waits for the others.
+    let is_too_low = default.map_or(wanted == REPLICAS_MIN, |default| default < wanted);
+    is_too_low.then_some(wanted as i16)
 }
 
 /// Returns whether a key decides how long a topic keeps records, tombstones or overwritten values.
@@ -106,6 +117,17 @@ pub fn plan_config(
         (wanted != target.get(key).map(String::as_str)).then(|| (key.clone(), wanted.map(str::to_owned)))
     });
     changes.collect()
+}
+
+/// Returns one of the `changes` without which a copy with these `effective` values keeps less than its source.
+pub fn find_shortfall<'a>(
+    source: &'a BTreeMap<String, (String, Origin)>,
+    effective: &BTreeMap<String, String>,
+    changes: &BTreeMap<String, Option<String>>,
+) -> Option<&'a str> {
+    let mut due = source.iter().filter(|(key, _)| affects_retention(key) && changes.contains_key(*key));
+    let (key, _) = due.find(|(key, (value, _))| effective.get(*key).is_some_and(|own| keeps_less(own, value)))?;
+    Some(key)
 }
 
 /// Changes the configuration of a compacted source into one that keeps the same records without compaction.

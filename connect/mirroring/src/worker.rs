@@ -7,8 +7,8 @@ use crate::client;
 /// The file beside a worker's properties that names the connectors which may run when it starts, as a JSON array.
 pub const START_LIST_FILE: &str = "start-list.json";
 
-/// The reason for a key that is in none of the lists. Apache's worker may not know it either.
-pub const UNKNOWN: &str = client::UNKNOWN;
+/// The variable in which the launcher gives Java's MirrorMaker the replication factor that takes the place of -1.
+pub const REPLICAS_VARIABLE: &str = "OTTLA_REPLICATION_FACTOR";
 
 /// Keys that are honored with any valid value.
 const HONORED: [&str; 10] = [

@@ -10,9 +10,9 @@ use ottla_coordination::Config;
 use ottla_coordination::settings::WorkerSettings;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint};
-use ottla_mirroring::client::{self, FOREIGN_HANDLER, Role};
+use ottla_mirroring::client::{self, FOREIGN_HANDLER, JAVA_ONLY, Role, UNKNOWN};
 use ottla_mirroring::settings::{conceal, list};
-use ottla_mirroring::worker::{UNKNOWN, unsupported};
+use ottla_mirroring::worker::unsupported;
 
 /// The settings that a connector inherits from its worker.
 const CONVERTERS: [&str; 3] = ["key.converter", "value.converter", "header.converter"];
@@ -38,7 +38,9 @@ impl WorkerProperties {
         // `Providers` has refused the foreign providers that are used. Converters are checked with each connector.
         for (key, value) in file.iter().filter(|(key, _)| !is_declaration(key) && !CONVERTERS.contains(key)) {
             match unsupported(key, value) {
-                Some(why @ (UNKNOWN | FOREIGN_HANDLER)) => tracing::warn!("{key}: {why}, so it has no effect"),
+                Some(why @ (UNKNOWN | JAVA_ONLY | FOREIGN_HANDLER)) => {
+                    tracing::warn!("{key}: {why}, so it has no effect")
+                }
                 Some(why) => bail!("{key}: {why}; remove the setting, or run Apache's worker"),
                 None => {}
             }

@@ -13,7 +13,7 @@ use crate::{TIMEOUT, until, until_or_fail};
 const VOLATILE: [&str; 6] = ["worker_id", "version", "commit", "trace", "message", "last_modified"];
 
 /// The fields that only the native mirror adds to its source offsets.
-pub const CURSOR: [&str; 2] = ["ottla", "ottlaEpoch"];
+pub const CURSOR: [&str; 3] = ["ottla", "ottlaEpoch", "ottlaExamined"];
 
 /// The status codes of a worker that is rebalancing, has not read a status yet, or timed out.
 const TRANSIENT: [u16; 4] = [404, 409, 500, 503];

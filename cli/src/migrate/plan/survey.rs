@@ -11,6 +11,7 @@ use ottla_config::catalogue::IMPORT_KEY;
 use ottla_mirror::rights::{self, Rights};
 use ottla_mirroring::Settings;
 use ottla_mirroring::migration::status_topic;
+use ottla_mirroring::topics::REPLICAS_MIN;
 use serde_json::Value;
 
 use super::{Arguments, Findings};
@@ -64,7 +65,7 @@ pub(super) struct NewCluster {
 impl Survey {
     /// Returns the replication factor of the copies. A low default must not make them less durable than the originals.
     pub(super) fn replicas(&self) -> usize {
-        self.old.replicas_max.min(self.new.broker_count).max(self.new.default_replicas)
+        self.old.replicas_max.max(REPLICAS_MIN).min(self.new.broker_count).max(self.new.default_replicas)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Renders the KafkaUsers of a migration: one for the mirror, and one for each principal of the old cluster.
 //!
-//! The operator removes the rules of a principal that could have a KafkaUser and has none. So a principal with only
-//! denials gets one too, and a principal or a rule that no KafkaUser can express is an obstacle.
+//! The operator removes the permissions of a principal that could have a KafkaUser and has none. So a principal or a rule
+//! that no KafkaUser can express is an obstacle.
 
 use std::collections::BTreeMap;
 
@@ -55,8 +55,7 @@ pub(super) fn render(arguments: &Arguments, survey: &Survey, findings: &mut Find
         }
     }
     findings.note_all("KafkaUsers", "need the Kafka's userOperator, and replace any of the same names", specs.keys());
-    let detail =
-        format!("a userOperator removes these users' rules, also denials, unless {IGNORED_USERS} matches them");
+    let detail = format!("a userOperator removes these users' permissions unless {IGNORED_USERS} matches them");
     let strays = others.keys().filter(|principal| !arguments.without_rights && can_be_kafka_user(principal));
     findings.note_all("rights", &detail, strays);
     let with_passwords = others.iter().filter(|(_, account)| account.has_password).map(|(principal, _)| principal);

@@ -6,12 +6,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use ottla_advice::{count, list};
 use ottla_client::admin::acls::{ALL, exactly};
-use ottla_client::authorization::{Permission, Rule};
+use ottla_client::authorization::Rule;
 use ottla_client::{Admin, ErrorCode};
 use ottla_mirror::rights::describe;
-use ottla_mirroring::arrival::can_be_kafka_user;
-use ottla_mirroring::migration::{banner, fences, status_topic};
-use ottla_model::users::IGNORED_USERS;
+use ottla_mirror::seals::unseal;
+use ottla_mirroring::migration::{fences, status_topic};
 use ottla_observer::migration::Migration;
 use ottla_observer::now;
 use serde_json::json;
@@ -21,7 +20,7 @@ use super::{Arguments, marks};
 use crate::migrate::source;
 use crate::migrate::status::connect;
 use crate::migrate::verify::REGISTRY_URL;
-use crate::print::{one_line, print_error};
+use crate::print::one_line;
 
 /// The rules of one request. ZooKeeper deletes them one by one, and must finish within the timeout.
 const CHUNK: usize = 100;
@@ -46,6 +45,9 @@ pub(super) async fn unfence(state: &Path, file: &Path, arguments: &Arguments) ->
     // A denial that outlived its tag would pass for the owner's.
     let (denials, tags): (Vec<_>, Vec<_>) =
         fences(&rules(&mut old.admin).await?).into_iter().partition(|rule| rule.host == "*");
+    if !tags.is_empty() {
+        Box::pin(unseal(&mut old.admin)).await.context("cannot restore max.message.bytes of the fenced topics")?;
+    }
     delete(&mut old.admin, &denials).await?;
     delete(&mut old.admin, &tags).await?;
     let sentence = format!("removed {} from the old cluster", count(denials.len(), "fence"));
@@ -53,7 +55,7 @@ pub(super) async fn unfence(state: &Path, file: &Path, arguments: &Arguments) ->
     Ok(())
 }
 
-/// Opens the registry, and deletes the banner. The status topic goes last, so that an interrupted run can be repeated.
+/// Opens the registry, and then deletes the status topic, so that an interrupted run can be repeated.
 pub(super) async fn finish(
     admin: &mut Admin,
     found: Option<Migration>,
@@ -76,12 +78,6 @@ pub(super) async fn finish(
         list(held.keys())
     );
     let config = &migration.status.summary.config;
-    let present = rules(admin).await?;
-    let own_banner = banner(&migration.alias);
-    let has_banner = present.contains(&own_banner);
-    if has_banner {
-        warn_of_denials(&present, arguments.confirm)?;
-    }
     let url = config.get(REGISTRY_URL).map(String::as_str).filter(|url| !url.is_empty());
     // The mode of a registry that took no part is its owner's choice.
     if (url.is_some() || !has_topic)
@@ -89,9 +85,6 @@ pub(super) async fn finish(
     {
         let opened = Box::pin(registry.open()).await.map_err(anyhow::Error::msg);
         opened.context("cannot open the new registry for writes (--registry names another address)")?;
-    }
-    if has_banner {
-        delete(admin, &[own_banner]).await?;
     }
     if has_topic {
         admin.delete_topic(&topic).await.with_context(|| format!("cannot delete topic {topic}"))?;
@@ -112,27 +105,6 @@ async fn await_silence(admin: &mut Admin, migration: &mut Migration, arguments: 
         tokio::time::sleep(Duration::from_secs(1)).await;
         migration.catch_up(admin).await?;
     }
-    Ok(())
-}
-
-fn warn_of_denials(rules: &[Rule], is_confirmed: bool) -> Result<()> {
-    let is_at_risk = |rule: &&Rule| rule.permission == Permission::Deny && can_be_kafka_user(&rule.principal);
-    let denials: Vec<&Rule> = rules.iter().filter(is_at_risk).collect();
-    if denials.is_empty() {
-        return Ok(());
-    }
-    print_error(
-        "after the migration, an operator that manages users removes each of these denials that no KafkaUser has:",
-    );
-    for rule in denials {
-        print_error(&format!("  {}", one_line(&describe(rule))));
-    }
-    ensure!(
-        is_confirmed,
-        "these denials may be lost; add --confirm once they are safe\n\
-         hint: if the Kafka has a userOperator, run `ottla migrate plan` again and apply its KafkaUsers, or after \
-         --no-users, make {IGNORED_USERS} match these users"
-    );
     Ok(())
 }
 

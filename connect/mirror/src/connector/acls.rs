@@ -1,4 +1,4 @@
-//! Creates the ACLs of mirrored topics, and on request deletes revoked ones. `ottla_mirroring::acls` decides.
+//! Creates the ACLs of mirrored topics, and deletes revoked permissions. `ottla_mirroring::acls` decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +12,13 @@ use ottla_vocabulary::TopicId;
 use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, InternalTopic, Writer};
 use crate::report::Failure;
+use crate::rights::describe;
 use crate::{Context, SettingError};
 
 /// The number of ACLs in one request, well below a controller's limit of 10,000 records.
 pub(super) const ROUND_RULES_MAX: usize = 1000;
+/// The subject of the problem that a revoked permission stays.
+const REVOCATION: &str = "revoked permissions";
 const OF_TOPICS: Filter = Filter { resource_type: ResourceType::Topic, ..acls::ALL };
 
 /// The state between two syncs.
@@ -59,25 +62,33 @@ impl<'a> AclSync<'a> {
         let sources: BTreeMap<_, _> =
             followed.filter_map(|topic| Some((settings.mirrored_name(&topic.name)?, topic.id))).collect();
         let mut present = BTreeSet::from_iter(self.target.get().await?.acls(&OF_TOPICS).await?);
-        let created = self.create(&(&planned - &present), &sources).await;
+        let created = self.create(&(&planned - &present)).await;
+        if created.is_ok() {
+            present.extend(planned.iter().cloned());
+        }
         self.load().await?;
-        // A rule can be older than its topic.
-        for rule in &planned {
-            let source = sources.get(&rule.pattern.name);
-            if self.ledger.0.get(rule).zip(source).is_some_and(|(known, source)| known != source) {
-                self.note(rule, source.copied());
+        for rule in planned.iter().filter(|rule| rule.permission == Permission::Allow) {
+            // A rule can be older than its topic.
+            let known = self.ledger.0.get(rule).copied();
+            let source = sources.get(&rule.pattern.name).copied().or(known).unwrap_or_default();
+            if known != Some(source) {
+                self.note(rule, Some(source));
             }
         }
-        let mut revoked = match settings.revokes_acls {
-            true => self.ledger.plan_deletions(&planned, &present, &sources),
+        let revoked = match settings.revokes_acls {
+            true => self.ledger.plan_deletions(&planned, &sources),
             false => BTreeSet::new(),
         };
-        match created {
-            Ok(()) => present.extend(planned.iter().cloned()),
-            // A refused rule must not hold up a revocation, but it may be the successor of a denial.
-            Err(_) => revoked.retain(|rule| rule.permission == Permission::Allow),
+        let deleted = self.delete(&revoked, &present).await;
+        // Other failures are only logged, because the users of MirrorMaker often may not manage ACLs.
+        match (&deleted, revoked.intersection(&present).next()) {
+            (Err(error), Some(rule)) => {
+                let attempt = format!("delete the ACL \"{}\", which the source has revoked", describe(rule));
+                self.context.report.fail(REVOCATION, Failure::of(attempt, error));
+            }
+            _ => self.context.report.resolve(REVOCATION),
         }
-        self.delete(&revoked, &present).await?;
+        deleted?;
         for rule in self.planned.difference(&planned).filter(|rule| present.contains(rule) && !revoked.contains(rule)) {
             tracing::warn!(
                 topic = rule.pattern.name,
@@ -105,16 +116,12 @@ impl<'a> AclSync<'a> {
         Ok(())
     }
 
-    /// Creates denials and then permissions. Only a success is noted: an administrator may create a rule that was refused.
-    async fn create(&mut self, rules: &BTreeSet<Rule>, sources: &BTreeMap<String, TopicId>) -> Result<(), ClientError> {
+    /// Creates denials and then permissions.
+    async fn create(&mut self, rules: &BTreeSet<Rule>) -> Result<(), ClientError> {
         for permission in [Permission::Deny, Permission::Allow] {
             let rules = Vec::from_iter(rules.iter().filter(|rule| rule.permission == permission).cloned());
             for chunk in rules.chunks(ROUND_RULES_MAX) {
-                let results = self.target.get().await?.create_acls(chunk).await?;
-                for (rule, _) in chunk.iter().zip(&results).filter(|(_, result)| result.is_ok()) {
-                    self.note(rule, Some(sources.get(&rule.pattern.name).copied().unwrap_or_default()));
-                }
-                results.into_iter().collect::<Result<(), _>>()?;
+                self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
             }
         }
         Ok(())

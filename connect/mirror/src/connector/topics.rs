@@ -20,7 +20,7 @@ use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::kind::source_tasks;
 use ottla_mirroring::migration::RIGHTS;
 use ottla_mirroring::runs::TopicIds;
-use ottla_mirroring::topics::{Origin, plan_config, withhold_compaction};
+use ottla_mirroring::topics::{Origin, find_shortfall, plan_config, withhold_compaction};
 use ottla_mirroring::translation::Pages;
 use ottla_vocabulary::TopicId;
 use tokio::sync::{Mutex, watch};
@@ -32,7 +32,7 @@ use super::{Tasks, impatient, publish, within_timeout};
 use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, RETRY_PAUSE};
 use crate::report::Failure;
-use crate::{Context, SettingError};
+use crate::{Context, SettingError, replication_factor};
 
 /// The number of topics in one round of requests. A round that times out loses no more work than this.
 const ROUND_TOPICS_MAX: usize = 50;
@@ -200,6 +200,8 @@ impl Clusters<'_> {
         let target = self.target.get().await.map_err(on_target)?;
         let mut results = BTreeMap::new();
         if !new.is_empty() {
+            let replicas = replication_factor(target, context.settings.replication_factor).await.map_err(on_target)?;
+            new.iter_mut().for_each(|topic| topic.replication_factor = replicas);
             results.extend(target.create_topics(&new).await.map_err(on_target)?);
         }
         let created =
@@ -339,14 +341,27 @@ impl Clusters<'_> {
             withhold_compaction(&mut source);
             changes = plan_config(settings, &source, &overrides, &defaults);
         }
+        let (report, subject) = (&self.context.report, format!("retention of {}", topic.target));
         if changes.is_empty() {
+            report.resolve(&subject);
             return Ok(());
         }
+        defaults.extend(overrides);
+        let shortfall = find_shortfall(&source, &defaults, &changes);
         tracing::info!(topic = topic.target, ?changes, "changing the configuration of a mirrored topic");
         let change =
             |(key, value): (String, Option<String>)| (key, value.map_or(ConfigChange::Delete, ConfigChange::Set));
         let changes = changes.into_iter().map(change).collect();
-        self.target.get().await?.alter_topic_config(&topic.target, &changes).await
+        let altered = self.target.get().await?.alter_topic_config(&topic.target, &changes).await;
+        match (&altered, shortfall) {
+            (Err(error), Some(key)) => {
+                let attempt =
+                    format!("set {key} of topic {}, which deletes records that its source keeps", topic.target);
+                report.fail(&subject, Failure::of(attempt, error));
+            }
+            _ => report.resolve(&subject),
+        }
+        altered
     }
 
     /// Returns whether a failback may have left the records of a copy in another order than those of its source.
@@ -429,7 +444,7 @@ async fn new_topic(context: &Context, source: &mut LazyAdmin, topic: &Mirrored) 
     Ok(NewTopic {
         name: topic.target.clone(),
         partitions: Some(topic.partitions),
-        replication_factor: context.settings.replication_factor,
+        replication_factor: None,
         config: changes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect(),
     })
 }

@@ -14,6 +14,7 @@ use ottla_mirroring::batches::CopyError;
 use ottla_mirroring::copier::{Copier, Snapshot};
 use ottla_mirroring::failback::{Copies, Lookout};
 use ottla_mirroring::formats::OffsetSync;
+use ottla_mirroring::missed::Missed;
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::runs::TopicIds;
@@ -43,6 +44,8 @@ const CONFLICTS_MAX: u32 = 30;
 pub(super) struct Partition {
     pub(super) source: Side,
     pub(super) target: Side,
+    /// The missed records as of the last recovery.
+    pub(super) missed: Option<Missed>,
     state: State,
     /// The number of copiers so far.
     session: u64,
@@ -78,6 +81,7 @@ impl Partition {
         Partition {
             source: Side::new(name, "read", &context.source()),
             target: Side::new(target, "write to", &context.target()),
+            missed: None,
             state: State::Waiting(stored, Reason::Uncertain, Instant::now()),
             session: 0,
             saved: if let Stored::Cursor(cursor) = stored { Some(cursor) } else { None },
@@ -384,7 +388,9 @@ impl Partition {
     pub(super) fn on_recovered(&mut self, context: &Context, result: Result<Progress, Failure>, codec: Option<Codec>) {
         let State::Recovering(stored, reason) = self.state else { unreachable!("the partition is being recovered") };
         match result {
-            Ok(progress) => {
+            Ok(mut progress) => {
+                progress.settle_missed(stored, |missed| context.settings.accepts(&self.source.name, missed));
+                self.missed = progress.cursor().missed;
                 self.source.resolve(context);
                 self.session += 1;
                 let start = if context.settings.keeps_offsets { Copier::identical } else { Copier::new };

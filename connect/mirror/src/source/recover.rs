@@ -314,7 +314,7 @@ impl Recoverer {
             let copied = self.equal_until(routes, *saved, standing.source_end.min(logs.target_end)).await?;
             return Ok(decide_start(Stored::Position(copied), logs, standing, producer));
         }
-        let ((topic, partition), from) = (&routes.0.partition, logs.target_end);
+        let from = logs.target_end;
         // The cursor's epoch says nothing about the records that a killed task has copied after it.
         if let (Stored::Cursor(cursor), Ok(_)) = (stored, &start)
             && cursor.target_end < from
@@ -325,11 +325,6 @@ impl Recoverer {
             if let Some(offset) = excerpts.and_then(|[original, copy]| original.first_difference(&copy)) {
                 return Ok(Err(Obstacle::Diverged(offset)));
             }
-        }
-        let to = start.as_ref().map_or(from, |progress| progress.cursor().position);
-        if standing.imports && Offset::ZERO < from && from < to {
-            let cause = if to == logs.source_start { "the source has deleted" } else { "the connector's offset skips" };
-            tracing::warn!(topic, partition, %from, %to, "{cause} records that were not copied");
         }
         Ok(start)
     }
@@ -449,6 +444,7 @@ fn adjust(
         Reason::OutOfRange if !offsets.contains(&from) => {
             let to = reset.unwrap_or(*offsets.start());
             tracing::warn!(topic, partition, %from, %to, "the source no longer has the position; resetting it");
+            progress.miss(from..to);
             progress.seek(to);
         }
         Reason::Truncated(to) if to < from => {

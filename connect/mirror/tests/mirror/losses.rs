@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use ottla_client::{Offset, Producer, TransactionalProducer};
 use ottla_mirror::Kind;
+use ottla_mirroring::settings::ACCEPT_MISSED;
 
 use crate::pair::{Cluster, Pair, until};
 use crate::{FOREVER, records};
@@ -74,6 +75,55 @@ async fn a_target_that_has_lost_several_runs_is_filled_again() {
     restarted.store = pair.store;
     let _task = restarted.task(Kind::Source, keys);
     restarted.wait_until_equal("orders", 1).await;
+}
+
+/// Deletes all records of the source, and then writes some more.
+async fn purge_and_send(pair: &mut Pair, end: i64, numbers: Range<usize>) {
+    pair.source.admin.delete_records(&BTreeMap::from([(("orders".to_owned(), 0), Offset(end))])).await.unwrap();
+    send(&pair.source, numbers).await;
+}
+
+/// Runs a task until it has saved this source offset, and returns its problem.
+async fn copy_until(pair: &Pair, last: i64) -> Option<String> {
+    let task = pair.task(Kind::Source, pair.connector(Kind::Source).first_task().await);
+    until("the cursor", async || pair.store.offset("orders", 0).filter(|offset| *offset == last)).await;
+    let problem = task.report.problem().borrow().clone();
+    task.stop().await;
+    problem
+}
+
+#[tokio::test]
+async fn missed_records_fail_every_task_until_exactly_their_loss_is_accepted() {
+    for mode in ["", "ottla.identical.offsets=true"] {
+        let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, mode);
+        pair.source.create("orders", 1, &[FOREVER]).await;
+        send(&pair.source, 0..10).await;
+        assert_eq!(copy_until(&pair, 9).await, None);
+        send(&pair.source, 10..20).await;
+        purge_and_send(&mut pair, 20, 20..21).await;
+        assert!(copy_until(&pair, 20).await.unwrap().ends_with(": orders:0:10-19"), "{mode}");
+
+        for (last, accepted, is_failed) in
+            [(21, "orders:0:10-18", true), (22, "orders:0:10-19", false), (23, "", false)]
+        {
+            pair.config.insert(ACCEPT_MISSED.to_owned(), accepted.to_owned());
+            send(&pair.source, last..last + 1).await;
+            assert_eq!(copy_until(&pair, last as i64).await.is_some(), is_failed, "{mode} {accepted}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_deleted_transaction_marker_is_no_missed_record() {
+    let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, "");
+    pair.source.create("orders", 1, &[FOREVER]).await;
+    let mut writer =
+        TransactionalProducer::connect(&pair.source.bootstrap, Default::default(), "writer").await.unwrap();
+    writer.send("orders", &records(0, 0..10, 10)).await.unwrap();
+    writer.commit().await.unwrap();
+    assert_eq!(copy_until(&pair, 9).await, None);
+    purge_and_send(&mut pair, 11, 10..11).await;
+    assert_eq!(copy_until(&pair, 11).await, None);
 }
 
 #[tokio::test]

@@ -13,7 +13,6 @@ mod migration;
 mod mixed;
 mod moving;
 mod pair;
-mod resources;
 mod sharing;
 
 use std::collections::BTreeMap;
@@ -192,6 +191,21 @@ async fn new_topics_get_the_configured_replication_factor_instead_of_the_brokers
         let topic = until(name, async || pair.target.admin.topic(name).await.unwrap()).await;
         assert_eq!(topic.partitions[0].replicas.len(), 1, "{name}");
     }
+}
+
+#[tokio::test]
+async fn new_topics_get_more_replicas_than_a_default_of_one() {
+    let (target, _second) = Cluster::in_racks("default.replication.factor=1").await;
+    let mut pair = Pair::of(Cluster::ottla().await, target, "");
+    pair.config.retain(|key, _| !key.ends_with("replication.factor"));
+    pair.source.create("orders", 1, &[]).await;
+    let _connectors = [Kind::Source, Kind::Checkpoint, Kind::Heartbeat].map(|kind| pair.connector(kind));
+    for name in ["a.orders", "a.checkpoints.internal", "heartbeats"] {
+        let topic = until(name, async || pair.target.admin.topic(name).await.unwrap()).await;
+        assert_eq!(topic.partitions[0].replicas.len(), 2, "{name}");
+    }
+    let syncs = async || pair.source.admin.topic("mm2-offset-syncs.b.internal").await.unwrap();
+    until("a topic on the single broker", syncs).await;
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use ottla_client::admin::{acls, configs};
 use ottla_client::{ConfigChange, Effect};
 use ottla_mirror::Kind;
 use ottla_mirror::rights::{Acls, Rights, extra_permissions, group_configs, openness};
-use ottla_mirroring::migration::{Hold, Stage, banner, fence};
+use ottla_mirroring::migration::{Hold, Stage, fence};
 use ottla_mirroring::settings::{KAFKA_USERS, MIGRATION, REVOKE_ACLS};
 
 use crate::moving::{request, shows};
@@ -49,8 +49,9 @@ async fn has_users(cluster: &mut Cluster, users: &[&str]) {
 }
 
 #[tokio::test]
-async fn a_user_who_moves_to_the_target_keeps_the_permission_until_revocation_is_turned_on() {
+async fn a_user_who_moves_to_the_target_keeps_the_permission_while_revocation_is_turned_off() {
     let mut pair = secured().await;
+    pair.config.insert(REVOKE_ACLS.to_owned(), "false".to_owned());
     pair.source.create("pay", 1, &[]).await;
     pair.source.admin.create_acls(&[reader("pay", "ann")]).await.unwrap();
     let connector = pair.connector(Kind::Source);
@@ -63,31 +64,32 @@ async fn a_user_who_moves_to_the_target_keeps_the_permission_until_revocation_is
     }
 
     drop(connector);
-    pair.config.insert(REVOKE_ACLS.to_owned(), "true".to_owned());
+    pair.config.remove(REVOKE_ACLS);
     let _connector = pair.connector(Kind::Source);
     has_users(&mut pair.target, &["bob", "eve"]).await;
 }
 
 #[tokio::test]
-async fn a_revoked_permission_leaves_the_target_if_the_mirror_has_created_it() {
+async fn a_revoked_permission_leaves_the_target_whoever_has_created_it_and_a_denial_stays() {
     let mut pair = secured().await;
-    pair.config.insert(REVOKE_ACLS.to_owned(), "true".to_owned());
     pair.source.create("pay", 1, &[]).await;
+    let denial = rule(PatternType::Literal, "pay", "User:kim", Permission::Deny);
+    pair.source.admin.create_acls(&[denial]).await.unwrap();
     pair.source.admin.create_acls(&["ann", "bob", "eve"].map(|user| reader("pay", user))).await.unwrap();
     pair.target.admin.create_acls(&["ann", "joe"].map(|user| reader("a.pay", user))).await.unwrap();
     has_users(&mut pair.target, &["ann", "joe"]).await;
     let connector = pair.connector(Kind::Source);
-    has_users(&mut pair.target, &["ann", "bob", "eve", "joe"]).await;
+    has_users(&mut pair.target, &["ann", "bob", "eve", "joe", "kim"]).await;
     pair.source.admin.delete_acls(&[acls::exactly(&reader("pay", "eve"))]).await.unwrap();
-    has_users(&mut pair.target, &["ann", "bob", "joe"]).await;
-    let ledger = async || pair.target.read("mm2-offset-runs.a.internal", 1).await.filter(|all| 3 <= all[0].len());
-    until("two creations and a deletion", ledger).await;
+    has_users(&mut pair.target, &["ann", "bob", "joe", "kim"]).await;
+    let ledger = async || pair.target.read("mm2-offset-runs.a.internal", 1).await.filter(|all| 4 <= all[0].len());
+    until("three permissions and a revocation", ledger).await;
 
     drop(connector);
     pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
     pair.target.admin.create_acls(&[reader("a.pay", "eve")]).await.unwrap();
     let _connector = pair.connector(Kind::Source);
-    has_users(&mut pair.target, &["ann", "eve", "joe"]).await;
+    has_users(&mut pair.target, &["eve", "joe", "kim"]).await;
 }
 
 #[tokio::test]
@@ -141,6 +143,23 @@ async fn a_lowered_default_of_the_target_never_takes_a_copy_below_its_source() {
 }
 
 #[tokio::test]
+async fn a_copy_that_cannot_get_the_retention_of_its_source_is_a_problem() {
+    let source = Cluster::with_property("log.retention.hours=-1").await;
+    let open = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+        allow.everyone.if.no.acl.found=true";
+    let mut pair = Pair::of(source, Cluster::with_property(open).await, "sync.topic.configs.interval.seconds=1");
+    let all = Rule { operation: Operation::All, ..reader("a.orders", "*") };
+    let rules = [Rule { operation: Operation::AlterConfigs, permission: Permission::Deny, ..all.clone() }, all];
+    pair.target.admin.create_acls(&rules).await.unwrap();
+    has_rules(&mut pair.target, &rules).await;
+    pair.source.create("orders", 1, &[]).await;
+    let connector = pair.connector(Kind::Source);
+    connector.running.wait_for_problem("cannot set retention.ms of topic a.orders").await;
+    pair.target.admin.delete_acls(&[acls::exactly(&rules[0])]).await.unwrap();
+    until("the end of the problem", async || connector.running.report.problem().borrow().is_none().then_some(())).await;
+}
+
+#[tokio::test]
 async fn the_groups_of_sink_connectors_move_with_identical_offsets() {
     let mut pair = Pair::start("ottla.identical.offsets=true").await;
     pair.source.create("orders", 1, &[]).await;
@@ -186,7 +205,7 @@ async fn a_migration_copies_all_rights_but_fences_and_those_of_kafka_users() {
     has_rules(&mut pair.source, &rules).await;
     pair.config.insert(KAFKA_USERS.to_owned(), "true".to_owned());
     let connector = migrate(&mut pair);
-    let mut copied = vec![banner("a"), denial, writer];
+    let mut copied = vec![denial, writer];
     has_rules(&mut pair.target, &copied).await;
     let limited = until("a quota", async || pair.target.admin.quotas().await.ok().filter(|all| !all.is_empty())).await;
     assert_eq!(Vec::from_iter(limited.into_keys()), [user_entity(None)]);
@@ -196,7 +215,7 @@ async fn a_migration_copies_all_rights_but_fences_and_those_of_kafka_users() {
     has_rules(&mut pair.source, &rules[2..]).await;
     pair.config.remove(KAFKA_USERS);
     let _connector = migrate(&mut pair);
-    copied[2] = reader("pay", "ann");
+    copied[1] = reader("pay", "ann");
     has_rules(&mut pair.target, &copied).await;
     until("both quotas", async || pair.target.admin.quotas().await.ok().filter(|all| all.len() == 2)).await;
 }
@@ -212,9 +231,9 @@ async fn a_migration_revokes_the_permissions_that_it_copied_unless_their_topics_
     transactional.pattern.resource_type = ResourceType::TransactionalId;
     let mut member = reader("moved", "bob");
     member.pattern.resource_type = ResourceType::Group;
-    let rules = [banner("a"), reader("held", "ann"), prefixed("mov"), transactional, prefixed("hel"), member];
-    pair.source.admin.create_acls(&rules[1..]).await.unwrap();
-    pair.target.admin.create_acls(&rules[1..2]).await.unwrap();
+    let rules = [reader("held", "ann"), prefixed("mov"), transactional, prefixed("hel"), member];
+    pair.source.admin.create_acls(&rules).await.unwrap();
+    pair.target.admin.create_acls(&rules[..1]).await.unwrap();
     has_users(&mut pair.target, &["ann"]).await;
     let connector = migrate(&mut pair);
     has_rules(&mut pair.target, &rules).await;
@@ -227,7 +246,7 @@ async fn a_migration_revokes_the_permissions_that_it_copied_unless_their_topics_
     has_rules(&mut pair.source, &[]).await;
     let _connector = migrate(&mut pair);
     shows(&pair, "the kept one", |status| status.summary.notes.concat().contains("Topic prefix mov")).await;
-    has_rules(&mut pair.target, &rules[..4]).await;
+    has_rules(&mut pair.target, &rules[..3]).await;
 }
 
 #[tokio::test]
@@ -249,7 +268,7 @@ async fn a_revoked_permission_of_a_kafka_user_is_a_problem_until_the_owner_remov
     drop(connector);
     let connector = migrate(&mut pair);
     connector.running.wait_for_problem("Allow User:ann Read on Topic pay").await;
-    has_users(&mut pair.target, &["*", "ann"]).await;
+    has_users(&mut pair.target, &["ann"]).await;
     shows(&pair, "the problem", |status| !status.summary.problems.is_empty()).await;
     pair.target.admin.delete_acls(&[acls::exactly(&reader("pay", "ann"))]).await.unwrap();
     shows(&pair, "no problem", |status| status.summary.problems.is_empty()).await;

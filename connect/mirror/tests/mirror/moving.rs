@@ -11,6 +11,7 @@ use ottla_client::{
 };
 use ottla_config::catalogue::HOLD_KEY;
 use ottla_mirror::Kind;
+use ottla_mirroring::migration::fencing::{MARKER_SEAL, SEAL_KEY};
 use ottla_mirroring::migration::{Hold, Stage, Status, fence, fences, status_topic};
 
 use crate::pair::{Cluster, Connector, Pair, Running, until};
@@ -29,7 +30,7 @@ async fn prepare(source: Cluster, settings: &str) -> Pair {
     pair
 }
 
-/// Like [`prepare`], with a source whose ACLs cover the topic and the group. A super user would pass the fence.
+/// Like [`prepare`], with a source whose ACLs cover the topic and the group.
 async fn prepare_fence() -> Pair {
     let settings = "ottla.migration.fence=true\nsync.topic.acls.enabled=false";
     let mut pair = prepare(Cluster::with_property(AUTHORIZER).await, settings).await;
@@ -152,6 +153,8 @@ async fn a_topic_is_fenced_only_on_request_waits_for_a_transaction_and_can_go_ba
     drop(connector);
     until("the last save", async || pair.store.offset("orders", 0).filter(|offset| *offset == 7)).await;
     task.stop().await;
+    assert_eq!(pair.source.admin.topic_values(&["orders"], SEAL_KEY).await.unwrap()["orders"], MARKER_SEAL);
+    ottla_mirror::seals::unseal(&mut pair.source.admin).await.unwrap();
     let ours = fences(&pair.source.admin.acls(&acls::ALL).await.unwrap());
     pair.source.admin.delete_acls(&Vec::from_iter(ours.iter().map(acls::exactly))).await.unwrap();
     let settings = format!("{IDENTITY}\nottla.failback.to=a\ntopics=orders\nsync.group.offsets.enabled=true");
@@ -180,6 +183,18 @@ async fn a_confirmed_topic_is_fenced_where_possible_and_then_does_not_lapse() {
         assert_eq!(status.topics[topic].is_fenced, is_fenced);
     }
     assert_eq!(write(&pair.source, 6..7).await.unwrap_err().code(), Some(ErrorCode::TopicAuthorizationFailed));
+}
+
+#[tokio::test]
+async fn a_fence_that_would_let_super_users_pass_needs_a_confirmation() {
+    let mut pair = Box::pin(prepare_fence()).await;
+    let [_, denial] = fence(ResourceType::Topic, "orders");
+    pair.source.admin.create_acls(&[Rule { operation: Operation::AlterConfigs, ..denial }]).await.unwrap();
+    let _mirror = start(&pair).await;
+    request(&mut pair, "orders", Hold::Fence).await;
+    is_refused(&mut pair, "orders", "a super user could still write").await;
+    request(&mut pair, "orders", Hold::Confirm).await;
+    shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
 }
 
 #[tokio::test]

@@ -1,10 +1,11 @@
-//! Remembers which ACLs of the target a mirror has created, and decides which of them to delete.
+//! Remembers which permissions a source has given its copies, and decides which of them to delete.
 //!
-//! An ACL does not name its author, so each one has a record in the runs topic. Other readers of that topic ignore it.
+//! Each one has a record in the runs topic, which other readers ignore. An ACL does not name its author, so a permission is
+//! noted even if the target already has it. Otherwise those that Java's MirrorMaker has copied would never be revoked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_authorization::rule::{ALL_NAMES, EVERYONE};
+use ottla_authorization::rule::ALL_NAMES;
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_vocabulary::{TopicId, Uuid};
 
@@ -16,7 +17,7 @@ const PREFIX: [u8; 2] = [u8::MAX; 2];
 /// The principal of a placeholder.
 const NOBODY: &str = "User:ottla-nobody";
 
-/// The rules that a mirror has created, each with the id of its source topic, or zero if that is unknown.
+/// The rules that a mirror has planned, each with the id of its source topic, or zero if that is unknown.
 #[derive(Debug, Default)]
 pub struct Ledger(pub BTreeMap<Rule, TopicId>);
 
@@ -37,24 +38,13 @@ impl Ledger {
         };
     }
 
-    /// Returns the rules to delete from those that are `present` in the target. `sources` has the id of each copy's source
-    /// topic. A source that has lost a topic may have lost its rules too, so it revokes nothing for that topic.
-    pub fn plan_deletions(
-        &self,
-        planned: &BTreeSet<Rule>,
-        present: &BTreeSet<Rule>,
-        sources: &BTreeMap<String, TopicId>,
-    ) -> BTreeSet<Rule> {
+    /// Returns the permissions that the source has revoked. A denial is never deleted. `sources` has the id of each copy's
+    /// source topic. A source that has lost a topic may have lost its rules too, so it revokes nothing for that topic.
+    pub fn plan_deletions(&self, planned: &BTreeSet<Rule>, sources: &BTreeMap<String, TopicId>) -> BTreeSet<Rule> {
         let is_followed =
             |rule: &Rule, id| sources.get(&rule.pattern.name).is_some_and(|source| is_same_topic(*source, id));
-        // A denial stays while it may limit a permission that the source does not give, even one that is deleted now.
-        let extra = Vec::from_iter(present.difference(planned).filter(|rule| rule.permission == Permission::Allow));
-        let is_needed = |rule: &Rule| {
-            rule.permission == Permission::Deny
-                && (rule.principal == NOBODY || extra.iter().any(|one| may_limit(rule, one)))
-        };
         let revoked = self.0.iter().filter(|(rule, id)| !planned.contains(rule) && is_followed(rule, **id));
-        revoked.map(|(rule, _)| rule).filter(|rule| !is_needed(rule)).cloned().collect()
+        revoked.map(|(rule, _)| rule).filter(|rule| rule.permission == Permission::Allow).cloned().collect()
     }
 }
 
@@ -87,12 +77,6 @@ fn decode_rule(key: &[u8]) -> Option<Rule> {
         principal: fields.string()?,
         host: fields.string()?,
     })
-}
-
-fn may_limit(denial: &Rule, permission: &Rule) -> bool {
-    let shares_user =
-        denial.principal == permission.principal || denial.principal == EVERYONE || permission.principal == EVERYONE;
-    shares_user && covers(&permission.pattern, &denial.pattern.name)
 }
 
 fn covers(pattern: &Pattern, topic: &str) -> bool {

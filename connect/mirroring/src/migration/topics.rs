@@ -7,10 +7,9 @@ use ottla_vocabulary::Offset;
 use super::{Hold, Stage, TopicStatus};
 use crate::identical::{Delay, decide_cut_over};
 
-/// How long a fenced source must not grow. Requests that were authorized before the fence are appended meanwhile.
-pub const FENCED_QUIET_MIN: Duration = Duration::from_millis(250);
-/// The same without a fence, where it gives a mistaken confirmation the chance to show.
-const CONFIRMED_QUIET_MIN: Duration = Duration::from_secs(5);
+/// How long a source must not grow. A request that was admitted before the fence may wait seconds for a slow disk, and
+/// without a fence, a mistaken confirmation gets the chance to show.
+const QUIET_MIN: Duration = Duration::from_secs(5);
 
 /// The ends of a source topic as they were first read after the request and its fence, and the time since then.
 pub type Earlier<'a> = (&'a [Offset], Duration);
@@ -50,14 +49,10 @@ impl TopicStatus {
 
 /// Decides on a topic with this mark, given the ends of its partitions. Silence alone never opens it.
 pub fn decide_request(hold: Hold, (earlier, age): Earlier<'_>, source: &[Offset], target: &[Offset]) -> Verdict {
-    let quiet_min = match hold {
-        Hold::Wait => return Verdict::Wait(Delay::Busy),
-        Hold::Fence => FENCED_QUIET_MIN,
-        Hold::Confirm if earlier != source => return Verdict::Lapse,
-        Hold::Confirm => CONFIRMED_QUIET_MIN,
-    };
     match decide_cut_over(earlier, source, target) {
-        Ok(()) if quiet_min <= age => Verdict::Open,
+        _ if hold == Hold::Wait => Verdict::Wait(Delay::Busy),
+        _ if hold == Hold::Confirm && earlier != source => Verdict::Lapse,
+        Ok(()) if QUIET_MIN <= age => Verdict::Open,
         Ok(()) => Verdict::Wait(Delay::Busy),
         Err(delay) => Verdict::Wait(delay),
     }

@@ -1,7 +1,10 @@
-//! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter.
+//! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter,
+//! and replication factors fit the cluster.
 
 use super::migration::{FENCE, KAFKA_USERS, MIGRATION, SOURCE_REGISTRY, TARGET_REGISTRY};
-use super::{COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, REVOKE_ACLS, SKIP_FOREIGN, START_FROM_GROUP};
+use super::{
+    ACCEPT_MISSED, COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, REVOKE_ACLS, SKIP_FOREIGN, START_FROM_GROUP,
+};
 use crate::kind::Kind;
 
 /// One connector setting, as Connect's REST API describes it.
@@ -96,10 +99,10 @@ pub const DEFINITIONS: &[Definition] = &[
         "offset-syncs.topic.replication.factor",
         SOURCE,
         "SHORT",
-        Some("3"),
+        Some("-1"),
         "The replication factor of the offset syncs.",
     ),
-    define("replication.factor", SOURCE, "INT", Some("2"), "The replication factor of new topics on the target."),
+    define("replication.factor", SOURCE, "INT", Some("-1"), "The replication factor of new topics on the target."),
     define(
         "refresh.topics.enabled",
         SOURCE,
@@ -144,7 +147,7 @@ pub const DEFINITIONS: &[Definition] = &[
         "Whose defaults mirrored topics have: source or target. If unset, no default keeps less than the source.",
     ),
     define("sync.topic.acls.enabled", SOURCE, "BOOLEAN", Some("true"), "Whether the ACLs of topics are mirrored."),
-    define("sync.topic.acls.interval.seconds", SOURCE, "LONG", Some("60"), "How often ACLs are mirrored."),
+    define("sync.topic.acls.interval.seconds", SOURCE, "LONG", Some("10"), "How often ACLs are mirrored."),
     define(
         "heartbeats.replication.enabled",
         SOURCE,
@@ -194,7 +197,14 @@ pub const DEFINITIONS: &[Definition] = &[
         None,
         "Regular expressions of the compacted topics whose records are copied even after newer ones.",
     ),
-    define(REVOKE_ACLS, SOURCE, "BOOLEAN", Some("false"), "Whether ACLs that the source revokes leave the target."),
+    define(REVOKE_ACLS, SOURCE, "BOOLEAN", Some("true"), "Whether revoked permissions leave the target."),
+    define(
+        ACCEPT_MISSED,
+        SOURCE,
+        "STRING",
+        None,
+        "The deleted records that copies may lack, as a failed task names them.",
+    ),
     define(MIGRATION, SOURCE, "BOOLEAN", Some("false"), "Whether the whole cluster moves, while early clients wait."),
     define(FENCE, SOURCE, "BOOLEAN", Some("false"), "Whether a migration may lock clients out of the source."),
     define(KAFKA_USERS, SOURCE, "BOOLEAN", Some("false"), "Whether KafkaUsers own their permissions and quotas."),
@@ -227,7 +237,7 @@ pub const DEFINITIONS: &[Definition] = &[
         "checkpoints.topic.replication.factor",
         CHECKPOINT,
         "SHORT",
-        Some("3"),
+        Some("-1"),
         "The replication factor of the checkpoints.",
     ),
     define(
@@ -250,7 +260,7 @@ pub const DEFINITIONS: &[Definition] = &[
         "heartbeats.topic.replication.factor",
         HEARTBEAT,
         "SHORT",
-        Some("3"),
+        Some("-1"),
         "The replication factor of the heartbeats.",
     ),
 ];

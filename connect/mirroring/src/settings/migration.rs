@@ -79,7 +79,7 @@ pub(super) fn validate(kind: Kind, config: &Config, settings: &Settings) -> Vec<
         (!settings.reads_committed, MIGRATION, "copies only committed records; remove isolation.level"),
         (settings.cut_over.is_some(), CUT_OVER, "does not apply to a migration; use `ottla migrate release` instead"),
         (
-            settings.revokes_acls,
+            !settings.revokes_acls,
             REVOKE_ACLS,
             "does not apply to a migration, which always follows revocations; remove it",
         ),

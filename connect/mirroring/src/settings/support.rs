@@ -1,7 +1,7 @@
 //! Decides whether the native mirror can honor a connector's configuration.
 //!
-//! A key is supported only if it is implemented, or listed as having no effect here. Any other key needs the Java
-//! runtime, so no setting is silently ignored.
+//! A key is supported only if it is implemented, or listed as having no effect here. Any other key either needs the
+//! Java runtime or [is unknown](is_unknown) there too. The worker refuses both, so no setting is silently ignored.
 
 use super::{Config, DEFINITIONS, IDENTITY_POLICY, SettingError};
 use crate::client::{self, Role};
@@ -59,6 +59,11 @@ pub fn unsupported(config: &Config) -> Option<SettingError> {
     all_unsupported(config).next()
 }
 
+/// Returns whether a connector's setting has no effect on either runtime, unless a plugin reads it.
+pub fn is_unknown(key: &str, value: &str) -> bool {
+    judge(key, value.trim()).is_some_and(|why| why == client::UNKNOWN)
+}
+
 pub(super) fn all_unsupported(config: &Config) -> impl Iterator<Item = SettingError> {
     let single = config.iter().filter_map(|(key, value)| Some(SettingError::new(key, judge(key, value.trim())?)));
     let worker = Config::new();
@@ -102,6 +107,6 @@ fn judge_client(key: &str, value: &str) -> Option<&'static str> {
     }
     match CLIENT_PREFIXES.iter().find_map(|prefix| key.strip_prefix(prefix)) {
         Some(key) => client::unsupported(key, value),
-        None => Some(client::UNKNOWN),
+        None => Some(client::foreign_reason(key)),
     }
 }

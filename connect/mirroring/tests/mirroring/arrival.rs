@@ -38,7 +38,7 @@ fn a_setting_that_contradicts_a_migration_is_named() {
         "offset-syncs.topic.location=source",
         "use.defaults.from=target",
         "ottla.cutover.topics=orders",
-        "ottla.revoke.acls=true",
+        "ottla.revoke.acls=false",
         "ottla.failback.to=source",
         "source.cluster.alias=target",
         "ottla.migration=true consumer.isolation.level=read_uncommitted",
@@ -84,6 +84,21 @@ fn a_copy_inherits_a_value_only_if_its_source_inherits_the_same() {
         (Some("retention.ms=1 segment.ms=2 flush.ms=3 ottla.hold=fence"), ""),
     ] {
         assert_eq!(plan_overrides(&migration(""), &topic("segment.ms=2"), copy.map(topic).as_ref()).values, words(set));
+    }
+}
+
+#[test]
+fn neither_a_default_nor_a_seal_of_the_source_weakens_a_copy() {
+    const WEAK: &str = "min.insync.replicas=1 unclean.leader.election.enable=true";
+    const SAFE: &str = "min.insync.replicas=2 unclean.leader.election.enable=false";
+    let topic = |effective, own| TopicConfig { effective: words(effective), overrides: words(own) };
+    for (source, copy, set) in [
+        (topic(WEAK, ""), SAFE, ""),
+        (topic(WEAK, WEAK), SAFE, WEAK),
+        (topic(SAFE, ""), WEAK, SAFE),
+        (topic("max.message.bytes=1", "max.message.bytes=1"), "max.message.bytes=5000", ""),
+    ] {
+        assert_eq!(plan_overrides(&migration(""), &source, Some(&topic(copy, ""))).values, words(set));
     }
 }
 

@@ -6,12 +6,13 @@ use std::time::Duration;
 use ottla_authorization::{PatternType, ResourceType};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::filter::Patterns;
+use ottla_mirroring::migration::fencing::{limit_tag, read_limit_tag};
 use ottla_mirroring::migration::groups::{
     Commits, Confirmation, Delay, Limit, Occasion, Span, decide_hand_over, decide_hold, plan_commits, release_command,
 };
 use ottla_mirroring::migration::topics::{Verdict, decide_request, decide_status};
 use ottla_mirroring::migration::{
-    GroupStatus, Hold, Stage, Status, TopicStatus, banner, can_fence, fence, fences, without_fences,
+    GroupStatus, Hold, Stage, Status, TopicStatus, can_fence, fence, fences, without_fences,
 };
 use ottla_vocabulary::Offset;
 use proptest::prelude::*;
@@ -209,11 +210,22 @@ fn an_empty_partition_gets_its_end_and_a_share_group_must_have_finished() {
 }
 
 #[test]
+fn a_fenced_source_gets_seconds_to_append_what_it_has_admitted() {
+    let ends = [Offset(7)];
+    for (seconds, opens) in [(4, false), (5, true)] {
+        let verdict = decide_request(Hold::Fence, (&ends, Duration::from_secs(seconds)), &ends, &ends);
+        assert_eq!(verdict == Verdict::Open, opens);
+    }
+}
+
+#[test]
 fn a_fence_is_told_from_the_owners_denial_and_needs_another_rule() {
     let [tag, denial] = fence(ResourceType::Group, "readers");
     let [_, mut owners] = fence(ResourceType::Topic, "ord");
-    let rules = [tag.clone(), banner("a"), owners.clone(), denial.clone()];
-    assert_eq!(fences(&rules), [denial, tag]);
+    let limit = limit_tag("orders", "5000");
+    assert_eq!([&limit, &tag].map(read_limit_tag), [Some(("orders", "5000")), None]);
+    let rules = [tag.clone(), limit.clone(), owners.clone(), denial.clone()];
+    assert_eq!(fences(&rules), [denial, limit, tag]);
     assert_eq!(without_fences(&rules), BTreeSet::from([owners.clone()]));
     assert!(!can_fence(&without_fences(&rules), ResourceType::Topic, "orders"));
     owners.pattern.pattern_type = PatternType::Prefixed;

@@ -7,7 +7,7 @@ use ottla_mirroring::acls::{Ledger, plan_placeholders, plan_rules};
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::recovery::{Logs, Recovery, decide_recovery};
-use ottla_mirroring::topics::{Origin, follows_log_start, plan_config};
+use ottla_mirroring::topics::{Origin, decide_replicas, follows_log_start, plan_config};
 use ottla_mirroring::{Kind, Settings, unsupported, validate};
 use ottla_vocabulary::{Offset, ProducerId, TopicId, Uuid};
 use serde_json::json;
@@ -78,7 +78,7 @@ fn every_invalid_value_is_reported() {
     let errors: Vec<String> = validate(Kind::Checkpoint, &config(text)).iter().map(ToString::to_string).collect();
     let expected = [
         "emit.checkpoints.enabled: must be true; to turn the connector off, stop or delete it",
-        "replication.factor: must be a number of replicas, or -1 for the brokers' default; got \"0\"",
+        "replication.factor: must be a number of replicas, or -1 for the default; got \"0\"",
         "sync.group.offsets.enabled: must be true or false; got \"yes\"",
         "tasks.max: must be a whole number of at least 1; got \"0\"",
     ];
@@ -94,6 +94,27 @@ fn the_most_specific_client_setting_wins() {
     let worker = config("bootstrap.servers=b\ngroup.id=g\nproducer.acks=0\nproducer.linger.ms=5");
     assert_eq!(client::config(Role::SourceConsumer, &connector, &worker), config("bootstrap.servers=a\nretries=2"));
     assert_eq!(client::config(Role::Writer, &connector, &worker), config("bootstrap.servers=b\nacks=1\nlinger.ms=5"));
+}
+
+#[test]
+fn three_brokers_keep_at_least_three_replicas() {
+    for (brokers, default, replicas) in [
+        (1, Some(1), None),
+        (2, Some(1), Some(2)),
+        (2, None, None),
+        (2, Some(3), None),
+        (3, Some(1), Some(3)),
+        (9, None, Some(3)),
+        (9, Some(4), None),
+    ] {
+        assert_eq!(decide_replicas(brokers, default), replicas, "{brokers} {default:?}");
+    }
+}
+
+#[test]
+fn a_revocation_is_followed_within_30_seconds_by_default() {
+    let settings = Settings::parse(&config("")).unwrap();
+    assert!(settings.revokes_acls && settings.sync_acls.unwrap().as_secs() <= 15);
 }
 
 #[test]
@@ -223,9 +244,13 @@ fn a_copy_allows_no_writes_and_nothing_that_the_source_denies() {
     for (line, source, target) in [
         ("topics=orders", "+Write orders, +Read other, +Read or..., +Read *", ""),
         ("", "+All orders, -All orders", "+Read source.orders, -All source.orders"),
-        ("", "+Read future, -Read fu..., -All *", "+Read source.future, -Read source.future, -All source.future"),
+        (
+            "",
+            "+Read future, -Read fu..., -All *",
+            "+Read source.future, -Read source.future, -All source.future, -All source.orders",
+        ),
         ("", "+Delete orders, -Delete o..., -Write *, -Read p...", "+Delete source.orders, -Delete source.orders"),
-        ("ottla.identical.offsets=true", "-Read or...", "-Read source.orders"),
+        ("", "-Read or...", "-Read source.orders"),
         (IDENTITY, "+Read *, -Read or..., -Delete *", "+Read orders, -Read orders, -Delete *"),
         ("ottla.failback.to=target", "+Read target.orders, -Read t...", ""),
     ] {
@@ -244,7 +269,7 @@ fn a_revocation_opens_nothing_and_needs_the_same_source_topic() {
         ("+Read pay", "+Write p...", "", "+Read pay", 0),
         ("+Read pay", "+Write other", "", "+Read pay", 1),
         ("+Read recreated, +Read missing", "", "", "", 0),
-        ("+Read pay, -Read pay", "", "+Read pay", "-Read pay", 0),
+        ("+Read pay, -Read pay", "", "+Read pay", "", 0),
         ("+Read pay, -Read pay", "", "", "+Read pay", 0),
         ("-Read pay", "+Read *", "", "", 0),
     ] {
@@ -253,7 +278,7 @@ fn a_revocation_opens_nothing_and_needs_the_same_source_topic() {
             ledger.replay(&key, &value);
         }
         let present = &set(created) | &set(others);
-        assert_eq!(ledger.plan_deletions(&set(planned), &present, &sources), set(deleted), "{created}; {others}");
+        assert_eq!(ledger.plan_deletions(&set(planned), &sources), set(deleted), "{created}; {others}");
         assert_eq!(plan_placeholders(&present, &set(deleted)).len(), placeholders, "{created}; {others}");
     }
 }

@@ -44,7 +44,7 @@ pub(crate) fn pause(both: &Clusters) -> Result<()> {
     }
     println!(
         "migration: one topic of 1000 partitions was released after {released:.1?}, and the records of Java's producer, \
-         which backs off for up to 1 s, were appended after {:.1?} to {:.1?} (aim: 2 s)",
+         which backs off for up to 1 s, were appended after {:.1?} to {:.1?} (aim: 7 s)",
         pauses.first().unwrap(),
         pauses.last().unwrap()
     );

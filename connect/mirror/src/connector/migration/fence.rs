@@ -1,4 +1,4 @@
-//! Creates and deletes fences, a migration's only writes to the source.
+//! Creates and deletes the ACLs of fences. They and the [seals](crate::seals) are a migration's only writes to the source.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,6 +7,7 @@ use ottla_authorization::rule::EVERYONE;
 use ottla_authorization::{Filter, Permission, ResourceType, Rule};
 use ottla_client::admin::acls;
 use ottla_client::{Admin, ClientError, NodeId};
+use ottla_mirroring::migration::fencing::{SEAL_KEY, is_seal};
 use ottla_mirroring::migration::{can_fence, fence, fences, without_fences};
 use ottla_mirroring::settings::FENCE;
 
@@ -72,6 +73,21 @@ impl Fencer {
         }
         states.extend(spreading.into_iter().map(|name| (name.clone(), Fencing::Pending)));
         Ok(states)
+    }
+
+    /// Returns those topics whose seal every running broker knows. [`Fencer::raise`] has found these brokers.
+    pub(super) async fn find_sealed(&mut self, names: &[&str]) -> Result<BTreeSet<String>, ClientError> {
+        let mut sealed = BTreeSet::new();
+        for chunk in names.chunks(CHUNK_ITEMS_MAX) {
+            let calls = Vec::from_iter(self.brokers.values_mut().map(|admin| admin.topic_values(chunk, SEAL_KEY)));
+            let lists = futures::future::try_join_all(calls).await?;
+            for &name in chunk {
+                if !lists.is_empty() && lists.iter().all(|list| list.get(name).is_some_and(|value| is_seal(value))) {
+                    sealed.insert(name.to_owned());
+                }
+            }
+        }
+        Ok(sealed)
     }
 
     /// Deletes the fences of these resources, but no denial of the owner. Returns the resources that stay fenced.

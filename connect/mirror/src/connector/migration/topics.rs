@@ -1,4 +1,4 @@
-//! Cuts over the topics whose marks ask for it: fences the source, compares the ends, stores them, and opens the copy.
+//! Cuts over the topics whose marks ask for it: fences and seals the source, compares the ends, stores them, and opens the copy.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,13 +7,16 @@ use ottla_authorization::ResourceType;
 use ottla_client::{ClientError, ConfigChange, Edge, Isolation, Offset, OffsetQuery, Offsets};
 use ottla_config::catalogue::HOLD_KEY;
 use ottla_mirroring::identical::{Delay, IMPORT};
-use ottla_mirroring::migration::topics::{FENCED_QUIET_MIN, Verdict, decide_request, decide_status};
+use ottla_mirroring::migration::fencing::SEAL_KEY;
+use ottla_mirroring::migration::topics::{Verdict, decide_request, decide_status};
 use ottla_mirroring::migration::{Hold, METADATA_DELAY_MAX, Stage, TopicStatus};
 use tokio::time::Instant;
 
 use super::fence::{Fencer, Fencing, SPREADING};
 use super::survey::{is_copy, mark_of};
-use super::{Clusters, Migration, POLL_INTERVAL, RIGHTS_DELAY, ends_of, marking, read_ends};
+use super::{Clusters, Migration, POLL_INTERVAL, RIGHTS_DELAY, borrowed, ends_of, marking, read_ends};
+use crate::rights::settled;
+use crate::seals::seal;
 
 /// How long a copy may be behind an idle source before an open transaction is looked for.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
@@ -34,11 +37,22 @@ struct Request {
     hold: Hold,
     /// True if every source broker had the fence at the last check.
     is_fenced: bool,
+    seal: Seal,
     /// The source's ends, and when they were first read.
     earlier: Option<(Vec<Offset>, Instant)>,
     refusal: Option<String>,
     /// When the mark was set back to `wait`.
     withdrawn: Option<Instant>,
+}
+
+/// Whether a fenced topic also stops super users.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Seal {
+    /// Some source broker lacked the seal at the last check.
+    Missing,
+    Standing,
+    /// The source refuses it, and the owner has confirmed that the producers have stopped.
+    Waived,
 }
 
 /// Serves requests until the future is dropped.
@@ -53,7 +67,7 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
             }
         }
         migration.report("cut topics over", result);
-        tokio::time::sleep(if cut_over.requests.is_empty() { POLL_INTERVAL } else { FENCED_QUIET_MIN }).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -96,7 +110,7 @@ impl CutOver<'_> {
                 migration.change_topic(&name, |topic| topic.refusal = None);
                 let refusal =
                     migration.context.settings.mirrored_name(&name).is_none().then(|| NOT_MIRRORED.to_owned());
-                Request { hold, is_fenced: false, earlier: None, refusal, withdrawn: None }
+                Request { hold, is_fenced: false, seal: Seal::Missing, earlier: None, refusal, withdrawn: None }
             });
             self.requests.insert(name, request);
         }
@@ -131,7 +145,48 @@ impl CutOver<'_> {
                 }
             }
         }
+        Box::pin(self.check_seals(&due)).await.inspect_err(|error| self.delay_all(&due, error))?;
         Ok(due)
+    }
+
+    /// Reads the seals of the fenced topics among `due`. The silence of a source counts only from its seal on.
+    async fn check_seals(&mut self, due: &[String]) -> Result<(), ClientError> {
+        let mut names = borrowed(due);
+        names.retain(|name| self.requests.get(*name).is_some_and(|one| one.is_fenced && one.seal != Seal::Waived));
+        let sealed = self.fencer.find_sealed(&names).await?;
+        for name in names {
+            let seal = if sealed.contains(name) { Seal::Standing } else { Seal::Missing };
+            if let Some(request) = self.requests.get_mut(name).filter(|request| request.seal != seal) {
+                (request.seal, request.earlier) = (seal, None);
+            }
+        }
+        Ok(())
+    }
+
+    /// Seals topics. If the source refuses that, only a confirmation lets a topic move.
+    async fn seal(&mut self, names: &[String]) -> Result<(), ClientError> {
+        if names.is_empty() {
+            return Ok(());
+        }
+        let sealed = seal(self.clusters.source.get().await?, &borrowed(names)).await;
+        let answers = settled(sealed).inspect_err(|error| self.delay_all(names, error))?;
+        for name in names {
+            self.delay(name, SPREADING);
+            let error = match answers.as_ref().map(|all| all.get(name)) {
+                Err(error) | Ok(Some(Err(error))) if !error.is_retriable() => error,
+                _ => continue,
+            };
+            let Some(request) = self.requests.get_mut(name) else { continue };
+            if request.hold == Hold::Confirm {
+                request.seal = Seal::Waived;
+            } else {
+                request.refusal = Some(format!(
+                    "a super user could still write to it, because the source does not let the mirror lower its \
+                     {SEAL_KEY} ({error}); allow AlterConfigs on the topic, or stop such producers and add --confirm"
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Opens those topics that are copied completely.
@@ -140,6 +195,7 @@ impl CutOver<'_> {
         let asked = Instant::now();
         let source = read_ends(&mut self.clusters.source, due).await.inspect_err(|error| self.delay_all(due, error))?;
         let mut complete = Vec::new();
+        let mut unsealed = Vec::new();
         let mut stalled = Offsets::new();
         let mut delays = BTreeMap::new();
         for name in due {
@@ -149,6 +205,11 @@ impl CutOver<'_> {
                 delays.insert(name.clone(), "waiting until its partitions have leaders in both clusters".to_owned());
                 continue;
             };
+            // Sealing waits for a complete copy, which shows that the source's followers have all larger batches.
+            if request.is_fenced && request.seal == Seal::Missing && ends == copied {
+                unsealed.push(name.clone());
+                continue;
+            }
             let (earlier, since) = request.earlier.take().unwrap_or_else(|| (ends.to_vec(), Instant::now()));
             request.earlier = Some((ends.to_vec(), if earlier == ends { since } else { Instant::now() }));
             let age = asked.saturating_duration_since(since);
@@ -180,7 +241,7 @@ impl CutOver<'_> {
         let opened = self.open(&complete).await;
         delays.extend(Box::pin(self.find_transactions(&stalled)).await.unwrap_or_default());
         delays.iter().for_each(|(name, delay)| self.delay(name, delay));
-        opened
+        opened.and(Box::pin(self.seal(&unsealed)).await)
     }
 
     async fn open(&mut self, names: &[String]) -> Result<(), ClientError> {

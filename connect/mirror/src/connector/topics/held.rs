@@ -35,7 +35,7 @@ impl Clusters<'_> {
                 NewTopic {
                     name: topic.target.clone(),
                     partitions: Some(topic.partitions),
-                    replication_factor: context.settings.replication_factor,
+                    replication_factor: None,
                     config,
                 }
             }))

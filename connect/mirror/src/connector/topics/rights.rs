@@ -10,8 +10,8 @@ use ottla_client::{ClientError, ConfigChange, Effect};
 use ottla_mirroring::Config;
 use ottla_mirroring::arrival::plan_values;
 use ottla_mirroring::client::Role;
+use ottla_mirroring::migration::RIGHTS;
 use ottla_mirroring::migration::grants::{Fate, Grant};
-use ottla_mirroring::migration::{RIGHTS, banner};
 
 use super::grants::Grants;
 use crate::connector::acls::ROUND_RULES_MAX;
@@ -76,8 +76,7 @@ impl<'a> RightsSync<'a> {
         let on_source = |error| Failure::of(format_args!("read the rights in {}", context.source()), &error);
         let on_target = |error| Failure::of(format_args!("read the rights in {}", context.target()), &error);
         let source = read(self.source.get().await.map_err(on_source)?).await.map_err(on_source)?;
-        let admin = self.target.get().await.map_err(on_target)?;
-        let target = read(admin).await.map_err(on_target)?;
+        let target = read(self.target.get().await.map_err(on_target)?).await.map_err(on_target)?;
         let obstacle = match &source.acls {
             Acls::Unreadable(why) => {
                 Some(format!("the source's ACLs cannot be read ({why}); allow Describe on that cluster"))
@@ -90,11 +89,6 @@ impl<'a> RightsSync<'a> {
         }
         if !matches!((&source.acls, &target.acls), (Acls::Rules(_), Acls::Rules(_))) {
             return Ok((source, target));
-        }
-        // Without the banner, the operator would delete the denials that no KafkaUser has.
-        let banner = banner(&context.settings.policy.source);
-        if admin.acls(&acls::exactly(&banner)).await.map_err(on_target)?.is_empty() {
-            self.create(&[banner]).await?;
         }
         let mut denials = missing(&source, &target, Permission::Deny);
         self.create(&denials).await?;
