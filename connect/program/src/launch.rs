@@ -6,6 +6,7 @@
 mod host;
 mod jvm;
 mod plugin_path;
+mod replicas;
 pub(crate) mod standalone;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use ottla_logging::termination;
+use ottla_worker::REPLICAS_VARIABLE;
 
 use self::jvm::{Environment, Heap};
 use crate::distribution::{self, CLASS_ARCHIVE, Libraries};
@@ -73,9 +75,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Infallible> {
     let file = std::path::absolute(file)?;
     let scratch = create_scratch(arguments.scratch.as_deref(), &file)?;
     let failed = || format!("read the worker's properties in {}", file.display());
-    let text = read_for_java(&file).with_context(failed)?;
+    let mut text = read_for_java(&file).with_context(failed)?;
+    let replicas = replicas::settle(&mut text, std::env::var_os(REPLICAS_VARIABLE).is_some(), || {
+        ottla_worker::find_replication_factor(&file)
+    });
     let launch = Launch { arguments, environment: Environment::current(), home, file: file.clone(), scratch };
     let mut java = launch.command(MAIN_CLASS, text)?;
+    java.envs(replicas.map(|replicas| (REPLICAS_VARIABLE, replicas.to_string())));
     if arguments.stop_with_stdin {
         stdin::stop_at_end()?;
     }

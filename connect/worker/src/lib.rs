@@ -7,9 +7,10 @@
 //! other threads, where a busy task cannot delay a heartbeat.
 //!
 //! Reading order: `properties`, `startup`, `start_list`, `internal_topic`, `worker`, `membership`, `supervisor`, `job`,
-//! `status`; then `rest`, `logging` and `metrics`.
+//! `status`; then `rest`, `logging` and `metrics`. `java` serves the launcher of Apache's worker.
 
 mod internal_topic;
+mod java;
 mod job;
 mod logging;
 mod membership;
@@ -27,15 +28,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+pub use ottla_mirroring::worker::REPLICAS_VARIABLE;
 use tokio::runtime::{Builder, Handle};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 
+pub use crate::java::{apply_start_list, find_replication_factor};
 use crate::logging::Levels;
 use crate::membership::Membership;
 use crate::properties::WorkerProperties;
 use crate::rest::Api;
-pub use crate::start_list::apply_start_list;
 use crate::worker::Worker;
 
 /// The version that the worker reports for itself and its connectors.

@@ -111,6 +111,8 @@ async fn prepare(admin: &mut Admin, settings: &WorkerSettings, topic: &InternalT
             return Err(Failure::Fatal(format!("{key}: the topic must exist (got {name:?}); {remedy}")));
         }
         let InternalTopic { name, partitions, replication_factor, config, .. } = topic.clone();
+        let replication_factor = ottla_mirror::replication_factor(admin, replication_factor).await;
+        let replication_factor = replication_factor.map_err(|error| refused("create", error))?;
         admin
             .create_topic(&NewTopic { name, partitions, replication_factor, config })
             .await
