@@ -161,11 +161,15 @@ fn read(
         has_image: image.is_some(),
         has_tracing,
         has_jmx: jmx.is_some(),
-        has_rack: rack.is_some(),
         has_rest_tls: rest_tls_secret.is_some(),
     };
     let (runtime, runtime_reason) = runtime::decide(resource, &role, &needs, findings);
     let is_java = runtime == Runtime::Java;
+    if is_java {
+        mirror_connectors::adapt_to_java(&mut role.connectors);
+    } else {
+        runtime::remove_unknown(&mut role, findings);
+    }
     if kind == Kind::KafkaMirrorMaker && is_java {
         mirror_maker::warn_of_java(spec, &runtime_reason, findings);
     }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use ottla_mirroring::worker::REPLICAS_VARIABLE;
 use serde_json::Value;
 
 use super::deferred::LOGIN_PHRASES;
@@ -52,6 +53,7 @@ const CAUSES: &[&str] = &[
     "contain the key 'kafka_offset'",
     "Failed to parse",
     "Unrecognized field",
+    "has deleted records before they were copied",
 ];
 /// The fields in which a mirror's offsets name clusters, topics and groups.
 const MIRROR_FIELDS: [&str; 5] = ["cluster", "topic", "group", "sourceClusterAlias", "targetClusterAlias"];
@@ -197,7 +199,8 @@ pub(super) fn has_login(text: &str) -> bool {
 fn is_of_connection(key: &str, placeholder: &str) -> bool {
     let directories = [names::CREDENTIALS_PATH, credentials::LOCAL_DIRECTORY];
     let is_copied = directories.iter().any(|directory| placeholder.starts_with(&format!("${{strimzidir:{directory}:")));
-    key.ends_with("client.rack") || (is_copied && (key.contains("ssl.") || key.contains("sasl.")))
+    let is_of_replicas = key.ends_with("replication.factor") && placeholder.contains(REPLICAS_VARIABLE);
+    key.ends_with("client.rack") || is_of_replicas || (is_copied && (key.contains("ssl.") || key.contains("sasl.")))
 }
 
 fn class_of(config: &Value) -> &str {

@@ -62,6 +62,10 @@ pub(super) fn of_process(wanted: &Wanted<'_>) -> Keys {
         jvm.system_properties.iter().map(|(name, value)| format!("-D{name}={value}")).collect();
     set("STRIMZI_JAVA_SYSTEM_PROPERTIES", &properties.join(" "));
     set("STRIMZI_KAFKA_GC_LOG_ENABLED", &jvm.logs_collections.to_string());
+    if workers.kind.is_mirror() {
+        // The launcher replaces this value. Strimzi's script leaves the choice to the brokers.
+        set(ottla_mirroring::worker::REPLICAS_VARIABLE, "-1");
+    }
     if workers.has_tracing {
         set("STRIMZI_TRACING", "opentelemetry");
     }

@@ -2,6 +2,7 @@
 //! our defaults where Kafka's own are a trap. The user's settings always take precedence.
 
 use ottla_mirroring::Kind;
+use ottla_mirroring::worker::REPLICAS_VARIABLE;
 
 use super::{Role, settings};
 use crate::model::{Connection, Connector, Metrics, Properties, Source};
@@ -70,6 +71,27 @@ pub(super) fn complete(connector: &mut Connector, ends: &Ends<'_>) {
     connector.config = config;
 }
 
+/// Adapts the defaults to Java's MirrorMaker. Only its launcher can count the target's brokers. It copies no ACLs unless the
+/// user asks for that, because it drops denials for prefixes and never revokes a permission.
+pub(super) fn adapt_to_java(connectors: &mut [Connector]) {
+    for connector in connectors {
+        if connector.class() == SOURCE {
+            connector.config.entry("sync.topic.acls.enabled".to_owned()).or_insert_with(|| "false".to_owned());
+        }
+        let config = &mut connector.config;
+        let mut keys =
+            vec!["replication.factor", "checkpoints.topic.replication.factor", "heartbeats.topic.replication.factor"];
+        if config.get("offset-syncs.topic.location").is_some_and(|side| side.trim() == "target") {
+            keys.push("offset-syncs.topic.replication.factor");
+        }
+        for key in keys {
+            if let Some(factor) = config.get_mut(key).filter(|factor| factor.trim() == "-1") {
+                *factor = format!("${{strimzienv:{REPLICAS_VARIABLE}}}");
+            }
+        }
+    }
+}
+
 /// Adds the settings for racks, tracing and Strimzi's metrics reporter. MirrorMaker creates its own consumers, which do
 /// not inherit them from the worker.
 pub(super) fn add_instruments(
@@ -94,8 +116,8 @@ pub(super) fn add_instruments(
     }
 }
 
-/// Returns our defaults. Kafka's replication factors of 2 and 3 fail on small clusters and ignore the brokers' own
-/// default on large ones.
+/// Returns our defaults. Kafka's replication factors of 2 and 3 fail on small clusters, whereas the workers fit -1 to
+/// the cluster.
 fn defaults(connector: &Connector, replicas: i32) -> Properties {
     let tasks = (replicas.max(1) * TASKS_PER_WORKER).to_string();
     let mut defaults = match connector.class() {

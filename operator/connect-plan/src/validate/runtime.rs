@@ -4,12 +4,13 @@
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::shared::Workers;
 use ottla_crds::{CommonStatus, Part, Status};
-use ottla_mirroring::settings::{MIGRATION, REVOKE_ACLS};
-use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS};
+use ottla_mirroring::client::UNKNOWN;
+use ottla_mirroring::settings::{MIGRATION, REVOKE_ACLS, is_unknown};
+use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS, worker};
 use ottla_model::finding::{Findings, Reason};
 
 use super::{Role, WORKERS};
-use crate::model::{Properties, Runtime};
+use crate::model::Runtime;
 
 /// The annotation that forces a runtime: `native` or `java`.
 pub const RUNTIME: &str = "ottla.io/runtime";
@@ -23,7 +24,6 @@ pub(super) struct Needs {
     pub(super) has_image: bool,
     pub(super) has_tracing: bool,
     pub(super) has_jmx: bool,
-    pub(super) has_rack: bool,
     pub(super) has_rest_tls: bool,
 }
 
@@ -40,11 +40,15 @@ pub(super) fn decide(
     };
     let forced = format!("the annotation {RUNTIME} asks for it");
     let (runtime, why) = match (resource.annotation(RUNTIME), obstacle) {
-        (None, None) if stays_on_java(resource, role, needs) => {
-            let mirror = "a mirror with a rack, OAuth, IAM or a Java key store";
-            (Runtime::Java, format!("{mirror} stays on Java until the annotation {RUNTIME} is native"))
-        }
         (None, None) => (Runtime::Native, "it supports all settings of the resource".to_owned()),
+        (None, Some(obstacle)) if runs_natively(resource) => {
+            let message = format!(
+                "the mirror runs natively, but would need Apache's Java worker, because {obstacle}; undo that change, or \
+                 to give up exact offsets and the source's retention and ACLs, set the annotation {RUNTIME} to java"
+            );
+            findings.refuse_as(WORKERS, Reason::NotSupported, message);
+            (Runtime::Java, obstacle)
+        }
         (None, Some(obstacle)) => (Runtime::Java, obstacle),
         (Some("java"), _) => (Runtime::Java, forced),
         (Some("native"), None) => (Runtime::Native, forced),
@@ -79,32 +83,27 @@ pub(super) fn decide(
     (runtime, format!("{program} is used, because {why}"))
 }
 
-/// Returns whether a mirror runs on Java, and has a setting for which older operators chose Java. An upgrade must neither
-/// stop all workers nor change how offsets are translated.
-fn stays_on_java(resource: &WorkerResource, role: &Role, needs: &Needs) -> bool {
-    let mut configs = role.connectors.iter().map(|connector| &connector.config).chain([&role.config]);
-    // Strimzi's definitions prune `status.runtime`, but not the condition.
-    let status = CommonStatus::decode(&resource.status);
-    (needs.has_rack || configs.any(once_needed_java))
-        && status.condition(crate::status::RUNTIME).is_some_and(|runtime| runtime.reason() == "Java")
+/// Removes the settings that neither runtime knows, with a warning. Strimzi ignores them, and the native worker would not.
+pub(super) fn remove_unknown(role: &mut Role, findings: &mut Findings) {
+    let mut warn = |key: &str, owner: &str| {
+        let message =
+            format!("the setting {key} of {owner} has no effect, because no mirror knows it; correct or remove it");
+        findings.warn(WORKERS, Reason::Configuration, message);
+    };
+    for connector in &mut role.connectors {
+        for (key, _) in connector.config.extract_if(.., |key, value| is_unknown(key, value)) {
+            warn(&key, &format!("the connector {}", connector.name));
+        }
+    }
+    for (key, _) in role.config.extract_if(.., |key, value| worker::unsupported(key, value) == Some(UNKNOWN)) {
+        warn(&key, "the workers");
+    }
 }
 
-fn once_needed_java(config: &Properties) -> bool {
-    const PARTS: [&str; 6] = [
-        "client.rack",
-        "callback.handler.class",
-        "sasl.oauthbearer.",
-        "store.password",
-        "ssl.key.password",
-        "ssl.keystore.key.location",
-    ];
-    config.iter().any(|(key, value)| {
-        let is_jks = |start: &str| !config.contains_key(&format!("{start}store.type"));
-        PARTS.iter().any(|part| key.contains(part))
-            || (key.ends_with("sasl.mechanism") && ["OAUTHBEARER", "AWS_MSK_IAM"].contains(&value.trim()))
-            || (key.ends_with("store.type") && value.trim() != "PEM")
-            || key.strip_suffix("store.location").is_some_and(is_jks)
-    })
+/// Returns whether the status names the native runtime. Strimzi's definitions prune `status.runtime`, but not the condition.
+fn runs_natively(resource: &WorkerResource) -> bool {
+    let status = CommonStatus::decode(&resource.status);
+    status.condition(crate::status::RUNTIME).is_some_and(|runtime| runtime.reason() == "Native")
 }
 
 /// Returns the first thing in a mirror's resource that the native runtime cannot honour.
@@ -124,13 +123,15 @@ fn obstacle(resource: &WorkerResource, role: &Role, needs: &Needs) -> Option<Str
     };
     let of_connectors = || {
         role.connectors.iter().find_map(|connector| {
-            let error = ottla_mirroring::unsupported(&connector.config)?;
+            let mut known = connector.config.clone();
+            known.retain(|key, value| !is_unknown(key, value));
+            let error = ottla_mirroring::unsupported(&known)?;
             Some(format!("the native mirror does not support a setting of the connector {} ({error})", connector.name))
         })
     };
     let of_workers = || {
         role.config.iter().find_map(|(key, value)| {
-            let why = ottla_mirroring::worker::unsupported(key, value)?;
+            let why = worker::unsupported(key, value).filter(|why| *why != UNKNOWN)?;
             Some(format!("the native mirror does not support a setting of the workers ({key}: {why})"))
         })
     };

@@ -42,6 +42,7 @@ fn the_reason_for_java_names_its_cause() {
         (&with_setting("consumer.sasl.mechanism: GSSAPI"), "sasl."),
         (&with_setting("replication.policy.class: com.example.Policy"), "replication.policy.class"),
         (&with_setting("transforms: rename"), "transforms"),
+        (&with_setting("producer.override.partitioner.class: com.example.Partitioner"), "partitioner.class"),
     ] {
         let workers = mirror(fragment);
         assert_eq!(workers.runtime, Runtime::Java, "{fragment}");
@@ -51,37 +52,66 @@ fn the_reason_for_java_names_its_cause() {
 
 #[test]
 fn a_change_of_runtime_keeps_the_group_the_topics_and_the_connectors() {
-    let [native, java] =
+    let [native, mut java] =
         ["native", "java"].map(|name| mirror(&format!("metadata: {{annotations: {{ottla.io/runtime: {name}}}}}")));
+    let config = &mut java.connectors[0].config;
+    assert_eq!(config.remove("sync.topic.acls.enabled").unwrap(), "false");
+    let replicas = config.insert("replication.factor".to_owned(), "-1".to_owned());
+    assert_eq!(replicas.unwrap(), "${strimzienv:OTTLA_REPLICATION_FACTOR}");
     assert_eq!((native.group_id, native.topics, native.connectors), (java.group_id, java.topics, java.connectors));
 }
 
 #[test]
-fn a_mirror_with_a_rack_is_native_unless_it_already_runs_on_java() {
-    for rack in ["spec: {rack: {topologyKey: zone}}", &with_setting("consumer.client.rack: a")] {
-        let workers = mirror(rack);
-        assert_eq!(workers.runtime, Runtime::Native);
-        assert!(workers.connectors[0].config.contains_key("consumer.client.rack"));
-        let on_java = format!("{rack}\nstatus: {{conditions: [{{type: Runtime, status: 'True', reason: Java}}]}}");
-        assert_eq!(mirror(&on_java).runtime, Runtime::Java);
-        let forced = format!("{on_java}\nmetadata: {{annotations: {{ottla.io/runtime: native}}}}");
-        assert_eq!(mirror(&forced).runtime, Runtime::Native);
+fn java_gets_the_replicas_and_the_acls_that_the_user_asks_for() {
+    let workers = mirror(&with_setting("transforms: rename, replication.factor: 1, sync.topic.acls.enabled: true"));
+    let config = &workers.connectors[0].config;
+    assert_eq!(["replication.factor", "sync.topic.acls.enabled"].map(|key| config[key].as_str()), ["1", "true"]);
+}
+
+fn running(fragment: &str, runtime: &str) -> String {
+    format!("{fragment}\nstatus: {{conditions: [{{type: Runtime, status: 'True', reason: {runtime}}}]}}")
+}
+
+#[test]
+fn a_misspelled_key_is_named_and_changes_no_runtime() {
+    for (fragment, key) in [
+        (with_setting("refresh.topic.interval.seconds: 5"), "refresh.topic.interval.seconds"),
+        (with_setting("source.consumer.fetch.max.byte: 5"), "source.consumer.fetch.max.byte"),
+        ("spec: {target: {config: {offset.flush.intervall.ms: 5}}}".to_owned(), "offset.flush.intervall.ms"),
+    ] {
+        let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment));
+        let (workers, said) = (workers.unwrap(), lines(&findings));
+        assert!(workers.runtime == Runtime::Native && said.contains(&format!("the setting {key} of")), "{said}");
+        assert_eq!(ottla_mirroring::unsupported(&workers.connectors[0].config), None);
     }
 }
 
 #[test]
-fn a_mirror_with_oauth_iam_or_a_java_store_is_native_unless_it_already_runs_on_java() {
-    for (login, runtime) in [
-        ("type: oauth, accessTokenLocation: /token", Runtime::Java),
-        ("type: custom, sasl: true, config: {sasl.mechanism: AWS_MSK_IAM}", Runtime::Java),
-        ("type: custom, config: {ssl.keystore.location: /a}", Runtime::Java),
-        ("type: custom, config: {ssl.keystore.location: /a, ssl.keystore.type: PKCS12}", Runtime::Java),
-        ("type: custom, config: {ssl.keystore.location: /a, ssl.keystore.type: PEM}", Runtime::Native),
+fn a_running_native_mirror_moves_to_java_only_on_request() {
+    let fragment = running(&with_setting("transforms: rename"), "Native");
+    let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment));
+    let said = lines(&findings);
+    assert!(workers.is_none() && said.contains("transforms") && said.contains("ottla.io/runtime to java"), "{said}");
+    let forced = format!("{fragment}\nmetadata: {{annotations: {{ottla.io/runtime: java}}}}");
+    assert_eq!(mirror(&forced).runtime, Runtime::Java);
+}
+
+#[test]
+fn a_mirror_with_a_rack_oauth_iam_or_a_java_store_is_native_even_if_it_runs_on_java() {
+    for rack in ["spec: {rack: {topologyKey: zone}}", &with_setting("consumer.client.rack: a")] {
+        let workers = mirror(&running(rack, "Java"));
+        assert_eq!(workers.runtime, Runtime::Native);
+        assert!(workers.connectors[0].config.contains_key("consumer.client.rack"));
+    }
+    for login in [
+        "type: oauth, accessTokenLocation: /token",
+        "type: custom, sasl: true, config: {sasl.mechanism: AWS_MSK_IAM}",
+        "type: custom, config: {ssl.keystore.location: /a}",
+        "type: custom, config: {ssl.keystore.location: /a, ssl.keystore.type: PKCS12}",
+        "type: custom, config: {ssl.keystore.location: /a, ssl.keystore.type: PEM}",
     ] {
         let spec = format!("spec: {{mirrors: [{{source: {{tls: {{}}, authentication: {{{login}}}}}}}]}}");
-        assert_eq!(mirror(&spec).runtime, Runtime::Native, "{login}");
-        let on_java = format!("{spec}\nstatus: {{conditions: [{{type: Runtime, status: 'True', reason: Java}}]}}");
-        assert_eq!(mirror(&on_java).runtime, runtime, "{login}");
+        assert_eq!(mirror(&running(&spec, "Java")).runtime, Runtime::Native, "{login}");
     }
 }
 
