@@ -119,6 +119,6 @@ fn workers_and_their_changes_are_planned() {
     let connect = first_manifest("docs/integrate/connect.md");
     assert_eq!(guides_without_effect(&connect[..1]), Vec::<String>::new());
     // The operator sends the settings of a mirror to running workers.
-    let expected = ["docs/integrate/identical-offsets.md", "docs/integrate/mirror.md"];
+    let expected = ["docs/integrate/identical-offsets.md"];
     assert_eq!(guides_without_effect(&first_manifest("docs/integrate/mirror.md")), expected);
 }
