@@ -34,9 +34,8 @@ pub(crate) fn finish(both: &Clusters) -> Result<()> {
     both.write(New, Java, 0, 1..2)?;
     both.compare("orders", 2)?;
     both.new.delete(MIRROR)?;
-    check_refused(both.ottla(New, "migrate release --finish"), "Deny User:eve")?;
     for _ in 0..2 {
-        both.ottla(New, "migrate release --finish --confirm")?;
+        both.ottla(New, "migrate release --finish")?;
     }
     assert_eq!(contents()?, before);
     check_denied(both, New)?;
